@@ -20,24 +20,25 @@ pub use crate::component::{
     Account, Call, Check, Cluster, Component, Copied, Copier, Data, Declaration, Declarations,
     Edge, Endpoint, EndpointRef, Front, Group, GroupMember, GroupPort, HandedOn, Leftover, Login,
     Lowering, Means, More, Need, Own, Part, Peer, Quorum, Reach, Reached, Right, Rule,
-    SecretDeclaration, Served, ServedName, Site, Survival, Transport, Value, View, Whereabouts,
-    manual, place, place_beside, place_by_host, place_task,
+    SecretDeclaration, Served, ServedName, Site, Speaks, Survival, Transport, Value, View,
+    Whereabouts, manual, place, place_beside, place_by_host, place_task,
 };
 pub use crate::literal::{
     AbsPath, Cidr, DomainName, Duration, EnvName, HostName, Image, Input, Ip, Name, Port,
     SecretName, Size, Url,
 };
 pub use crate::model::{
-    Accepted, ChangeCost, ChangeCosts, ComponentRef, Described, Host, HostRef, ImageRef, Inventory,
-    Meta, NetworkRef, OptionCost, Refused, Setting, Settings, Upgrade, VersionStep,
+    Accepted, ChangeCost, ChangeCosts, ComponentRef, Described, Encryption, Host, HostRef,
+    ImageRef, Inventory, Meta, NetworkRef, OptionCost, Refused, Setting, Settings, Upgrade,
+    VersionStep,
 };
 pub use crate::plan::{
-    Act, Ask, Body, Build, ClientAccess, ConfigDir, ConfigFile, Content, Cost, Election, Floating,
-    Flow, Health, HostDir, HostFile, HostPath, HostService, Ingress, Instruction, KernelSetting,
-    KeyCost, Kind, Member, MemberPort, MemberSteps, MostMembers, Outside, Piece, Plan,
-    PlatformService, PortName, Probe, Procedure, ProcedureKind, Provided, Remembered, Remote,
-    Resizing, Resources, Role, RoleHolder, Runs, Schedule, SharedVolume, Steps, Stop, Symbol, Text,
-    Volume, Workload, checked,
+    Act, Ask, Body, Build, ClientAccess, ConfigDir, ConfigFile, Content, Cost, Election, Encrypted,
+    Floating, Flow, Health, HostDir, HostFile, HostPath, HostService, Ingress, Instruction,
+    KernelSetting, KeyCost, Kind, Member, MemberPort, MemberSteps, MostMembers, Order, Outside,
+    Piece, Plan, PlatformService, PortName, Probe, Procedure, ProcedureKind, Provided, Remembered,
+    Remote, Resizing, Resources, Role, RoleHolder, Runs, Schedule, SharedVolume, Steps, Stop,
+    Symbol, Text, Tls, Volume, Workload, checked,
 };
 pub use crate::report::{Code, Diagnostic, Origin, Report};
 pub use crate::template;

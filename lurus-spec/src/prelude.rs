@@ -15,8 +15,8 @@ pub use crate::literal::{
     Size, Url,
 };
 pub use crate::model::{
-    Accept as _, Certificate, ComponentRef, HostRef, ImageRef, Inventory, Loss, NetworkRef,
-    Recovery, TargetFeature,
+    Accept as _, Certificate, ComponentRef, Encryption, HostRef, ImageRef, Inventory, Loss,
+    NetworkRef, Recovery, TargetFeature,
 };
 pub use crate::product::alertmanager::{Alertmanager, Receiver};
 pub use crate::product::backups::{Backups, Bucket};

@@ -16,7 +16,8 @@ use std::fmt;
 use crate::component::{Cluster, Leftover};
 use crate::file_tree::{File, FileTree, TreePath, header};
 use crate::model::{
-    ChangeCosts, Host, Inventory, Omitted, OptionCost, OptionDoc, Prefix, Setting, Upgrade,
+    ChangeCosts, Encryption, Host, Inventory, Omitted, OptionCost, OptionDoc, Prefix, Setting,
+    Upgrade,
 };
 use crate::report::Origin;
 use crate::targets::TARGETS;
@@ -27,6 +28,9 @@ pub const NAME: &str = "settings.txt";
 
 /// The option that records the cluster's name on its hosts.
 const FORMERLY: &str = "formerly";
+
+/// The option that records how far a store is encrypted.
+pub const ENCRYPTION: &str = "encryption";
 
 /// All settings of a cluster, by subject.
 #[derive(Clone, Debug, Default)]
@@ -102,6 +106,10 @@ impl Record {
             inventory,
             network,
             trusted,
+            // Each store has a line of its own.
+            encryption: _,
+            encryption_of: _,
+            without_tls,
             survives,
             recovers,
             secrets,
@@ -129,6 +137,7 @@ impl Record {
         record.say_all("book", languages);
         record.say_all("network", network);
         record.say_all("trusts", trusted);
+        record.say_all("without_tls", without_tls);
         record.say_all("operators", operators);
         record.say_all("target", targets);
         record.say_all("recovers", recovers);
@@ -180,6 +189,9 @@ impl Record {
                 let origin = Some(accepted.origin.clone());
                 record.say(subject.clone(), "accept", accepted.to_string(), origin);
             }
+            if let Some(said) = cluster.encryption_said(&name.value) {
+                record.say_encryption(subject.clone(), said);
+            }
             let manual = component.manual();
             let defaults = manual.all_options().filter_map(|option| {
                 let default = option.default.filter(|default| *default != "none");
@@ -219,6 +231,16 @@ impl Record {
             let value = value.to_string();
             self.say(Subject::Cluster, option, value, Some(origin.clone()));
         }
+    }
+
+    fn say_encryption(&mut self, store: Subject, state: &Setting<Encryption>) {
+        let said = Said {
+            value: state.value.to_string(),
+            origin: Some(state.origin.clone()),
+            cost: Some(OptionCost::Procedure),
+            cost_when_new: Some(OptionCost::Procedure),
+        };
+        self.said.insert((store, ENCRYPTION.to_owned()), vec![said]);
     }
 
     fn say_inventory(&mut self, inventory: &Inventory) {

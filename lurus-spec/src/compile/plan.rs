@@ -6,11 +6,11 @@ use std::sync::Arc;
 use crate::check::loss::all_needs;
 use crate::check::recovery::recovers;
 use crate::compile::unsupported;
-use crate::component::{Checked, Declarations, Group, Lowering, Survival, declaration_of};
+use crate::component::{Checked, Declarations, Group, Lowering, Speaks, Survival, declaration_of};
 use crate::literal::Name;
 use crate::plan::{
-    self, About, ClientAccess, Comparison, Declared, Edge, Floating, HostService, Plan, Platform,
-    PlatformService, Scrape, Secret, StartStep, Workload, sorted,
+    self, About, ClientAccess, Comparison, Declared, Edge, Encrypted, Floating, HostService, Plan,
+    Platform, PlatformService, Scrape, Secret, StartStep, Workload, sorted,
 };
 use crate::words::Words;
 
@@ -22,8 +22,14 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
     let mut client_access: Vec<ClientAccess> = Vec::new();
     let (mut settings, mut operations) = (BTreeMap::new(), BTreeMap::new());
     let (mut comparisons, mut rotations) = (BTreeMap::new(), BTreeMap::new());
+    let mut encrypted = BTreeMap::new();
     for component in &checked.components {
         let name = &component.meta().name.value;
+        if checked.cluster.speaks(*component) == Speaks::Tls {
+            let state = checked.site.encryption(name);
+            let steps = component.encrypted(&lowering);
+            encrypted.insert(name.clone(), Encrypted { state, ..steps });
+        }
         workloads.extend(component.lower(&lowering));
         host_services.extend(component.host_services(&lowering));
         client_access.extend(component.client_access(&lowering));
@@ -77,6 +83,7 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
         comparisons,
         tell_differences: tell_differences.map(|(name, _)| name.clone()).collect(),
         rotations,
+        encrypted,
         left_to_platform: left_to_platform(checked),
         recovers: recovers(checked),
     }

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
-use crate::component::Component;
+use crate::component::{Component, Speaks, name_of};
 use crate::literal::{Cidr, Input, Name, SecretName};
 use crate::model::{
-    Accepted, ComponentRef, Described, Identity, Inventory, Loss, Meta, NetworkRef, Omitted,
-    Prefix, Recovery, Refused, Setting, accept_meant,
+    Accepted, ComponentRef, Described, Encryption, Identity, Inventory, Loss, Meta, NetworkRef,
+    Omitted, Prefix, Recovery, Refused, Setting, accept_meant,
 };
 use crate::plan::{Platform, PlatformService};
 use crate::report::Origin;
@@ -30,6 +30,12 @@ pub struct Cluster {
     pub network: Option<Setting<NetworkRef>>,
     /// Networks that are treated as private.
     pub trusted: Vec<Setting<NetworkRef>>,
+    /// How far the traffic to stores is encrypted.
+    pub encryption: Option<Setting<Encryption>>,
+    /// The components for which that differs.
+    pub encryption_of: BTreeMap<Name, Setting<Encryption>>,
+    /// The components that cannot speak TLS.
+    pub without_tls: Vec<Setting<Name>>,
     /// The losses that the cluster must survive.
     pub survives: Vec<Setting<Loss>>,
     /// What comes back after data was lost.
@@ -75,6 +81,9 @@ impl Cluster {
             inventory,
             network: None,
             trusted: Vec::new(),
+            encryption: None,
+            encryption_of: BTreeMap::new(),
+            without_tls: Vec::new(),
             survives: Vec::new(),
             recovers: Vec::new(),
             secrets: Vec::new(),
@@ -182,6 +191,58 @@ impl Cluster {
     pub fn trusts(mut self, network: NetworkRef) -> Self {
         self.trusted.push(Setting::new(network, Origin::caller()));
         self
+    }
+
+    /// Encrypts the traffic to every store and between its members, with certificates of the cluster's own authority:
+    /// `.encryption(Encryption::Required)`. With `Encryption::Accepted`, stores also serve clients that speak plain.
+    /// `cargo xtask rollout` changes it while clients write.
+    ///
+    /// Default: `Encryption::Off`.
+    #[must_use]
+    #[track_caller]
+    pub fn encryption(mut self, state: Encryption) -> Self {
+        self.encryption = Some(Setting::new(state, Origin::caller()));
+        self
+    }
+
+    /// Makes an exception from [`Cluster::encryption`] for one store: `cluster.encryption_of(&cache, Encryption::Accepted)`.
+    #[track_caller]
+    pub fn encryption_of(&mut self, store: &impl ComponentRef, state: Encryption) -> &mut Self {
+        let state = Setting::new(state, Origin::caller());
+        self.encryption_of.insert(store.name().clone(), state);
+        self
+    }
+
+    /// Says that a program cannot speak TLS: `cluster.without_tls(&legacy)`. It gets the plain addresses of stores, so these
+    /// must not require encryption.
+    #[track_caller]
+    pub fn without_tls(&mut self, component: &impl ComponentRef) -> &mut Self {
+        let name = Setting::new(component.name().clone(), Origin::caller());
+        self.without_tls.push(name);
+        self
+    }
+
+    /// What the programs of a component can do with TLS.
+    pub(crate) fn speaks(&self, component: &dyn Component) -> Speaks {
+        let mut plain = self.without_tls.iter();
+        match plain.any(|set| &set.value == name_of(component)) {
+            true => Speaks::Plain,
+            false => component.speaks(),
+        }
+    }
+
+    /// What the description says about the encryption of a component; `None` if it says nothing, or if the component cannot serve TLS.
+    pub(crate) fn encryption_said(&self, name: &Name) -> Option<&Setting<Encryption>> {
+        let said = self.encryption_of.get(name).or(self.encryption.as_ref())?;
+        let mut all = self.components.iter().map(AsRef::as_ref);
+        let component = all.find(|component| name_of(*component) == name)?;
+        (self.speaks(component) == Speaks::Tls).then_some(said)
+    }
+
+    /// How far a component serves TLS.
+    pub(crate) fn encryption_at(&self, name: &Name) -> Encryption {
+        let said = self.encryption_said(name);
+        said.map_or(Encryption::Off, |said| said.value)
     }
 
     /// Requires that every component keeps serving after this loss. The compiler tries every such loss. Can be called

@@ -12,7 +12,7 @@ use crate::component::{
     Account, Call, Cluster, Component, Data, Edge, Endpoint, EndpointRef, name_of,
 };
 use crate::literal::{DomainName, Name, Port, SecretName, Size};
-use crate::model::{Host, HostRef, Identity, Inventory, Meta, NetworkRef, Prefix};
+use crate::model::{Encryption, Host, HostRef, Identity, Inventory, Meta, NetworkRef, Prefix};
 use crate::plan::{Floating, Ingress, Platform, PlatformService, PortName, Probe};
 use crate::report::Origin;
 use crate::words::Words;
@@ -109,6 +109,20 @@ pub struct Declaration {
     /// What to type so that one of these conditions survives more, if it is not more members: "write `.replicas(3)` on the stream". By
     /// the condition's name in English.
     pub remedies: BTreeMap<String, String>,
+    /// What it can do with TLS. It is filled from [`Component::speaks`] and [`Cluster::without_tls`].
+    pub speaks: Speaks,
+}
+
+/// What the programs of a component can do with TLS.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Speaks {
+    /// Nothing: they get the plain addresses of others, and cannot use a store that requires encryption.
+    Plain,
+    /// They connect with TLS where their addresses say so, and serve without it.
+    #[default]
+    TlsAsClient,
+    /// They also serve it, as far as [`Site::encryption`] says.
+    Tls,
 }
 
 /// A group of equal members.
@@ -122,6 +136,8 @@ pub struct Group {
     pub quorum: Option<Quorum>,
     /// Ports on which the members of the group reach each other.
     pub peer_ports: Vec<PortName>,
+    /// Ports that speak nothing but TLS. Probes and scrapes of these use HTTPS.
+    pub tls_ports: Vec<PortName>,
     /// Ports that listen for datagrams (UDP) besides connections (TCP).
     pub datagrams: Vec<PortName>,
     /// Ports on which its programs always listen, regardless of their configuration. Clients still connect to the ports
@@ -294,6 +310,11 @@ impl<'a> Site<'a> {
         own.or(self.network)
     }
 
+    /// How far a component serves TLS: [`Encryption::Off`] for one that cannot.
+    pub fn encryption(&self, component: &Name) -> Encryption {
+        self.described.encryption_at(component)
+    }
+
     /// The component that keeps backups of this one.
     pub fn backed_up_by(&self, component: &Name) -> Option<&'a Name> {
         let here = self.components().into_iter();
@@ -444,6 +465,7 @@ impl Group {
             members,
             quorum: None,
             peer_ports: Vec::new(),
+            tls_ports: Vec::new(),
             datagrams: Vec::new(),
             inside: BTreeMap::new(),
             task: false,

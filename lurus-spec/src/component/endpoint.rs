@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use crate::component::Value;
 use crate::literal::{AbsPath, Duration, Name, SecretName};
-use crate::model::{ComponentRef, Setting};
-use crate::plan::{PortName, Remote, RoleHolder};
+use crate::model::{ComponentRef, Encryption, Setting};
+use crate::plan::{PortName, Remote, RoleHolder, Tls, checked};
 use crate::report::Origin;
 
 /// An endpoint that a component offers.
@@ -43,6 +43,8 @@ pub struct Endpoint {
     pub hands_on: Vec<HandedOn>,
     /// How the traffic between clients and the endpoint is protected.
     pub transport: Transport,
+    /// The port for clients that cannot speak TLS, while it is served and another one than that of `served`.
+    pub plain_port: Option<PortName>,
     /// How a platform that routes clients to roles can find the member that holds this role; `None` when only a proxy
     /// in front can find out.
     pub held: Option<RoleHolder>,
@@ -88,6 +90,23 @@ pub enum Transport {
     },
 }
 
+impl Transport {
+    /// What clients of a member of the cluster use in this state.
+    pub fn of(state: Encryption) -> Self {
+        match state.is_used() {
+            true => Self::Verified {
+                authorities: Some(checked(Tls::AUTHORITY)),
+            },
+            false => Self::Plain,
+        }
+    }
+
+    /// Whether it is TLS with certificates of the cluster's own authority.
+    pub fn is_of_cluster(&self) -> bool {
+        matches!(self, Self::Verified { authorities: Some(file) } if file.as_str() == Tls::AUTHORITY)
+    }
+}
+
 impl Endpoint {
     /// An endpoint that a group serves, without a login or a connection limit. Set anything else with
     /// `Endpoint { login: …, ..Endpoint::new(…) }`.
@@ -124,8 +143,21 @@ impl Endpoint {
             behind: None,
             hands_on: Vec::new(),
             transport: Transport::Plain,
+            plain_port: None,
             held: None,
         }
+    }
+
+    /// The endpoint as its clients use it in this state, if the program serves TLS at `tls_port` and plain at the port that it was
+    /// made with. Where both share a port, set `transport` to [`Transport::of`] instead.
+    #[must_use]
+    pub fn with_tls_port(mut self, state: Encryption, tls_port: impl Into<PortName>) -> Self {
+        if let (true, Served::ByGroup { port, .. }) = (state.is_used(), &mut self.served) {
+            let plain = std::mem::replace(port, tls_port.into());
+            self.plain_port = state.allows_plain().then_some(plain);
+            self.transport = Transport::of(state);
+        }
+        self
     }
 
     /// The member that holds the role, if the description fixes it; `None` when the members elect it at run time.

@@ -6,6 +6,7 @@
 mod address;
 mod edge;
 mod flow;
+mod tls;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +21,7 @@ use crate::plan::{
 use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
-pub(crate) use address::{Entry, resolve};
+pub(crate) use address::{Entry, resolve, resolve_for};
 pub use address::{Peer, Reached};
 pub(crate) use flow::flows_of;
 
@@ -160,6 +161,7 @@ impl<'a> Lowering<'a> {
             volumes: Vec::new(),
             shared_volumes: Vec::new(),
             provided: Vec::new(),
+            tls: self.trusting(component, group),
             host_paths: Vec::new(),
             health: None,
             ready: declared.and_then(|group| group.ready.clone()),

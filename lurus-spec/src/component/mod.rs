@@ -32,7 +32,8 @@ use std::fmt;
 use crate::literal::Name;
 use crate::model::{ChangeCosts, Refused, Settings, Upgrade};
 use crate::plan::{
-    ClientAccess, Comparison, HostService, PlatformService, Procedure, Rotation, Workload,
+    ClientAccess, Comparison, Encrypted, HostService, PlatformService, Procedure, Rotation,
+    Workload,
 };
 use crate::words::Words;
 
@@ -41,7 +42,7 @@ pub use cluster::Cluster;
 pub use data::{Archived, Copied, Copier, Data, Means};
 pub use declare::{
     Declaration, Front, Group, GroupMember, GroupPort, More, Need, Quorum, SecretDeclaration, Site,
-    Survival, TASK_MEMORY, place, place_beside, place_by_host, place_task,
+    Speaks, Survival, TASK_MEMORY, place, place_beside, place_by_host, place_task,
 };
 pub(crate) use declare::{TargetView, place_on};
 pub use edge::{Edge, ServedName};
@@ -109,6 +110,11 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
     #[deprecated = "implement `platform_service`"]
     fn duty(&self) -> Option<PlatformService> {
         None
+    }
+
+    /// What its programs can do with TLS.
+    fn speaks(&self) -> Speaks {
+        Speaks::TlsAsClient
     }
 
     /// Texts that setters rejected because they do not parse: those of the component itself, and those of values that
@@ -197,6 +203,12 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
     /// runs, such as roles, streams and settings. Files, images and containers are compared without its help.
     fn comparisons(&self, _lowering: &Lowering<'_>) -> Vec<Comparison> {
         Vec::new()
+    }
+
+    /// What it takes to reach its state of encryption while it runs, for a component that [speaks](Component::speaks)
+    /// [`Speaks::Tls`]. [`Encrypted::state`] is filled in afterwards.
+    fn encrypted(&self, _lowering: &Lowering<'_>) -> Encrypted {
+        Encrypted::default()
     }
 
     /// How its secrets get new values while it runs, for `cargo xtask secrets rotate`. A secret that is not here is given to

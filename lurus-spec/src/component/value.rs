@@ -67,7 +67,7 @@ pub enum Part {
     /// `scheme://user:password@address:port` for each of the [`Part::Addresses`], joined by commas. User and password
     /// are left out if the endpoint has no login.
     Urls {
-        /// The text before `://`.
+        /// The text before `://` without TLS. With it, an `s` is added, as in `https`; `nats` becomes `tls`.
         scheme: &'static str,
         /// The endpoint.
         endpoint: EndpointRef,
@@ -282,15 +282,16 @@ impl Value {
                     verified,
                     authorities,
                 } => {
-                    let transport = lowering.endpoint(endpoint).map(|found| &found.transport);
-                    vec![Piece::Literal(match transport {
-                        None | Some(Transport::Plain) => (*plain).to_owned(),
-                        Some(Transport::Encrypted) => (*encrypted).to_owned(),
-                        Some(Transport::Verified { authorities: None }) => (*verified).to_owned(),
-                        Some(Transport::Verified {
-                            authorities: Some(file),
-                        }) => format!("{verified}{authorities}{file}"),
-                    })]
+                    vec![Piece::Literal(
+                        match lowering.transport(consumer, endpoint) {
+                            Transport::Plain => (*plain).to_owned(),
+                            Transport::Encrypted => (*encrypted).to_owned(),
+                            Transport::Verified { authorities: None } => (*verified).to_owned(),
+                            Transport::Verified {
+                                authorities: Some(file),
+                            } => format!("{verified}{authorities}{file}"),
+                        },
+                    )]
                 }
                 Part::User(endpoint) => login(endpoint).map_or_else(Vec::new, |it| named(&it.user)),
                 Part::Password(endpoint) => login(endpoint)
@@ -307,6 +308,10 @@ impl Value {
                         let password = Symbol::Secret(login.password.clone());
                         format!("{}:{password}@", login.user)
                     });
+                    let scheme = match lowering.transport(consumer, endpoint).is_of_cluster() {
+                        true => with_tls(scheme),
+                        false => (*scheme).to_owned(),
+                    };
                     let addresses = lowering.addresses(consumer, endpoint);
                     let urls: Vec<String> = addresses
                         .iter()
@@ -320,6 +325,14 @@ impl Value {
         };
         let text: Text = self.parts.iter().flat_map(pieces).collect();
         text.in_urls(|secret| lowering.is_given(secret))
+    }
+}
+
+/// The scheme of a URL with TLS.
+fn with_tls(scheme: &str) -> String {
+    match scheme {
+        "nats" => "tls".to_owned(),
+        scheme => format!("{scheme}s"),
     }
 }
 

@@ -174,6 +174,7 @@ pub(crate) fn name_of(component: &dyn Component) -> &Name {
 /// A component's declaration, including the endpoints that only its optional values lead to.
 pub(crate) fn declaration_of(component: &dyn Component, site: &Site<'_>) -> Declaration {
     let mut declaration = component.declare(site);
+    declaration.speaks = site.described.speaks(component);
     let optional = optional(&component.values());
     declaration.optional.extend(optional.into_iter().cloned());
     #[expect(deprecated)]
@@ -190,8 +191,11 @@ fn opened(meta: &Meta, declaration: &Declaration) -> Vec<Ingress> {
     let endpoints = declaration.endpoints.iter();
     let own = endpoints.filter(|endpoint| Some(endpoint.protocol) == offered);
     let fronts = declaration.fronts.iter();
+    let plain = own.clone();
+    let plain = plain.filter_map(|own| Some((own.group()?.0, own.plain_port.as_ref()?)));
     let ports: BTreeSet<(&Name, &PortName)> = own
         .filter_map(Endpoint::group)
+        .chain(plain)
         .chain(fronts.map(|front| (&front.group, &front.port)))
         .collect();
     let networks = meta.open_to.iter();

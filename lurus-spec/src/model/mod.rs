@@ -7,6 +7,7 @@
 mod accepted;
 mod call;
 mod certificate;
+mod encryption;
 mod identity;
 mod inventory;
 mod loss;
@@ -24,6 +25,7 @@ pub use crate::literal::{OptionCost, TargetFeature};
 pub use accepted::{Accept, Acceptance, Accepted};
 pub use call::{CallDoc, ValueDoc};
 pub use certificate::{Certificate, CertificateName};
+pub use encryption::Encryption;
 pub use identity::{Identity, Prefix};
 pub use inventory::{Address, Host, HostRef, ImagePin, ImageRef, Inventory, Network, NetworkRef};
 pub use loss::{FailureDomain, Loss};

@@ -50,6 +50,9 @@
 //! **Provided** files come from the operator, such as certificates with their keys. The plan contains their names,
 //! never their content.
 //!
+//! Members that speak **TLS** to one another get the certificate of the cluster's authority, and servers one of their own with its
+//! key. These are provided files too, but `cargo xtask secrets` makes them.
+//!
 //! A **secret** appears only in variables, never in a file or a command. Files that need a secret refer to its
 //! variable.
 
@@ -75,13 +78,14 @@ mod runbook;
 mod schedule;
 mod scrape;
 mod text;
+mod tls;
 mod unsupported;
 mod workload;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::literal::{Cidr, HostName, Literal, Name, SecretName, Size};
-use crate::model::{Identity, Inventory, Prefix, SettingRecord};
+use crate::model::{Encryption, Identity, Inventory, Prefix, SettingRecord};
 use crate::report::Origin;
 use crate::words::Words;
 use crate::yaml::Node;
@@ -113,6 +117,7 @@ pub use scrape::{About, Scrape};
 pub use text::{
     Piece, PortName, Spelling, Symbol, Text, Whose, has_token_characters, holes_of_tree,
 };
+pub use tls::{Encrypted, Lookup, Order, Serves, Tls};
 pub use unsupported::{Said, Unsupported};
 pub use workload::{
     Ask, Build, ConfigDir, ConfigFile, Health, HostDir, HostPath, Kind, LOG_FILE, LOG_FILES,
@@ -179,6 +184,8 @@ pub struct Plan {
     pub tell_differences: BTreeSet<Name>,
     /// How secrets of a running cluster get new values. Whatever reads a secret that is not here is recreated with the new one.
     pub rotations: BTreeMap<SecretName, Rotation>,
+    /// How far each component that can serve TLS does so.
+    pub encrypted: BTreeMap<Name, Encrypted>,
     /// Components that are not deployed because the platform provides their function.
     pub left_to_platform: BTreeMap<Name, PlatformService>,
     /// What the cluster claims about lost data; `None` if it claims nothing.
@@ -199,6 +206,12 @@ impl Plan {
         self.workloads
             .iter()
             .find(|workload| &workload.name == name)
+    }
+
+    /// How far a component serves TLS.
+    pub fn encryption(&self, component: &Name) -> Encryption {
+        let encrypted = self.encrypted.get(component);
+        encrypted.map_or(Encryption::Off, |encrypted| encrypted.state)
     }
 
     /// Every member, with its workload.

@@ -6,7 +6,7 @@ use std::fmt;
 
 use super::{
     Body, Cost, Election, KernelSetting, KeyCost, Member, PortName, Provided, Remembered, Resizing,
-    Role, Runs, Spelling, Symbol, Text,
+    Role, Runs, Spelling, Symbol, Text, Tls,
 };
 use crate::literal::{AbsPath, Duration, EnvName, HostName, Image, Name, Port, SecretName, Size};
 use crate::model::Meta;
@@ -59,6 +59,8 @@ pub struct Workload {
     pub shared_volumes: Vec<SharedVolume>,
     /// Directories of files that the operator provides.
     pub provided: Vec<Provided>,
+    /// The certificates with which members speak TLS inside the cluster; `None` if they speak none.
+    pub tls: Option<Tls>,
     /// Directories of the host that the program reads.
     pub host_paths: Vec<HostPath>,
     /// The health check inside the member.

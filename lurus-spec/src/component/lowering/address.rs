@@ -229,7 +229,8 @@ impl<'a> Lowering<'a> {
     /// The destination when `consumer` uses an endpoint. Clients that know every member get all of them. Otherwise
     /// clients use the member on their own host, if each of the consumer's hosts has one, and any member if not.
     pub fn reached(&self, consumer: &Name, endpoint: &EndpointRef) -> Option<Reached<'a>> {
-        let (group, port, reach) = match resolve(self.declarations, endpoint)? {
+        let entry = resolve_for(self.declarations, endpoint, self.is_plain(consumer))?;
+        let (group, port, reach) = match entry {
             Entry::Group { group, port, reach } => (group, port, reach),
             Entry::Role { group, role } => {
                 let (address, port) = self.led(group, &role);
@@ -331,4 +332,20 @@ pub(crate) fn resolve<'a>(
             fronted.or_else(led)
         }
     }
+}
+
+/// [`resolve`] for a client that may be unable to speak TLS.
+pub(crate) fn resolve_for<'a>(
+    declarations: &'a Declarations,
+    endpoint: &EndpointRef,
+    is_plain: bool,
+) -> Option<Entry<'a>> {
+    let mut entry = resolve(declarations, endpoint)?;
+    let found = declarations[&endpoint.component].endpoint(&endpoint.endpoint)?;
+    if let (true, Entry::Group { port, .. }, Some(plain)) =
+        (is_plain, &mut entry, &found.plain_port)
+    {
+        *port = plain;
+    }
+    Some(entry)
 }

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::{Entry, resolve};
+use super::{Entry, resolve, resolve_for};
 use crate::component::observe::Observed;
-use crate::component::{Call, Declarations, Group, Lowering};
+use crate::component::{Call, Declarations, Group, Lowering, Speaks};
 use crate::literal::{Cidr, Name};
 use crate::model::HostRef;
 use crate::plan::{Egress, EgressNetwork, Flow, Outside, PortName, sorted};
@@ -109,7 +109,8 @@ pub(crate) fn flows_of(declarations: &Declarations) -> Vec<Flow> {
         // A program that runs directly on a host connects only to members on that host, so it needs no flow.
         let needs = declaration.needs.iter();
         for need in needs.filter(|need| !by_a_host(&need.group)) {
-            match resolve(declarations, &need.endpoint) {
+            let is_plain = declaration.speaks == Speaks::Plain;
+            match resolve_for(declarations, &need.endpoint, is_plain) {
                 Some(Entry::Group { group, port, .. }) => {
                     flows.insert(Flow::new(&need.group, group, port));
                 }

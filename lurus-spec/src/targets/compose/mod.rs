@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::file_tree::{File, FileTree, Impact, digest, header};
 use crate::literal::{AbsPath, Duration, Name, Size};
 use crate::plan::{
-    Act, Cost, Kind, LOG_FILE, LOG_FILES, Member, Plan, Symbol, Text, Whose, Workload,
+    Act, Cost, Kind, LOG_FILE, LOG_FILES, Member, Plan, Symbol, Text, Tls, Whose, Workload,
 };
 use crate::targets::numbers::{seconds, sized};
 use crate::targets::written::written;
@@ -400,10 +400,14 @@ impl Deployed<'_> {
         let access = self.delivery.access();
         let host = workload.host_paths.iter();
         let host = host.map(|host| format!("{}:{}:{access}", host.path, host.mount));
-        let provided = workload.provided.iter().map(|provided| {
+        let provided = workload.provided.iter();
+        let provided = provided.map(|own| (own.name.to_string(), own.mount.as_str()));
+        let tls = workload.tls.iter();
+        let tls = tls.map(|_| (format!("{}/{name}", Tls::FOLDER), Tls::MOUNT));
+        let provided = provided.chain(tls).map(|(folder, mount)| {
             map([("type", "bind")])
-                .with("source", format!("./provided/{}", provided.name))
-                .with("target", provided.mount.to_string())
+                .with("source", format!("./provided/{folder}"))
+                .with("target", mount)
                 .with("read_only", true)
                 // Without the files the member must not start: Docker would create an empty folder, owned by root, in their
                 // place.
@@ -448,8 +452,12 @@ impl Deployed<'_> {
     fn labels(&self) -> Node {
         let identity = self.plan.identity();
         let component = self.workload.component.as_str();
+        // A rollout reads from it where its steps begin.
+        let state = self.plan.encryption(&self.workload.component);
+        let serves = self.workload.tls.iter().any(|tls| tls.serves.is_some());
         map([(identity.label("component"), component)])
             .with(identity.label("host"), Symbol::OwnHost.token())
+            .with_some(identity.label("encryption"), serves.then(|| state.as_str()))
     }
 }
 

@@ -1,0 +1,64 @@
+//! Who speaks TLS to whom, and which files they need for it.
+
+use crate::component::{EndpointRef, Lowering, Speaks, Transport};
+use crate::literal::Name;
+use crate::plan::{Cost, Serves, Tls, sorted};
+
+impl Lowering<'_> {
+    /// How the members of a group protect their traffic to an endpoint.
+    pub fn transport(&self, consumer: &Name, endpoint: &EndpointRef) -> Transport {
+        match self.endpoint(endpoint) {
+            Some(found) if !(found.transport.is_of_cluster() && self.is_plain(consumer)) => {
+                found.transport.clone()
+            }
+            Some(_) | None => Transport::Plain,
+        }
+    }
+
+    /// Whether only TLS is spoken at a port of a group.
+    pub fn is_tls(&self, group: &Name, port: &str) -> bool {
+        let mut all = self.declarations.values();
+        let group = all.find_map(|declaration| declaration.group(group));
+        group.is_some_and(|group| group.tls_ports.iter().any(|own| own == port))
+    }
+
+    /// The files of a group that serves TLS, for [`Workload::tls`](crate::plan::Workload::tls), with the costs of a new certificate
+    /// and of another authority. While its component serves none, those of a client if it is one.
+    pub fn certified(&self, group: &Name, renewal: Cost, trust: Cost) -> Option<Tls> {
+        let mut all = self.declarations();
+        let (component, declaration) = all.find(|(_, own)| own.group(group).is_some())?;
+        if !self.site.encryption(component).is_served() {
+            return self.trusting(component, group).map(|_| Tls::client(trust));
+        }
+        let fronts = self.declarations.values().flat_map(|other| &other.fronts);
+        let fronts = fronts.filter(|front| {
+            let served = self.endpoint(&front.endpoint).and_then(|own| own.group());
+            served.is_some_and(|(served, _)| served == group)
+        });
+        let serves = Serves {
+            renewal,
+            fronts: sorted(fronts.map(|front| front.group.clone())),
+            names: Vec::new(),
+            ports: declaration.group(group)?.tls_ports.clone(),
+        };
+        Some(Tls {
+            trust,
+            serves: Some(serves),
+        })
+    }
+
+    /// The files of a group that speaks TLS to the members of its own component, or to an endpoint that it needs.
+    pub(super) fn trusting(&self, component: &Name, group: &Name) -> Option<Tls> {
+        let needs = self.declaration(component)?.needs.iter();
+        let mut needs = needs.filter(|need| &need.group == group);
+        let verifies = self.site.encryption(component).is_used()
+            || needs.any(|need| self.transport(group, &need.endpoint).is_of_cluster());
+        verifies.then(|| Tls::client(Cost::Restart))
+    }
+
+    /// Whether the programs of a group cannot speak TLS.
+    pub(super) fn is_plain(&self, group: &Name) -> bool {
+        let mut plain = self.declarations.values();
+        plain.any(|own| own.speaks == Speaks::Plain && own.group(group).is_some())
+    }
+}

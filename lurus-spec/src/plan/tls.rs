@@ -1,0 +1,101 @@
+//! Certificates of the cluster's own authority, and how a running component takes a step of [`Encryption`].
+//!
+//! In: what a component knows about its product. Out: which files its members need, never their content, and commands for a rollout.
+
+use crate::literal::Name;
+use crate::model::Encryption;
+use crate::plan::{Cost, PortName};
+
+/// What the members of a workload need to speak TLS. Each finds its files in [`Tls::MOUNT`], readable by every user.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Tls {
+    /// The cost of a change of [`Tls::AUTHORITY`].
+    pub trust: Cost,
+    /// The certificate of each member; `None` for clients, which get no key.
+    pub serves: Option<Serves>,
+}
+
+/// The certificate of a member that serves TLS. It has every name by which the target reaches the member.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Serves {
+    /// The cost of replacing [`Tls::CHAIN`] and [`Tls::KEY`].
+    pub renewal: Cost,
+    /// Workloads that pass connections on without ending TLS. Clients verify their names, so the certificate has these too.
+    pub fronts: Vec<Name>,
+    /// Further names that the program asks for.
+    pub names: Vec<String>,
+    /// The ports that speak nothing but TLS.
+    pub ports: Vec<PortName>,
+}
+
+impl Tls {
+    /// Where members find the files.
+    pub const MOUNT: &str = "/etc/cluster-tls";
+    /// The certificates of the authorities that members trust: one, or two while the authority is replaced.
+    pub const AUTHORITY: &str = "/etc/cluster-tls/ca.crt";
+    /// The member's certificate, for servers and for clients.
+    pub const CHAIN: &str = "/etc/cluster-tls/tls.crt";
+    /// Its key.
+    pub const KEY: &str = "/etc/cluster-tls/tls.key";
+    /// The folder among the provided files with a folder for each member. No name of a description has a dot.
+    pub const FOLDER: &str = "tls.d";
+
+    /// For a program that only verifies others.
+    pub fn client(trust: Cost) -> Self {
+        Self {
+            trust,
+            serves: None,
+        }
+    }
+}
+
+/// The state of a component that can serve TLS, and what it takes to get there from a neighbouring one.
+///
+/// In each step, all members start anew, one after the other. The commands are for what they cannot change alone. They run in
+/// members with the files of either state, and may be repeated.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Encrypted {
+    /// The state in this plan.
+    pub state: Encryption,
+    /// Before the first member leaves the state below.
+    pub rising: Vec<Order>,
+    /// Before the first member leaves the state above.
+    pub falling: Vec<Order>,
+    /// Before [`Encryption::Required`]: each prints a line for every client that still speaks plain, with its address and what else
+    /// is known of it. Empty if the program cannot tell.
+    pub plain_clients: Vec<Order>,
+}
+
+/// A command in a running member.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Order {
+    /// The member.
+    pub member: Name,
+    /// The command, word by word, without a shell.
+    pub command: Vec<String>,
+    /// For an image without a shell: finds the word that stands for [`Order::FOUND`]. If it finds none, nothing is left to do.
+    pub lookup: Option<Lookup>,
+}
+
+/// A word in the output of a command.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Lookup {
+    /// The command, in the same member.
+    pub command: Vec<String>,
+    /// An extended regular expression for a whole line, whose first group is the word.
+    pub line: String,
+}
+
+impl Order {
+    /// The word of a command that its [`Lookup`] replaces.
+    pub const FOUND: &str = "FOUND";
+
+    /// A command that needs nothing looked up.
+    pub fn new<T: Into<String>>(member: &Name, command: impl IntoIterator<Item = T>) -> Self {
+        Self {
+            member: member.clone(),
+            command: command.into_iter().map(Into::into).collect(),
+            lookup: None,
+        }
+    }
+}
