@@ -22,6 +22,14 @@ impl Lowering<'_> {
         group.is_some_and(|group| group.tls_ports.iter().any(|own| own == port))
     }
 
+    /// The files of a group that asks the members of all components, with the cost of another authority. It has them one step before
+    /// any port needs them.
+    pub fn observing(&self, trust: Cost) -> Option<Tls> {
+        let mut all = self.declarations.keys();
+        let is_served = all.any(|component| self.site.encryption(component).is_served());
+        is_served.then(|| Tls::client(trust))
+    }
+
     /// The files of a group that serves TLS, for [`Workload::tls`](crate::plan::Workload::tls), with the costs of a new certificate
     /// and of another authority. While its component serves none, those of a client if it is one.
     pub fn certified(&self, group: &Name, renewal: Cost, trust: Cost) -> Option<Tls> {

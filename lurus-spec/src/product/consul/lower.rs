@@ -6,7 +6,7 @@ use crate::component::{Lowering, Reach};
 use crate::literal::{AbsPath, Duration, HostName, Name, Size};
 use crate::plan::{
     Ask, Body, ClientAccess, ConfigDir, ConfigFile, Cost, Health, Member, PortName, Probe,
-    Resources, Steps, Stop, Symbol, Volume, Workload, checked,
+    Resources, Steps, Stop, Symbol, Tls, Volume, Workload, checked,
 };
 use crate::product::consul::{AGENT_MEMORY, Consul, GOSSIP, HTTP, MEMORY, operations};
 use crate::words::Words;
@@ -87,7 +87,13 @@ fn agents(
     let own = format!("127.0.0.1:{http}");
     let soft_limit = format!("{}B", limits.memory.bytes() / 10 * 9);
     let leader = format!("wget -q -T 3 -O - http://{address}:{http}/v1/status/leader | grep -q :");
+    let tls = lowering.observing(Cost::Restart);
+    // For checks. With `ca_file` instead, a server would tell the others that it serves TLS itself.
+    let authority = tls
+        .as_ref()
+        .map(|_| (checked("SSL_CERT_FILE"), Tls::AUTHORITY.into()));
     Workload {
+        tls,
         user: Some(USER.to_owned()),
         command: vec![
             "sh".into(),
@@ -95,13 +101,16 @@ fn agents(
             Symbol::OwnHost.into(),
             Symbol::OwnBind.into(),
         ],
-        env: BTreeMap::from([
+        env: [
             (checked("CONSUL_GOSSIP_KEY"), key.into()),
             // For the commands of operators, and for `consul reload`.
             (checked("CONSUL_HTTP_ADDR"), own.into()),
             // The runtime frees memory sooner when it comes near this limit, so that the agent is not killed.
             (checked("GOMEMLIMIT"), soft_limit.into()),
-        ]),
+        ]
+        .into_iter()
+        .chain(authority)
+        .collect(),
         config: vec![ConfigDir {
             mount: checked("/etc/consul/agent"),
             files: vec![
@@ -223,6 +232,9 @@ impl Registration<'_> {
         let offered = lowering.peer(self.group, member, &self.port);
         let probed = lowering.peer(self.group, member, &self.ready.port);
         let check = match &self.ready.asks {
+            Ask::Http(path) if lowering.is_tls(self.group, &self.ready.port) => {
+                ("http", format!("https://{probed}{path}"))
+            }
             Ask::Http(path) => ("http", format!("http://{probed}{path}")),
             Ask::Tcp => ("tcp", probed.to_string()),
         };

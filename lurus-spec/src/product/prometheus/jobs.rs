@@ -7,7 +7,7 @@
 use crate::component::Lowering;
 use crate::component::observe::Metrics;
 use crate::literal::HostName;
-use crate::plan::Member;
+use crate::plan::{Member, Tls};
 use crate::product::prometheus::PrometheusRef;
 use crate::yaml::{Node, map, seq};
 
@@ -32,8 +32,14 @@ fn job(metrics: &Metrics, lowering: &Lowering<'_>) -> Node {
         .parameters
         .iter()
         .map(|(name, value)| (*name, seq([value.as_str()])));
+    let is_tls = lowering.is_tls(&metrics.group, &metrics.port);
     Node::empty_map()
         .with("job_name", metrics.job.as_str())
+        .with_some("scheme", is_tls.then_some("https"))
+        .with_some(
+            "tls_config",
+            is_tls.then(|| map([("ca_file", Tls::AUTHORITY)])),
+        )
         .with("metrics_path", metrics.path)
         .with_filled("params", map(parameters))
         .with("static_configs", seq(targets(metrics, lowering)))

@@ -79,6 +79,8 @@ pub(super) fn lower(prometheus: &Prometheus, lowering: &Lowering<'_>) -> Vec<Wor
             // A server writes the data in its memory to its log before it stops.
             needed: Duration::secs(30),
         },
+        // It reads a changed authority by itself.
+        tls: lowering.observing(Cost::Nothing).filter(|_| prometheus.federating.is_none()),
         published: vec![WEB.into()],
         unprivileged: Some((65_534, 65_534)),
         alarms: Some(vec![
