@@ -6,7 +6,7 @@
 use crate::component::{Lowering, Peer};
 use crate::plan::{Comparison, MemberSteps, MostMembers, Resizing};
 use crate::product::etcd::operations::etcdctl;
-use crate::product::etcd::{CLIENT, Etcd};
+use crate::product::etcd::{CLIENT, Etcd, tls};
 use crate::words::Words;
 
 /// The steps for a cluster that has this number of members after the change.
@@ -56,10 +56,12 @@ pub(super) fn comparisons(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Compariso
     let name = &etcd.meta.name.value;
     let peers = lowering.peers(name, CLIENT);
     let endpoints: Vec<String> = peers.iter().map(Peer::to_string).collect();
+    let state = lowering.site.encryption(name);
+    let endpoints = endpoints.join(&format!(",{}://", tls::scheme(state)));
     let compared = Comparison {
         what: Words::new("alarms of etcd", "etcd 的告警"),
         members: peers.into_iter().map(|peer| peer.name).collect(),
-        command: etcdctl(endpoints.join(",http://"), &["alarm", "list"]),
+        command: etcdctl(state, endpoints, &["alarm", "list"]),
     };
     vec![compared]
 }

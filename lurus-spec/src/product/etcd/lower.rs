@@ -2,9 +2,11 @@
 
 use crate::component::Lowering;
 use crate::literal::Duration;
-use crate::plan::{ClientAccess, Health, Resources, Stop, Symbol, Text, Volume, Workload, checked};
+use crate::plan::{
+    ClientAccess, Cost, Health, Resources, Stop, Symbol, Text, Tls, Volume, Workload, checked,
+};
 use crate::product::etcd::operations::{etcdctl, remembered};
-use crate::product::etcd::{CLIENT, Etcd, MEMORY, METRICS, PEER, growth};
+use crate::product::etcd::{CLIENT, Etcd, MEMORY, METRICS, growth, tls};
 use crate::product::probe;
 use crate::words::Words;
 use crate::yaml::{Node, map, seq};
@@ -18,7 +20,12 @@ pub(super) const EXISTING: &str = "existing";
 pub(super) fn lower(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Workload> {
     let name = &etcd.meta.name.value;
     let members = lowering.members(name).len();
+    let state = lowering.site.encryption(name);
+    let authority = (checked("ETCDCTL_CACERT"), Tls::AUTHORITY.into());
     vec![Workload {
+        env: state.is_served().then_some(authority).into_iter().collect(),
+        // etcd reads its certificate for each connection, and the authority only when it starts.
+        tls: lowering.certified(name, Cost::Nothing, Cost::Restart),
         // Runs as root: the image has no other user, and root owns a new volume. Without capabilities, root has no special
         // rights.
         command: command(etcd, lowering, NEW, members),
@@ -30,6 +37,7 @@ pub(super) fn lower(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Workload> {
         // The image has no shell.
         health: Some(Health::command(
             etcdctl(
+                state,
                 at(&Symbol::OwnAddress, CLIENT),
                 &["--command-timeout=4s", "endpoint", "health"],
             ),
@@ -43,7 +51,7 @@ pub(super) fn lower(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Workload> {
             needed: Duration::secs(5),
         },
         unprivileged: Some((1000, 1000)),
-        remembered: (members > 1).then(remembered),
+        remembered: (members > 1).then(|| remembered(state)),
         resizing: Some(growth::resizing(members)),
         ..lowering.workload(
             &etcd.meta,
@@ -68,26 +76,45 @@ pub(super) fn command(
     members: usize,
 ) -> Vec<Text> {
     let name = &etcd.meta.name.value;
+    let encryption = lowering.site.encryption(name);
+    let (scheme, peer) = (tls::scheme(encryption), tls::peer_port(encryption));
     let initial: Vec<String> = lowering
-        .peers(name, PEER)
+        .peers(name, peer)
         .iter()
         .take(members)
-        .map(|peer| format!("{}=http://{peer}", peer.name))
+        .map(|peer| format!("{}={scheme}://{peer}", peer.name))
         .collect();
     let heartbeat = etcd.heartbeat_or_default().value;
     let retention = etcd.compaction_retention_or_default().value;
     let quota = etcd.quota_or_default().value;
     let listen = |port| at(&Symbol::OwnBind, port);
     let advertise = |port| at(&Symbol::OwnAddress, port);
+    let served = |own: Option<&'static str>| {
+        let urls = tls::served(encryption);
+        let urls = urls.map(|(scheme, peer)| format!("{scheme}://{}", listen(own.unwrap_or(peer))));
+        urls.collect::<Vec<_>>().join(",")
+    };
+    // With `--trusted-ca-file`, clients would need certificates too.
+    let certificates = [
+        format!("--cert-file={}", Tls::CHAIN),
+        format!("--key-file={}", Tls::KEY),
+        format!("--peer-cert-file={}", Tls::CHAIN),
+        format!("--peer-key-file={}", Tls::KEY),
+        format!("--peer-trusted-ca-file={}", Tls::AUTHORITY),
+        "--peer-client-cert-auth".to_owned(),
+    ];
     [
         "etcd".to_owned(),
         format!("--name={}", Symbol::OwnName),
         // A folder below the mount point: etcd creates it with the mode that it needs.
         "--data-dir=/var/lib/etcd/data".to_owned(),
-        format!("--listen-peer-urls=http://{}", listen(PEER)),
-        format!("--initial-advertise-peer-urls=http://{}", advertise(PEER)),
-        format!("--listen-client-urls=http://{}", listen(CLIENT)),
-        format!("--advertise-client-urls=http://{}", advertise(CLIENT)),
+        format!("--listen-peer-urls={}", served(None)),
+        format!(
+            "--initial-advertise-peer-urls={scheme}://{}",
+            advertise(peer)
+        ),
+        format!("--listen-client-urls={}", served(Some(CLIENT))),
+        format!("--advertise-client-urls={scheme}://{}", advertise(CLIENT)),
         format!("--listen-metrics-urls=http://{}", listen(METRICS)),
         format!("--initial-cluster={}", initial.join(",")),
         format!("--initial-cluster-state={state}"),
@@ -99,8 +126,10 @@ pub(super) fn command(
         format!("--auto-compaction-retention={}s", retention.as_secs()),
         format!("--quota-backend-bytes={}", quota.bytes()),
     ]
+    .into_iter()
+    .chain(certificates.into_iter().filter(|_| encryption.is_served()))
     .map(Text::from)
-    .to_vec()
+    .collect()
 }
 
 fn at(address: &Symbol, port: &'static str) -> String {
@@ -109,10 +138,10 @@ fn at(address: &Symbol, port: &'static str) -> String {
 
 pub(super) fn client_access(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<ClientAccess> {
     let name = &etcd.meta.name.value;
-    let members = lowering.members(name);
+    let (members, state) = (lowering.members(name), lowering.site.encryption(name));
     let members = members.iter().map(|member| {
         let client = Symbol::Inside(member.name.clone(), CLIENT.into());
-        let status = etcdctl(client, &["endpoint", "status", "--write-out=json"]);
+        let status = etcdctl(state, client, &["endpoint", "status", "--write-out=json"]);
         map([
             ("service", Node::str(member.name.as_str())),
             ("status", seq(status)),

@@ -8,17 +8,18 @@ mod growth;
 mod lower;
 mod observe;
 mod operations;
+mod tls;
 
 #[cfg(test)]
 mod tests;
 
 use crate::component::{
     Component, Data, Declaration, Endpoint, EndpointRef, Group, Lowering, Quorum, Reach, Site,
-    Survival, place,
+    Speaks, Survival, Transport, place,
 };
 use crate::literal::{Duration, Port, Size};
 use crate::model::{Meta, Setting, Upgrade, VersionStep};
-use crate::plan::{ClientAccess, Comparison, PlatformService, Procedure, Workload};
+use crate::plan::{ClientAccess, Comparison, Encrypted, PlatformService, Procedure, Workload};
 use crate::product::probe;
 use crate::words::Words;
 
@@ -35,6 +36,9 @@ pub struct Etcd {
     /// Port for traffic between members.
     #[option(default_value = "2380", cost = "procedure")]
     peer_port: Option<Setting<Port>>,
+    /// Port for encrypted traffic between members.
+    #[option(default_value = "2382", cost = "procedure")]
+    tls_peer_port: Option<Setting<Port>>,
     /// Port of the metrics. Keys cannot be read on this port.
     #[option(default_value = "2381", cost = "recreate")]
     metrics_port: Option<Setting<Port>>,
@@ -58,6 +62,7 @@ const MEMORY: Size = Size::mib(512);
 
 const CLIENT: &str = "client";
 const PEER: &str = "peer";
+const PEER_TLS: &str = "peer-tls";
 const METRICS: &str = "metrics";
 
 impl EtcdRef {
@@ -78,17 +83,24 @@ impl Component for Etcd {
     fn declare(&self, site: &Site<'_>) -> Declaration {
         let meta = &self.meta;
         let name = &meta.name.value;
+        let state = site.encryption(name);
+        let peers = || tls::served(state).map(|(_, port)| port);
         let ports = [
             (CLIENT, self.client_port_or_default()),
             (PEER, self.peer_port_or_default()),
+            (PEER_TLS, self.tls_peer_port_or_default()),
             (METRICS, self.metrics_port_or_default()),
-        ]
-        .map(|(name, port)| (name.into(), port.value, port.origin));
+        ];
+        let ports = ports.into_iter().filter(|(name, _)| {
+            ![PEER, PEER_TLS].contains(name) || peers().any(|port| port == *name)
+        });
+        let ports = ports.map(|(name, port)| (name.into(), port.value, port.origin));
+        let ports: Vec<_> = ports.collect();
         let members = Group {
             quorum: Some(Quorum {
                 of: "the etcd cluster",
             }),
-            peer_ports: vec![PEER.into()],
+            peer_ports: peers().map(Into::into).collect(),
             flushes: true,
             ready: Some(probe(METRICS, "/health")),
             ..Group::new(name.clone(), place(meta, site, MEMORY, &ports))
@@ -100,13 +112,10 @@ impl Component for Etcd {
         Declaration {
             image: Some("etcd"),
             groups: vec![members],
-            endpoints: vec![Endpoint::new(
-                CLIENT,
-                "etcd",
-                name.clone(),
-                CLIENT,
-                Reach::Each,
-            )],
+            endpoints: vec![Endpoint {
+                transport: Transport::of(state),
+                ..Endpoint::new(CLIENT, "etcd", name.clone(), CLIENT, Reach::Each)
+            }],
             metrics: vec![observe::metrics(name)],
             rule_groups: vec![observe::rules(name, meta.hosts().len())],
             dashboards: vec![observe::dashboard(name)],
@@ -143,6 +152,14 @@ impl Component for Etcd {
             "Members of the clusters that elect their leader here write their records again.",
             "在此选举 leader 的集群，其成员会重新写入各自的记录。",
         )))
+    }
+
+    fn speaks(&self) -> Speaks {
+        Speaks::Tls
+    }
+
+    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
+        tls::encrypted(self, lowering)
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {

@@ -5,8 +5,9 @@ use std::fmt::Display;
 use serde_json::{Value, json};
 
 use crate::component::Lowering;
+use crate::model::Encryption;
 use crate::plan::{Procedure, Remembered, Text, runbook, runbook_words};
-use crate::product::etcd::{CLIENT, Etcd, PEER, lower};
+use crate::product::etcd::{CLIENT, Etcd, lower, tls};
 use crate::words::Words;
 
 /// This many members form a cluster; any further ones may be new.
@@ -14,7 +15,9 @@ const FIRST: usize = 3;
 
 pub(super) fn operations(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Procedure> {
     let name = &etcd.meta.name.value;
-    let (clients, peers) = (lowering.peers(name, CLIENT), lowering.peers(name, PEER));
+    let state = lowering.site.encryption(name);
+    let clients = lowering.peers(name, CLIENT);
+    let peers = lowering.peers(name, tls::peer_port(state));
     let count = clients.len();
     // Its command, in a cluster of the first `members` that already exists.
     let command = |members| {
@@ -38,6 +41,9 @@ pub(super) fn operations(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Procedure>
     let majority = count / 2 + 1;
     let data = json!({
         "members": members,
+        "scheme": tls::scheme(state),
+        // During a step of encryption, members name either.
+        "named": if state.is_served() { "…" } else { "http" },
         "first": first,
         "other": others.first(),
         "others": others,
@@ -58,12 +64,18 @@ pub(super) fn operations(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Procedure>
 }
 
 /// The addresses of other members that each member keeps in its data: `--initial-cluster` is used only at the first start.
-pub(super) fn remembered() -> Remembered {
+pub(super) fn remembered(state: Encryption) -> Remembered {
     let usual = Etcd::new("etcd");
-    let tell = "`etcdctl member update MEMBER_ID --peer-urls=http://OLD_PEER,http://NEW_PEER`";
+    let scheme = tls::scheme(state);
+    let tell = format!(
+        "`etcdctl member update MEMBER_ID --peer-urls={scheme}://OLD_PEER,{scheme}://NEW_PEER`"
+    );
     Remembered {
-        port: PEER.into(),
-        option: ("peer_port", usual.peer_port_or_default().value),
+        port: tls::peer_port(state).into(),
+        option: match state.is_used() {
+            true => ("tls_peer_port", usual.tls_peer_port_or_default().value),
+            false => ("peer_port", usual.peer_port_or_default().value),
+        },
         steps: Words::new(
             format!(
                 "before it moves, tell the others both addresses: {tell}; the runbook has the steps"
@@ -82,8 +94,8 @@ pub(super) fn remembered() -> Remembered {
     }
 }
 
-pub(super) fn etcdctl(endpoint: impl Display, words: &[&str]) -> Vec<String> {
-    let endpoints = format!("--endpoints=http://{endpoint}");
+pub(super) fn etcdctl(state: Encryption, endpoint: impl Display, words: &[&str]) -> Vec<String> {
+    let endpoints = format!("--endpoints={}://{endpoint}", tls::scheme(state));
     let words = ["etcdctl", &endpoints]
         .into_iter()
         .chain(words.iter().copied());

@@ -71,6 +71,7 @@ pub(super) fn backends(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Backen
                         name: peer.name.to_string(),
                         address: peer.to_string(),
                         role_port: None,
+                        verified: None,
                     })
                     .collect(),
             })

@@ -6,9 +6,10 @@ use serde::Serialize;
 
 use crate::component::{Endpoint, Lowering};
 use crate::literal::Duration;
+use crate::model::{ComponentRef as _, Encryption};
 use crate::plan::{
-    Body, ConfigDir, ConfigFile, Cost, Health, PortName, Resources, Stop, Symbol, Text, Workload,
-    checked,
+    Body, ConfigDir, ConfigFile, Cost, Health, PortName, Resources, Stop, Symbol, Text, Tls,
+    Workload, checked,
 };
 use crate::product::haproxy::balanced::{Backend, backends};
 use crate::product::haproxy::{HaProxy, MEMORY, READ, STATS, WRITE, redis};
@@ -56,6 +57,8 @@ pub(super) struct Server {
     pub(super) address: String,
     /// The port that reports the member's role.
     pub(super) role_port: Option<u16>,
+    /// The name in its certificate, if the check speaks TLS.
+    pub(super) verified: Option<String>,
 }
 
 /// How long an old process keeps its sessions after a reload. This is enough for a migration to end, and for a pool to replace
@@ -89,7 +92,17 @@ pub(super) fn lower(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Workload>
     let databases = haproxy.postgres.iter().flat_map(|_| [WRITE, READ]);
     let balanced = haproxy.balanced.iter().map(|set| set.value.name.into());
     let redis = haproxy.redis.iter().map(|set| set.value.port_name());
+    let asked = haproxy
+        .postgres
+        .iter()
+        .filter(|set| set.value.roles().is_some());
+    let asked = asked.map(|set| set.value.name());
+    let asked = asked.chain(haproxy.redis.iter().map(|set| set.value.redis.name()));
+    let verifies = asked.map(|store| lowering.site.encryption(store)).max();
+    let verifies = verifies.is_some_and(Encryption::is_served);
     vec![Workload {
+        // It passes the TLS of clients on, and speaks its own only to check members.
+        tls: verifies.then(|| Tls::client(Cost::signal("USR2"))),
         // Runs as the image's own user, which is not root. `-W` starts a master process, so that a reload keeps open sessions.
         command: ["haproxy", "-W", "-db", "-f", "/etc/haproxy/haproxy.cfg"]
             .map(Text::from)
@@ -159,6 +172,16 @@ fn databases(haproxy: &HaProxy, postgres: &PostgresRef, lowering: &Lowering<'_>)
     let bind = |port: &'static str| format!("{}:{}", Symbol::OwnBind, Symbol::OwnPort(port.into()));
     let members = peers(databases);
     let role_ports = postgres.roles().map(|roles| peers(declared(roles)));
+    // While a step of encryption changes the scheme in which members report their role, each is asked in both, and one line is up.
+    let state = lowering.site.encryption(postgres.name());
+    let checks: &[(&str, bool)] = match state {
+        Encryption::Offered if role_ports.is_some() => &[("", false), ("-tls", true)],
+        Encryption::Accepted | Encryption::Required if role_ports.is_some() => &[("", true)],
+        Encryption::Off | Encryption::Offered | Encryption::Accepted | Encryption::Required => {
+            &[("", false)]
+        }
+    };
+    let group = databases.group().map(|(group, _)| group.to_string());
     let serving = |role: bool| -> Vec<Server> {
         let holder = primary.holder();
         members
@@ -166,8 +189,10 @@ fn databases(haproxy: &HaProxy, postgres: &PostgresRef, lowering: &Lowering<'_>)
             .enumerate()
             // If members elect their primary, each member may have either role.
             .filter(|(_, member)| holder.is_none_or(|holder| (holder == &member.name) == role))
-            .map(|(at, member)| Server {
-                name: member.name.to_string(),
+            .flat_map(|member| checks.iter().map(move |check| (member, check)))
+            .map(|((at, member), (suffix, is_tls))| Server {
+                name: format!("{}{suffix}", member.name),
+                verified: group.clone().filter(|_| *is_tls),
                 address: member.to_string(),
                 role_port: role_ports
                     .as_ref()

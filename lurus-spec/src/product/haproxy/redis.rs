@@ -58,6 +58,7 @@ pub(super) fn backends(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Backen
                     name: server.name.to_string(),
                     address: server.to_string(),
                     role_port: None,
+                    verified: None,
                 })
                 .collect(),
         })

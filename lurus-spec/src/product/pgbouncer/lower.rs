@@ -6,13 +6,14 @@ use serde::Serialize;
 
 use crate::component::{Endpoint, EndpointRef, Lowering, Reached, Transport};
 use crate::literal::{Duration, EnvName, Size};
+use crate::model::Encryption;
 use crate::plan::{
-    Body, ClientAccess, ConfigDir, ConfigFile, Cost, Health, HostDir, HostPath, Resources, Stop,
-    Symbol, Text, Workload, checked,
+    Body, ClientAccess, ConfigDir, ConfigFile, Cost, Encrypted, Health, HostDir, HostPath, Order,
+    Resources, Stop, Symbol, Text, Workload, checked,
 };
 use crate::product::pgbouncer::pools::{Pools, Server};
 use crate::product::pgbouncer::{LOOKUP_ROLE, METRICS, PgBouncer, READ_SUFFIX, SQL, STATS_USER};
-use crate::product::postgres::variables_of;
+use crate::product::postgres::{ssl_parameters, variables_of};
 use crate::template;
 use crate::words::Words;
 use crate::yaml::Node;
@@ -42,6 +43,8 @@ pub(super) struct Configuration {
     /// Milliseconds after which PgBouncer closes a connection to a server that acknowledges nothing, if no proxy in
     /// between does that.
     pub(super) unanswered: Option<u64>,
+    /// Whether clients may or must speak TLS; `None` if they cannot.
+    pub(super) client_tls: Option<&'static str>,
     pub(super) server_tls: &'static str,
     /// The file with the certificate authorities for the server's certificate.
     pub(super) authorities: Option<String>,
@@ -137,7 +140,8 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
     let lookup_database = pools.shared.filter(|_| pgbouncer.looks_up());
     let lookup_database = lookup_database.and(server.inside.first());
     let lookup_database = lookup_database.map(|dbname| format!("{dbname}{READ_SUFFIX}"));
-    let (server_tls, authorities, folder) = match &server.transport {
+    let transport = lowering.transport(name, &primary);
+    let (server_tls, authorities, folder) = match &transport {
         Transport::Plain => ("disable", None, None),
         Transport::Encrypted => ("require", None, None),
         Transport::Verified { authorities: None } => {
@@ -145,7 +149,15 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
         }
         Transport::Verified {
             authorities: Some(file),
-        } => ("verify-full", Some(file.to_string()), file.parent()),
+        } => {
+            let of_host = file.parent().filter(|_| !transport.is_of_cluster());
+            ("verify-full", Some(file.to_string()), of_host)
+        }
+    };
+    let client_tls = match lowering.site.encryption(name) {
+        Encryption::Off => None,
+        Encryption::Offered | Encryption::Accepted => Some("allow"),
+        Encryption::Required => Some("require"),
     };
     let max_clients = pgbouncer.max_clients_or_default().value;
     let configuration = template::render(
@@ -159,7 +171,9 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
             users: USERS,
             lookup_role: pgbouncer.looks_up().then_some(LOOKUP_ROLE),
             lookup_database,
-            stats_user: lowering.site.monitored.then_some(STATS_USER),
+            stats_user: pgbouncer
+                .has_statistics(&lowering.site)
+                .then_some(STATS_USER),
             session_mode: pgbouncer.session_mode_or_default().value,
             max_user_connections: pools.shared.map(|shared| shared.each),
             max_clients,
@@ -168,6 +182,7 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
             idle_timeout: pgbouncer.idle_timeout_or_default().value.as_secs(),
             wait_timeout: pgbouncer.wait_timeout_or_default().value.as_secs(),
             unanswered: in_front.is_none().then(|| UNANSWERED.as_millis()),
+            client_tls,
             server_tls,
             authorities,
             limits: limits(pgbouncer, server, &pools),
@@ -216,6 +231,7 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
                 file("start.sh", start, Cost::Restart),
             ],
         }],
+        tls: lowering.certified(name, Cost::signal("HUP"), Cost::signal("HUP")),
         host_paths: folder
             .map(|folder| HostPath {
                 path: HostDir::At(folder.clone()),
@@ -260,7 +276,7 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
                     .saturating_add(128)
                     .checked_next_multiple_of(1024)
                     .unwrap_or(u32::MAX),
-                ..Resources::of(meta, pgbouncer.usual_memory())
+                ..Resources::of(meta, pgbouncer.usual_memory(&lowering.site))
             },
         )
     }
@@ -269,10 +285,12 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
 fn exporters(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
     let meta = &pgbouncer.meta;
     let beside = Symbol::Beside(meta.name.value.clone(), SQL.into());
+    let transport = Transport::of(lowering.site.encryption(&meta.name.value));
     Workload {
         command: [
             format!(
-                "--pgBouncer.connectionString=postgres://{STATS_USER}@{beside}/pgbouncer?sslmode=disable"
+                "--pgBouncer.connectionString=postgres://{STATS_USER}@{beside}/pgbouncer?{}",
+                ssl_parameters(&transport, '&')
             ),
             format!(
                 "--web.listen-address={}:{}",
@@ -303,10 +321,34 @@ pub(super) fn client_access(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> V
     let (primary, _) = behind(pgbouncer);
     let contract = lowering.client_access(meta, "postgres_pool", &meta.name.value, &SQL.into());
     let to = Node::str(primary.component.as_str());
+    let is_tls = lowering.site.encryption(&meta.name.value).is_used();
     vec![ClientAccess {
-        entry: contract.entry.with("to", to),
+        entry: contract
+            .entry
+            .with("to", to)
+            .with_some("tls", is_tls.then_some(true)),
         ..contract
     }]
+}
+
+/// Instances change alone, and each knows its plain clients.
+pub(super) fn encrypted(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Encrypted {
+    // Releases differ in their columns.
+    const PLAIN: &str = r#"NR == 1 { for (i = 1; i <= NF; i++) at[$i] = i; next }
+        $at["tls"] == "" && !seen[$at["addr"], $at["user"]]++ { print $at["addr"], "as", $at["user"], $at["application_name"] }"#;
+    let verified = ssl_parameters(&Transport::of(Encryption::Required), '&');
+    let instances = lowering.peers(&pgbouncer.meta.name.value, SQL).into_iter();
+    let asked = instances.map(|at| {
+        let console = format!("postgres://{STATS_USER}@{at}/pgbouncer?{verified}");
+        let script = format!(
+            "all=$(PGPASSWORD=$STATS_PASSWORD psql -XA -P footer=off '{console}' -c 'SHOW CLIENTS') && printf '%s\\n' \"$all\" | awk -F '|' '{PLAIN}'"
+        );
+        Order::new(&at.name, ["sh", "-c", &script])
+    });
+    Encrypted {
+        plain_clients: asked.collect(),
+        ..Encrypted::default()
+    }
 }
 
 /// The endpoints of the server for writes and for reads.
@@ -393,8 +435,8 @@ fn users(
         let secret = Text::from(Symbol::Secret(login.password.clone()));
         (login.user.clone(), variable, secret)
     });
-    let monitored = lowering.site.monitored;
-    let statistics = monitored.then(|| own(STATS_USER, "STATS_PASSWORD", "stats-password"));
+    let is_asked = pgbouncer.has_statistics(&lowering.site);
+    let statistics = is_asked.then(|| own(STATS_USER, "STATS_PASSWORD", "stats-password"));
     lookups
         .into_iter()
         .chain(logins)

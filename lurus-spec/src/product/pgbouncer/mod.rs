@@ -16,11 +16,11 @@ mod tests;
 
 use crate::component::{
     Account, Component, Declaration, Endpoint, EndpointRef, Group, Login, Lowering, Need, Reach,
-    Right, SecretDeclaration, Site, Survival, place, place_beside,
+    Right, SecretDeclaration, Site, Speaks, Survival, Transport, place, place_beside,
 };
 use crate::literal::{Duration, Name, Port, Size};
 use crate::model::{ComponentRef as _, Described as _, Meta, Setting};
-use crate::plan::{Ask, ClientAccess, Probe, Procedure, Rotation, Workload};
+use crate::plan::{Ask, ClientAccess, Encrypted, Probe, Procedure, Rotation, Workload};
 use crate::product::postgres::{PRIMARY, Postgres, PostgresRef, REPLICA, SQL, Scheme, SqlEndpoint};
 use crate::report::Origin;
 use crate::words::Words;
@@ -102,6 +102,9 @@ const MEMORY: Size = Size::mib(128);
 /// The memory for each client: about ten kilobytes, doubled.
 const FOR_CLIENT: Size = Size::of_bytes(20 * 1024);
 
+/// What TLS adds to that: the buffers and keys of OpenSSL.
+const FOR_TLS: Size = Size::of_bytes(64 * 1024);
+
 const METRICS: &str = "metrics";
 /// The endpoint of an instance's statistics.
 const CONSOLE: &str = "console";
@@ -136,9 +139,18 @@ impl PgBouncer {
     }
 
     /// The memory limit of an instance, unless the description sets one.
-    fn usual_memory(&self) -> Size {
+    fn usual_memory(&self, site: &Site<'_>) -> Size {
         let clients = self.max_clients_or_default().value;
-        MEMORY.max(FOR_CLIENT.saturating_mul(clients.into()))
+        let each = match site.encryption(&self.meta.name.value).is_served() {
+            true => FOR_CLIENT.saturating_add(FOR_TLS),
+            false => FOR_CLIENT,
+        };
+        MEMORY.max(each.saturating_mul(clients.into()))
+    }
+
+    /// Whether somebody reads its statistics: an exporter, or a rollout that looks for plain clients.
+    fn has_statistics(&self, site: &Site<'_>) -> bool {
+        site.monitored || site.encryption(&self.meta.name.value).is_served()
     }
 
     /// Whether it looks up passwords on the server. A managed service does not allow that.
@@ -163,7 +175,7 @@ impl Component for PgBouncer {
         let members = place(
             meta,
             site,
-            self.usual_memory(),
+            self.usual_memory(site),
             &[(SQL.into(), port, origin)],
         );
         let instances = Group {
@@ -186,6 +198,7 @@ impl Component for PgBouncer {
         let endpoints = ways.map(|(endpoint, behind)| Endpoint {
             connections: Some(self.max_clients_or_default().value),
             behind: Some(behind.clone()),
+            transport: Transport::of(site.encryption(name)),
             ..Endpoint::new(endpoint, "postgresql", name.clone(), SQL, Reach::Any)
         });
         let needs = pins.iter().map(|endpoint| Need {
@@ -222,6 +235,13 @@ impl Component for PgBouncer {
             ));
             declaration.in_data.insert(meta.secret("lookup-password"));
         }
+        if self.has_statistics(site) {
+            declaration.secrets.push(SecretDeclaration::new(
+                meta,
+                "stats-password",
+                Words::new("the user that sees statistics", "查看统计信息的用户"),
+            ));
+        }
         if site.monitored {
             let exporter = self.exporter();
             let (port, origin) = self.exporter_port_or_default().into_parts();
@@ -236,11 +256,6 @@ impl Component for PgBouncer {
                 }),
                 ..Group::new(exporter.clone(), members)
             });
-            declaration.secrets.push(SecretDeclaration::new(
-                meta,
-                "stats-password",
-                Words::new("the user that sees statistics", "查看统计信息的用户"),
-            ));
             declaration.needs.push(Need {
                 group: exporter.clone(),
                 endpoint: EndpointRef::new(&self.reference(), CONSOLE),
@@ -251,11 +266,20 @@ impl Component for PgBouncer {
                     user: STATS_USER.to_owned(),
                     password: meta.secret("stats-password"),
                 }),
+                transport: Transport::of(site.encryption(name)),
                 ..Endpoint::new(CONSOLE, "postgresql", name.clone(), SQL, Reach::Any)
             });
             observe::declare(name, &exporter, &mut declaration);
         }
         declaration
+    }
+
+    fn speaks(&self) -> Speaks {
+        Speaks::Tls
+    }
+
+    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
+        lower::encrypted(self, lowering)
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {

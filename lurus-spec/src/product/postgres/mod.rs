@@ -52,3 +52,4 @@ pub(super) fn rotated(pg: &PostgresRef, lowering: &Lowering<'_>) -> Option<rotat
         Scheme::Managed => None,
     }
 }
+pub(in crate::product) use common::tls::parameters as ssl_parameters;

@@ -2,13 +2,13 @@
 
 use serde::Serialize;
 
-use crate::component::{Lowering, TASK_MEMORY};
+use crate::component::{Lowering, TASK_MEMORY, Transport};
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Kind, Resources, Symbol, Text, Workload, checked,
 };
 use crate::product::postgres::citus::Citus;
 use crate::product::postgres::common::image::CITUS;
-use crate::product::postgres::common::{SQL, in_sql, observe as postgres};
+use crate::product::postgres::common::{SQL, in_sql, observe as postgres, tls};
 use crate::product::postgres::patroni::{Patroni, Servers, Share, lower};
 use crate::template;
 use crate::words::Words;
@@ -18,6 +18,8 @@ use crate::words::Words;
 pub(super) struct Finish {
     /// The number of tries, two seconds apart.
     pub(super) tries: u32,
+    /// How connections are protected, as parameters of a URL.
+    pub(super) transport: String,
     pub(super) role: String,
     pub(super) database: String,
     /// Who owns the database, if not the role of the applications.
@@ -101,6 +103,7 @@ fn finish(citus: &Citus, patroni: &Patroni, lowering: &Lowering<'_>) -> Workload
         include_str!("finish.sh.hbs"),
         &Finish {
             tries: TRIES,
+            transport: tls::parameters(&Transport::of(patroni.encryption(&lowering.site)), '&'),
             role: contents.role(),
             database: contents.databases().concat(),
             owner: owner.map(|owner| in_sql(owner.as_str()).into_owned()),

@@ -13,16 +13,16 @@ mod tests;
 
 use crate::component::{
     Component, Data, Declaration, Endpoint, EndpointRef, Group, GroupMember, Lowering, Need, Reach,
-    Site, place_on, place_task,
+    Site, Speaks, Transport, place_on, place_task,
 };
 use crate::literal::{Duration, Input, Name, Port, Size};
 use crate::model::{ChangeCosts, Described, HostRef, Meta, Refused, Setting, Upgrade};
-use crate::plan::{ClientAccess, Comparison, Procedure, Rotation, Workload};
+use crate::plan::{ClientAccess, Comparison, Encrypted, Procedure, Rotation, Workload};
 use crate::product::etcd::EtcdRef;
 use crate::product::postgres::common::image::CITUS;
 use crate::product::postgres::common::{
     Contents, ParameterName, Postgres, REST, SQL, Scheme, Server, ServerParameter, SqlDatabase,
-    SqlName, SqlUser, UPGRADE, archive, observe as postgres, refused, settings,
+    SqlName, SqlUser, UPGRADE, archive, observe as postgres, refused, settings, tls,
 };
 use crate::product::postgres::patroni::{self, EtcdAddress, Patroni, changes};
 use crate::report::Origin;
@@ -330,13 +330,11 @@ impl Component for Citus {
                 _ => vec![(REST, "http"), (SQL, "postgresql")],
             };
             for (port, protocol) in offered {
-                declaration.endpoints.push(Endpoint::new(
-                    self.endpoint(number, port).endpoint,
-                    protocol,
-                    group.clone(),
-                    port,
-                    Reach::Each,
-                ));
+                let name = self.endpoint(number, port).endpoint;
+                declaration.endpoints.push(Endpoint {
+                    transport: Transport::of(patroni.encryption(site)),
+                    ..Endpoint::new(name, protocol, group.clone(), port, Reach::Each)
+                });
             }
             let others = self.numbers().filter(|other| *other != number);
             let reached =
@@ -372,6 +370,15 @@ impl Component for Citus {
         Some(archive::data(
             self.numbers().map(|number| self.group(number)),
         ))
+    }
+
+    fn speaks(&self) -> Speaks {
+        Speaks::Tls
+    }
+
+    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
+        let groups: Vec<Name> = self.numbers().map(|number| self.group(number)).collect();
+        tls::encrypted(&groups, lowering)
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {

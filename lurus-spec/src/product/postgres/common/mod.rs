@@ -18,6 +18,7 @@ pub(in crate::product) mod rotation;
 pub(in crate::product) mod scripts;
 mod server;
 pub(in crate::product) mod settings;
+pub(in crate::product) mod tls;
 mod user;
 
 #[cfg(test)]
@@ -194,7 +195,8 @@ impl SqlEndpoint {
     /// [`SqlEndpoint::user`] names another one.
     ///
     /// It contains `sslmode=disable` if the server offers no TLS, because a driver that requires TLS by default would
-    /// not connect. If the server offers TLS, it contains `require` or `verify-full`.
+    /// not connect. With TLS, it contains `verify-full` and the file of the authority, or `require` for a managed service whose
+    /// certificate is not verified.
     #[track_caller]
     pub fn dsn(&self, database: impl Into<Input<SqlName>>) -> Value {
         let origin = Origin::caller();

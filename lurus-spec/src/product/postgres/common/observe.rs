@@ -6,11 +6,12 @@ use std::collections::BTreeMap;
 use crate::component::observe::{
     self, Alert, EXPORTED, Metrics, Panel, RuleGroup, Severity, Unit, exporter_resources,
 };
-use crate::component::{Group, Lowering, Site};
+use crate::component::{Group, Lowering, Site, Transport};
 use crate::literal::{Duration, Name, Port};
 use crate::model::{HostRef, Meta, Setting};
 use crate::plan::{Body, ConfigDir, ConfigFile, Cost, Health, Symbol, Text, Workload, checked};
 use crate::product::postgres::common::SQL;
+use crate::product::postgres::common::tls;
 use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
@@ -52,6 +53,7 @@ pub(in crate::product) fn exporter(
 ) -> Option<Workload> {
     let port = Symbol::OwnPort(EXPORTED.into());
     let server = Symbol::Beside(servers.clone(), SQL.into());
+    let transport = Transport::of(lowering.site.encryption(&meta.name.value));
     lowering.site.monitored.then(|| Workload {
         command: vec![Text::from(format!(
             "--web.listen-address={}:{port}",
@@ -60,7 +62,7 @@ pub(in crate::product) fn exporter(
         env: BTreeMap::from([
             (
                 checked("DATA_SOURCE_URI"),
-                format!("{server}/postgres?sslmode=disable").into(),
+                format!("{server}/postgres?{}", tls::parameters(&transport, '&')).into(),
             ),
             (checked("DATA_SOURCE_USER"), "monitor".into()),
             (

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::component::Lowering;
 use crate::literal::Name;
-use crate::plan::{Body, Comparison, ConfigFile, Cost, Symbol};
+use crate::plan::{Body, Comparison, ConfigFile, Cost, Symbol, Tls};
 use crate::product::postgres::common::server::{FOR_MONITORING, Lookup};
 use crate::product::postgres::common::{Contents, SqlDatabase, SqlUser, owners};
 use crate::template;
@@ -43,6 +43,8 @@ pub(in crate::product) enum Databases {
 pub(in crate::product) struct Member {
     pub(in crate::product) address: String,
     pub(in crate::product) rest: String,
+    /// The file of the authority, if members verify each other.
+    pub(in crate::product) authority: Option<&'static str>,
     pub(in crate::product) logins: Vec<RoleLogin>,
 }
 
@@ -85,7 +87,9 @@ pub(in crate::product) fn files(
     let logins = contents.logins(lowering).into_iter();
     let logins = logins.map(|(role, variable, _)| (role, variable.to_string()));
     let logins = members.chain(logins);
+    let state = lowering.site.encryption(&contents.meta.name.value);
     let member = Member {
+        authority: state.is_used().then_some(Tls::AUTHORITY),
         address: Symbol::OwnAddress.token(),
         rest: particulars.rest.clone().unwrap_or_default(),
         logins: logins

@@ -8,9 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use crate::component::{Endpoint, Login, Lowering, Reach, Right, SecretDeclaration};
+use crate::component::{
+    Endpoint, Login, Lowering, Reach, Right, SecretDeclaration, Site, Transport,
+};
 use crate::literal::{EnvName, Name, SecretName};
-use crate::model::{Meta, Setting};
+use crate::model::{Encryption, Meta, Setting};
 use crate::plan::{ClientAccess, Symbol, Text, checked};
 use crate::product::postgres::common::image::Base;
 use crate::product::postgres::common::name::as_part;
@@ -65,7 +67,7 @@ pub(in crate::product) struct Promises {
     pub(in crate::product) synchronous: bool,
     /// The command that prints Patroni's list of roles, run inside the member with this name. `None` if each member
     /// knows only its own role.
-    pub(in crate::product) status: Option<fn(&Name) -> Vec<String>>,
+    pub(in crate::product) status: Option<fn(&Name, Encryption) -> Vec<String>>,
 }
 
 /// The command that runs a statement as the administrator, inside a member.
@@ -187,7 +189,7 @@ impl Contents<'_> {
     }
 
     /// The database endpoints of a group with a port called [`SQL`]. `connections` is the limit for each member.
-    pub(in crate::product) fn endpoints(&self, connections: u32) -> [Endpoint; 3] {
+    pub(in crate::product) fn endpoints(&self, connections: u32, site: &Site<'_>) -> [Endpoint; 3] {
         let login = |user: &SqlName| Login {
             user: user.to_string(),
             password: self.password(user),
@@ -206,6 +208,7 @@ impl Contents<'_> {
             logins: self.others().map(|user| login(&user.name)).collect(),
             limits: limits.clone(),
             connections: Some(connections),
+            transport: Transport::of(site.encryption(&self.meta.name.value)),
             inside: self.databases(),
             open_ended: self.users.iter().any(|set| set.value.creates_databases),
             ..Endpoint::new(name, "postgresql", self.meta.name.value.clone(), SQL, reach)
@@ -363,6 +366,7 @@ impl Contents<'_> {
         promises: Promises,
     ) -> Option<ClientAccess> {
         let name = &self.meta.name.value;
+        let state = lowering.site.encryption(name);
         let outside = |endpoint| {
             let (group, port) = lowering.entry(&endpoint)?;
             let access = lowering.client_access(self.meta, "postgres", group, port);
@@ -372,7 +376,9 @@ impl Contents<'_> {
         let database = self.used_by(&self.role).into_iter().next()?;
         let (servers, _) = lowering.endpoint(&postgres.members())?.group()?;
         let members = lowering.members(servers).iter().map(|member| {
-            let status = promises.status.map(|status| seq(status(&member.name)));
+            let status = promises
+                .status
+                .map(|status| seq(status(&member.name, state)));
             map([("service", Node::str(member.name.as_str()))]).with_some("status", status)
         });
         let users = self.others().map(|user| {
@@ -399,6 +405,7 @@ impl Contents<'_> {
             )
             .with("database", database)
             .with_filled("users", seq(users))
+            .with_some("tls", state.is_used().then_some(true))
             .with("synchronous", promises.synchronous)
             .with("sql", seq(SQL_INSIDE)),
         })

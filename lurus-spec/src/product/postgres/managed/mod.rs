@@ -131,7 +131,7 @@ impl ManagedPostgres {
 }
 
 impl Component for ManagedPostgres {
-    fn declare(&self, _site: &Site<'_>) -> Declaration {
+    fn declare(&self, site: &Site<'_>) -> Declaration {
         let meta = &self.meta;
         let connections = self.max_connections_or_default().value;
         let free = connections.saturating_sub(FOR_MONITORING);
@@ -141,7 +141,7 @@ impl Component for ManagedPostgres {
         let contents = self.contents();
         let others = contents.others().map(|user| &user.name);
         let roles = others.chain([&contents.role]);
-        let endpoints = contents.endpoints(free).into_iter();
+        let endpoints = contents.endpoints(free, site).into_iter();
         let endpoints = endpoints.filter_map(|of_members| {
             let remote = match (of_members.name.as_ref(), &reads) {
                 (REPLICA, Some(reads)) => reads,

@@ -94,7 +94,7 @@ fn mistakes(plan: &Plan, workload: &Workload, texts: &[&str]) -> Vec<String> {
     mistakes.extend(open.map(|line| format!("admits everyone as `{}`", line.role)));
     for (databases, role) in [("all", "postgres"), ("replication", "replicator")] {
         let own = |line: &Line<'_>| {
-            line.kind == "host"
+            matches!(line.kind, "host" | "hostssl")
                 && line.databases == databases
                 && line.role == role
                 && line.own_host()

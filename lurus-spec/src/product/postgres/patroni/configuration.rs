@@ -2,12 +2,12 @@
 //!
 //! In: a group of members with their settings. Out: the file as a tree, whose section `bootstrap` has what all members share.
 
-use crate::component::{Lowering, Site};
+use crate::component::{Lowering, Site, Transport};
 use crate::literal::{Cidr, Duration, Name, Size};
-use crate::model::Setting;
-use crate::plan::Symbol;
+use crate::model::{Encryption, Setting};
+use crate::plan::{Symbol, Tls};
 use crate::product::postgres::common::image::installed;
-use crate::product::postgres::common::{REST, SQL, archive, settings};
+use crate::product::postgres::common::{REST, SQL, archive, settings, tls};
 use crate::product::postgres::patroni::{Patroni, Servers, major, slots};
 use crate::yaml::{Node, map, seq};
 
@@ -56,6 +56,26 @@ pub(super) fn configuration(
     let mut allowed = vec!["127.0.0.1/32".to_owned()];
     let sources = servers.node_sources(REST, lowering);
     allowed.extend(sources.iter().map(Cidr::to_string));
+    let state = patroni.encryption(&lowering.site);
+    let of_store = patroni.encryption_of_store(&lowering.site);
+    let used = |value: &'static str| state.is_used().then_some(value);
+    // After the first contact, Patroni uses the addresses that etcd names, so it trusts the authority a step before it is told to.
+    let store = store.map(|hosts| {
+        map([("hosts", seq(hosts))])
+            .with_some("protocol", of_store.is_used().then_some("https"))
+            .with_some("cacert", of_store.is_served().then_some(Tls::AUTHORITY))
+    });
+    // Without a certificate of its own, a member does not verify that of another.
+    let as_client = map([
+        ("cacert", Tls::AUTHORITY),
+        ("certfile", Tls::CHAIN),
+        ("keyfile", Tls::KEY),
+    ]);
+    let verifying = |name| {
+        user(name)
+            .with_some("sslmode", used("verify-full"))
+            .with_some("sslrootcert", used(Tls::AUTHORITY))
+    };
     let configuration = map([("scope", scope(patroni, lowering.site.cluster))])
         // It would override the `namespace` in the platform's section.
         .with_some("namespace", platform.is_none().then_some(folder))
@@ -67,9 +87,12 @@ pub(super) fn configuration(
                 ("connect_address", own(&Symbol::OwnAddress, REST).into()),
                 ("authentication", user("patroni")),
                 ("allowlist", seq(allowed)),
-            ]),
+            ])
+            .with_some("certfile", used(Tls::CHAIN))
+            .with_some("keyfile", used(Tls::KEY)),
         )
-        .with_some("etcd3", store.map(|hosts| map([("hosts", seq(hosts))])));
+        .with_some("ctl", state.is_served().then_some(as_client))
+        .with_some("etcd3", store);
     let configuration = match platform {
         Some((store, told)) => configuration.with(store, told),
         None => configuration,
@@ -96,12 +119,14 @@ pub(super) fn configuration(
             .with("pgpass", "/tmp/pgpass")
             // Without a password: whoever changed that of the administrator would be left without a primary.
             .with("use_unix_socket", true)
+            // It would ask for `localhost`, which is not in the certificate.
+            .with_some("use_unix_socket_repl", state.is_used().then_some(true))
             .with(
                 "authentication",
                 map([
-                    ("superuser", user("postgres")),
-                    ("replication", user("replicator")),
-                    ("rewind", user("rewind")),
+                    ("superuser", verifying("postgres")),
+                    ("replication", verifying("replicator")),
+                    ("rewind", verifying("rewind")),
                 ]),
             )
             .with(
@@ -148,6 +173,11 @@ pub(super) fn platform(
 /// A member's own address with one of its ports.
 pub(super) fn own(address: &Symbol, port: &'static str) -> String {
     format!("{address}:{}", Symbol::OwnPort(port.into()))
+}
+
+/// The scheme of the REST API, which serves only one.
+pub(super) fn scheme(state: Encryption) -> &'static str {
+    if state.is_used() { "https" } else { "http" }
 }
 
 /// The directory of PostgreSQL's programs in an image that is built on the official one. Any other image sets `PATH`.
@@ -253,8 +283,10 @@ pub(super) fn bootstrap(servers: &Servers<'_>, site: &Site<'_>) -> Node {
 
 fn parameters(servers: &Servers<'_>, site: &Site<'_>) -> Node {
     let Servers { patroni, group, .. } = *servers;
-    // Members have no certificates, and Citus demands encryption by default.
-    let plain = servers.share.as_ref().map(|_| "sslmode=disable");
+    let state = patroni.encryption(site);
+    // By default, Citus demands encryption and verifies nothing.
+    let between = servers.share.as_ref();
+    let between = between.map(|_| tls::parameters(&Transport::of(state), ' '));
     let limits = patroni.limits();
     let memory = limits.memory.bytes();
     let parameters = map([
@@ -282,12 +314,14 @@ fn parameters(servers: &Servers<'_>, site: &Site<'_>) -> Node {
         // Patroni finds the socket here.
         ("unix_socket_directories", Node::str("/var/run/postgresql")),
     ])
-    .with_some("citus.node_conninfo", plain);
+    .with_some("citus.node_conninfo", between);
     let needed = settings::for_extensions(&patroni.databases, &patroni.parameters).into_iter();
     let parameters = needed.fold(parameters, |parameters, (name, value)| {
         parameters.with(name, value)
     });
     let parameters = settings::chosen(parameters, &patroni.parameters, false);
+    let served = tls::settings(state).into_iter();
+    let parameters = served.fold(parameters, |all, (name, value)| all.with(name, value));
     let archive = archive::settings(&patroni.meta, site, group).into_iter();
     archive.fold(parameters, |parameters, (name, value)| {
         parameters.with(name, value)
@@ -307,6 +341,10 @@ fn access(servers: &Servers<'_>, lowering: &Lowering<'_>) -> Vec<String> {
         "host all postgres samehost scram-sha-256".to_owned(),
         "host replication replicator samehost scram-sha-256".to_owned(),
     ];
+    let state = patroni.encryption(&lowering.site);
+    if state.is_used() {
+        lines.push("local replication replicator scram-sha-256".to_owned());
+    }
     for source in lowering.peer_sources(group, SQL) {
         lines.push(format!(
             "host replication replicator {source} scram-sha-256"
@@ -335,7 +373,8 @@ fn access(servers: &Servers<'_>, lowering: &Lowering<'_>) -> Vec<String> {
             lines.push(line);
         }
     }
-    lines
+    let lines = lines.into_iter();
+    lines.map(|line| tls::admitted(state, line)).collect()
 }
 
 fn int(number: u64) -> Node {

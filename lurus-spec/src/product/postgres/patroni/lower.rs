@@ -4,18 +4,18 @@ use std::collections::BTreeMap;
 
 use crate::component::Lowering;
 use crate::literal::{Duration, EnvName, Size};
-use crate::model::Described as _;
+use crate::model::{Described as _, Encryption};
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Cost, Election, Health, KeyCost, MemberSteps,
-    Resizing, Resources, Stop, Symbol, Text, Workload, checked,
+    Resizing, Resources, Stop, Symbol, Text, Tls, Workload, checked,
 };
 use crate::product::postgres::common::image::{POSTGRES, recipe};
 use crate::product::postgres::common::scripts::{self, Databases, Particulars};
 use crate::product::postgres::common::{
-    Contents, Postgres as _, Promises, REST, archive, observe as postgres, owners,
+    Contents, Postgres as _, Promises, REST, archive, observe as postgres, owners, tls,
 };
 use crate::product::postgres::patroni::configuration::{
-    FILE, MOUNT, PATH, bootstrap, configuration, lock, own, platform, scope,
+    FILE, MOUNT, PATH, bootstrap, configuration, lock, own, platform, scheme, scope,
 };
 use crate::product::postgres::patroni::{Patroni, Servers, cost, major};
 use crate::product::probe;
@@ -37,9 +37,26 @@ pub(super) fn lower(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Workload>
 }
 
 /// The command that asks a member about itself.
-fn asked(what: &str) -> Vec<Text> {
-    let page = format!("http://{}/{what}", own(&Symbol::OwnAddress, REST));
-    let words = ["curl", "-fsS", "-o", "/dev/null", "--max-time", "4", &page];
+fn asked(state: Encryption, what: &str) -> [String; 7] {
+    let page = format!("{}/{what}", rest(state));
+    ["curl", "-fsS", "-o", "/dev/null", "--max-time", "4", &page].map(str::to_owned)
+}
+
+/// The REST API of the member itself.
+fn rest(state: Encryption) -> String {
+    format!("{}://{}", scheme(state), own(&Symbol::OwnAddress, REST))
+}
+
+/// The command that succeeds in the leader. It is asked before a change, when it may still have the scheme of the other state.
+fn leads(state: Encryption) -> Vec<Text> {
+    let words = match state {
+        Encryption::Off | Encryption::Required => asked(state, "leader").to_vec(),
+        Encryption::Offered | Encryption::Accepted => {
+            let both = [Encryption::Accepted, Encryption::Offered];
+            let both = both.map(|state| asked(state, "leader").join(" "));
+            vec!["sh".to_owned(), "-c".to_owned(), both.join(" || ")]
+        }
+    };
     words.into_iter().map(Text::from).collect()
 }
 
@@ -66,6 +83,8 @@ pub(in crate::product) fn members(
     let configuration = configuration(servers, bootstrap, platform, lowering);
     let configuration = ConfigFile::new(FILE, Body::yaml(configuration), Cost::signal("HUP"));
     let pause = patroni.loop_wait_or_default().value;
+    let state = patroni.encryption(&lowering.site);
+    let of_store = patroni.encryption_of_store(&lowering.site);
     let members = Workload {
         build: recipe(servers.base, &lowering.site).filter(|_| meta.image.is_none()),
         user: Some("postgres".to_owned()),
@@ -88,7 +107,9 @@ pub(in crate::product) fn members(
         // Each loop, the primary looks for a member that can confirm its commits. Until it has one, no member may take
         // over from it.
         settles: Duration::secs(pause.as_secs().saturating_mul(3)),
-        leads: Some(asked("leader")),
+        leads: Some(leads(state)),
+        // Patroni reads the authority for each connection.
+        tls: of_store.is_served().then(|| Tls::client(Cost::Nothing)),
         // The mount must be exactly here. The image declares a volume at this path, so an anonymous volume would hide a
         // mount above it. The data is in a directory below, because Patroni renames that directory when a bootstrap
         // fails.
@@ -98,7 +119,10 @@ pub(in crate::product) fn members(
             None => "data",
         })],
         // Checks only that the member is alive. The entry point in front checks its role.
-        health: Some(Health::command(asked("liveness"), Duration::secs(60))),
+        health: Some(Health::command(
+            asked(state, "liveness"),
+            Duration::secs(60),
+        )),
         stop: Stop {
             signal: None,
             grace: Duration::secs(120),
@@ -133,7 +157,7 @@ pub(in crate::product) fn members(
             },
         )
     };
-    archive::archived(members, meta, lowering)
+    archive::archived(tls::served(members, lowering), meta, lowering)
 }
 
 /// The roles with which members log in to each other, with the variables of their passwords.
@@ -153,7 +177,7 @@ fn kept(
     let settings = bootstrap.get("dcs").cloned();
     let edit = cost::edit(servers.share.as_ref());
     let particulars = Particulars {
-        rest: Some(format!("http://{}", own(&Symbol::OwnAddress, REST))),
+        rest: Some(rest(servers.patroni.encryption(&lowering.site))),
         members: &OF_MEMBERS,
         settings: settings.map(|settings| (settings, edit)),
         databases: databases(servers),
@@ -179,6 +203,9 @@ fn env(
 ) -> BTreeMap<EnvName, Text> {
     let mut env = contents.env(servers.group, lowering);
     env.extend(servers.patroni.variables());
+    if servers.patroni.encryption(&lowering.site).is_served() {
+        env.insert(checked("CURL_CA_BUNDLE"), Tls::AUTHORITY.into());
+    }
     env
 }
 
@@ -210,12 +237,12 @@ pub(in crate::product) fn client_access(
 ) -> Vec<ClientAccess> {
     let promises = Promises {
         synchronous: patroni.is_synchronous(),
-        status: Some(|member| {
+        status: Some(|member, state| {
             let rest = Symbol::Inside(member.clone(), REST.into());
             vec![
                 "curl".to_owned(),
                 "-fsS".to_owned(),
-                format!("http://{rest}/cluster"),
+                format!("{}://{rest}/cluster", scheme(state)),
             ]
         }),
     };

@@ -22,12 +22,13 @@ mod tests;
 use crate::component::observe::Dashboard;
 use crate::component::{
     Component, Data, Declaration, Endpoint, EndpointRef, Group, GroupMember, Leftover, Lowering,
-    Need, Reach, Site, Survival, place,
+    Need, Reach, Site, Speaks, Survival, Transport, place,
 };
 use crate::literal::{Duration, Input, Name, Port, Size};
-use crate::model::{ChangeCosts, Described, Meta, Refused, Setting, Upgrade, accept};
+use crate::model::{ChangeCosts, Described, Encryption, Meta, Refused, Setting, Upgrade, accept};
 use crate::plan::{
-    ClientAccess, Comparison, PlatformService, PortName, Procedure, RoleHolder, Rotation, Workload,
+    ClientAccess, Comparison, Encrypted, PlatformService, PortName, Procedure, RoleHolder,
+    Rotation, Workload,
 };
 use crate::product::etcd::EtcdRef;
 use crate::product::postgres::common::image::POSTGRES;
@@ -35,7 +36,7 @@ use crate::product::postgres::common::leftover::LEFTOVERS;
 use crate::product::postgres::common::{
     Contents, Limits, PRIMARY, ParameterName, Postgres, REPLICA, REST, SQL, Scheme, Server,
     ServerParameter, SqlDatabase, SqlName, SqlUser, archive, observe as postgres, refused,
-    settings,
+    settings, tls,
 };
 use crate::product::postgres::patroni::configuration::{FOLLOWS, scope};
 use crate::product::postgres::patroni::slots::{LogicalSlot, SlotName};
@@ -213,6 +214,19 @@ impl Patroni {
         stores.any(|set| site.left_to_platform(set.value.name()) == Some(PlatformService::Election))
     }
 
+    pub(super) fn encryption(&self, site: &Site<'_>) -> Encryption {
+        site.encryption(&self.meta.name.value)
+    }
+
+    /// How far the etcd of the cluster is encrypted, if members elect there.
+    fn encryption_of_store(&self, site: &Site<'_>) -> Encryption {
+        let store = self
+            .etcd
+            .as_ref()
+            .filter(|_| !self.elects_by_platform(site));
+        store.map_or(Encryption::Off, |set| site.encryption(set.value.name()))
+    }
+
     /// The name of the election store, in texts for people.
     fn store(&self, site: &Site<'_>) -> String {
         match &self.etcd {
@@ -225,7 +239,7 @@ impl Patroni {
     /// The database endpoints of the members that compete for this lock.
     pub(super) fn endpoints(&self, lock: &str, site: &Site<'_>) -> [Endpoint; 3] {
         let by_platform = self.elects_by_platform(site);
-        let endpoints = self.contents().endpoints(self.limits().free);
+        let endpoints = self.contents().endpoints(self.limits().free, site);
         endpoints.map(|endpoint| {
             let held = match &*endpoint.name {
                 PRIMARY => Some(RoleHolder::Lock(lock.to_owned())),
@@ -299,6 +313,7 @@ impl Patroni {
         // They vote in the store, not among themselves.
         let members = Group {
             peer_ports: vec![SQL.into(), REST.into()],
+            tls_ports: Vec::from_iter(self.encryption(site).is_used().then(|| REST.into())),
             flushes: true,
             ready: Some(probe(REST, "/readiness")),
             ..Group::new(group.clone(), members)
@@ -342,7 +357,10 @@ impl Component for Patroni {
             endpoints: self
                 .endpoints(&scope(self, site.cluster), site)
                 .into_iter()
-                .chain([Endpoint::new(REST, "http", name.clone(), REST, Reach::Each)])
+                .chain([Endpoint {
+                    transport: Transport::of(self.encryption(site)),
+                    ..Endpoint::new(REST, "http", name.clone(), REST, Reach::Each)
+                }])
                 .collect(),
             secrets: self.secrets().collect(),
             in_data: self.secrets_in_data(),
@@ -375,6 +393,14 @@ impl Component for Patroni {
 
     fn change_costs(&self) -> ChangeCosts {
         settings::change_cost
+    }
+
+    fn speaks(&self) -> Speaks {
+        Speaks::Tls
+    }
+
+    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
+        tls::encrypted(std::slice::from_ref(&self.meta.name.value), lowering)
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {

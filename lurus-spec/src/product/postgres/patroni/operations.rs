@@ -25,6 +25,7 @@ pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Proc
     let is_synchronous = patroni.is_synchronous();
     let data = json!({
         "members": members,
+        "scheme": configuration::scheme(patroni.encryption(&lowering.site)),
         "first": first,
         "other": others.first(),
         "further": others.get(1..).unwrap_or_default(),

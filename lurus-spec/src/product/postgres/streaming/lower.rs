@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::component::{Endpoint, Lowering};
+use crate::component::{Endpoint, Lowering, Transport};
 use crate::literal::{Duration, Size};
 use crate::model::Described as _;
 use crate::plan::{
@@ -10,7 +10,9 @@ use crate::plan::{
 };
 use crate::product::postgres::common::image::{POSTGRES, recipe};
 use crate::product::postgres::common::scripts::{self, Databases, Particulars};
-use crate::product::postgres::common::{Postgres as _, SQL, archive, observe, owners, settings};
+use crate::product::postgres::common::{
+    Postgres as _, SQL, archive, observe, owners, settings, tls,
+};
 use crate::product::postgres::streaming::Streaming;
 use crate::template;
 use crate::words::Words;
@@ -44,6 +46,8 @@ pub(super) struct Start {
     /// Its address and port.
     pub(super) host: String,
     pub(super) port: u16,
+    /// The parameters with which it is verified, if it is.
+    pub(super) verified: Option<String>,
 }
 
 /// Where the configuration is mounted.
@@ -71,26 +75,32 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
     let mut peers = lowering.peers(name, SQL).into_iter();
     let primary = peers.find(|peer| Some(&peer.name) == holder);
     let primary = primary.expect("a checked component has a primary");
+    let state = lowering.site.encryption(name);
+    let admitted = |line| tls::admitted(state, line);
     let mut lines = Vec::new();
     for source in lowering.peer_sources(name, SQL) {
-        lines.push(format!(
+        lines.push(admitted(format!(
             "host replication replicator {source} scram-sha-256"
-        ));
+        )));
         // A standby checks there whether its replication slot was given up.
-        lines.push(format!("host postgres replicator {source} scram-sha-256"));
+        lines.push(admitted(format!(
+            "host postgres replicator {source} scram-sha-256"
+        )));
     }
     for source in lowering.client_sources(name, SQL) {
         // A load balancer connects as this user to the database of the same name, which does not exist. Being asked for a
-        // password is enough to show that clients are accepted.
+        // password is enough to show that clients are accepted. It cannot speak TLS, and sends no password.
         lines.push(format!("host monitor monitor {source} scram-sha-256"));
     }
-    lines.extend(contents.access(name, lowering));
+    lines.extend(contents.access(name, lowering).into_iter().map(admitted));
     let list = template::render(
         "pg_hba.conf",
         include_str!("pg_hba.conf.hbs"),
         &AccessList { lines },
     );
     let archive = archive::settings(meta, &lowering.site, name);
+    let served = tls::settings(state).into_iter();
+    let served = served.map(|(name, value)| settings::line(name, value));
     let configuration = template::render(
         "postgresql.conf",
         include_str!("postgresql.conf.hbs"),
@@ -100,7 +110,7 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
             max_connections: limits.connections.value,
             shared_buffers: format!("{}MB", limits.cache.value.bytes() / Size::mib(1).bytes()),
             senders: meta.hosts().len().saturating_add(2).max(10),
-            chosen: chosen(streaming),
+            chosen: chosen(streaming).into_iter().chain(served).collect(),
             archived: !archive.is_empty(),
         },
     );
@@ -111,6 +121,7 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
             primary: primary.name.to_string(),
             host: primary.address,
             port: primary.port,
+            verified: (state.is_used()).then(|| tls::parameters(&Transport::of(state), ' ')),
         },
     );
     let file = |name: &'static str, text: String, cost| {
@@ -210,6 +221,6 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
     };
     members.config[0].files.extend(reloaded);
     members.config[0].files.extend(kept);
-    let members = archive::archived(members, meta, lowering);
+    let members = archive::archived(tls::served(members, lowering), meta, lowering);
     [members].into_iter().chain(exporter).collect()
 }

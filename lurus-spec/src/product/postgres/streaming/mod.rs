@@ -15,12 +15,13 @@ mod tests;
 use crate::component::observe::Dashboard;
 use crate::component::{
     Component, Data, Declaration, Endpoint, EndpointRef, Group, GroupMember, Leftover, Lowering,
-    Need, SecretDeclaration, Site, Survival, place,
+    Need, SecretDeclaration, Site, Speaks, Survival, place,
 };
 use crate::literal::{Input, Name, Port};
 use crate::model::{Described as _, HostRef, Meta, Refused, Setting, Upgrade};
 use crate::plan::{
-    Ask, ClientAccess, Comparison, PortName, Probe, Procedure, RoleHolder, Rotation, Workload,
+    Ask, ClientAccess, Comparison, Encrypted, PortName, Probe, Procedure, RoleHolder, Rotation,
+    Workload,
 };
 use crate::product::postgres::common::extensions::{self, Source};
 use crate::product::postgres::common::image::POSTGRES;
@@ -28,7 +29,7 @@ use crate::product::postgres::common::leftover::LEFTOVERS;
 use crate::product::postgres::common::{
     Contents, Limits, PRIMARY, ParameterName, Postgres, Promises, REPLICA, SQL, Scheme, Server,
     ServerParameter, SqlDatabase, SqlName, SqlUser, UPGRADE, archive, observe as postgres, refused,
-    settings,
+    settings, tls,
 };
 use crate::report::Origin;
 use crate::words::Words;
@@ -168,7 +169,7 @@ impl Component for Streaming {
         let ports: Vec<(PortName, Port, Origin)> = ports.collect();
         let members = place(meta, site, limits.memory, &ports);
         let holder = self.holder(&members).map(|member| member.name.clone());
-        let endpoints = self.contents().endpoints(limits.free);
+        let endpoints = self.contents().endpoints(limits.free, site);
         let endpoints = endpoints.map(|endpoint| Endpoint {
             held: match &*endpoint.name {
                 PRIMARY => holder.clone().map(RoleHolder::By),
@@ -239,6 +240,14 @@ impl Component for Streaming {
 
     fn data(&self, _site: &Site<'_>) -> Option<Data> {
         Some(archive::data([self.meta.name.value.clone()]))
+    }
+
+    fn speaks(&self) -> Speaks {
+        Speaks::Tls
+    }
+
+    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
+        tls::encrypted(std::slice::from_ref(&self.meta.name.value), lowering)
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {

@@ -1,0 +1,58 @@
+//! TLS of etcd. Clients of both kinds share a port; members have one for each kind, and keep in their data which one they use.
+
+use crate::component::Lowering;
+use crate::model::Encryption;
+use crate::plan::{Encrypted, Lookup, Order};
+use crate::product::etcd::{CLIENT, Etcd, PEER, PEER_TLS};
+
+/// The scheme that clients and members use in this state.
+pub(super) fn scheme(state: Encryption) -> &'static str {
+    if state.is_used() { "https" } else { "http" }
+}
+
+/// The port at which members reach each other in this state.
+pub(super) fn peer_port(state: Encryption) -> &'static str {
+    if state.is_used() { PEER_TLS } else { PEER }
+}
+
+/// The schemes that a member serves in this state, each with its port for other members.
+pub(super) fn served(state: Encryption) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let plain = state.allows_plain().then_some(("http", PEER));
+    let tls = state.is_served().then_some(("https", PEER_TLS));
+    plain.into_iter().chain(tls)
+}
+
+/// Between the two states in which members listen on both ports, the cluster is told which one to use.
+pub(super) fn encrypted(etcd: &Etcd, lowering: &Lowering<'_>) -> Encrypted {
+    let name = &etcd.meta.name.value;
+    let state = lowering.site.encryption(name);
+    let peers = lowering.peers(name, peer_port(state));
+    let members = lowering.peers(name, CLIENT).into_iter().zip(peers);
+    let orders = members.map(|(client, peer)| {
+        let endpoints = format!("--endpoints=https://{client}");
+        let urls = format!("--peer-urls={}://{peer}", scheme(state));
+        let update = [
+            "etcdctl",
+            &endpoints,
+            "member",
+            "update",
+            Order::FOUND,
+            &urls,
+        ];
+        let list = ["etcdctl", &endpoints, "member", "list"];
+        Order {
+            lookup: Some(Lookup {
+                command: list.map(str::to_owned).to_vec(),
+                line: format!("([0-9a-f]+), started, {}, .*", peer.name),
+            }),
+            ..Order::new(&peer.name, update)
+        }
+    });
+    let mut encrypted = Encrypted::default();
+    match state {
+        Encryption::Accepted => encrypted.rising = orders.collect(),
+        Encryption::Offered => encrypted.falling = orders.collect(),
+        Encryption::Off | Encryption::Required => {}
+    }
+    encrypted
+}

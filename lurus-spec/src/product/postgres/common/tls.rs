@@ -1,0 +1,70 @@
+//! TLS of the servers, for every scheme. PostgreSQL serves both kinds on one port, and its access list refuses plain connections.
+
+use crate::component::{Lowering, Transport};
+use crate::literal::Name;
+use crate::model::Encryption;
+use crate::plan::{Body, ConfigFile, Cost, Encrypted, Order, Text, Tls, Workload};
+
+/// The script that copies the certificate, and then runs a command.
+const SCRIPT: &str = "tls.sh";
+
+/// Who is connected over the network without TLS.
+const PLAIN: &str = "SELECT DISTINCT format('%s as %s %s', host(client_addr), usename, application_name) \
+                     FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE NOT ssl AND client_addr IS NOT NULL";
+
+/// The parameters of a server in this state.
+pub(in crate::product) fn settings(state: Encryption) -> Vec<(&'static str, &'static str)> {
+    let all = [
+        ("ssl", "on"),
+        ("ssl_cert_file", "/tmp/tls/tls.crt"),
+        ("ssl_key_file", "/tmp/tls/tls.key"),
+    ];
+    all.into_iter().filter(|_| state.is_served()).collect()
+}
+
+/// How a client protects its connection, as parameters of libpq with `between` between them.
+pub(in crate::product) fn parameters(transport: &Transport, between: char) -> String {
+    match transport.is_of_cluster() {
+        true => format!("sslmode=verify-full{between}sslrootcert={}", Tls::AUTHORITY),
+        false => "sslmode=disable".to_owned(),
+    }
+}
+
+/// A line of the access list, as it is in this state.
+pub(in crate::product) fn admitted(state: Encryption, line: String) -> String {
+    match line.strip_prefix("host ") {
+        Some(rest) if !state.allows_plain() => format!("hostssl {rest}"),
+        Some(_) | None => line,
+    }
+}
+
+/// The servers with their certificates. The first folder of their files gets the script.
+pub(in crate::product) fn served(mut servers: Workload, lowering: &Lowering<'_>) -> Workload {
+    if !lowering.site.encryption(&servers.component).is_served() {
+        return servers;
+    }
+    let folder = &mut servers.config[0];
+    let script = format!("{}/{SCRIPT}", folder.mount);
+    let body = Body::Lines(include_str!("files/tls.sh").into());
+    folder
+        .files
+        .push(ConfigFile::new(SCRIPT, body, Cost::Nothing));
+    let renewal = Cost::Reload(format!("sh {script} sh -c 'kill -HUP 1'"));
+    servers.tls = lowering.certified(&servers.name, renewal, Cost::signal("HUP"));
+    if let Some(serves) = servers.tls.as_mut().and_then(|tls| tls.serves.as_mut()) {
+        // HAProxy cannot compare addresses with a certificate, so its checks ask for this name.
+        serves.names.push(servers.name.to_string());
+    }
+    servers.command.splice(..0, ["sh", &script].map(Text::from));
+    servers
+}
+
+/// Members change alone, and each of these groups knows its plain clients.
+pub(in crate::product) fn encrypted(groups: &[Name], lowering: &Lowering<'_>) -> Encrypted {
+    let members = groups.iter().flat_map(|group| lowering.members(group));
+    let ask = ["psql", "-XAt", "-d", "postgres", "-c", PLAIN];
+    Encrypted {
+        plain_clients: members.map(|one| Order::new(&one.name, ask)).collect(),
+        ..Encrypted::default()
+    }
+}
