@@ -23,6 +23,7 @@ mod referred;
 mod shell;
 #[cfg(test)]
 mod tests;
+mod tls;
 mod written;
 
 use std::borrow::Cow;
@@ -36,6 +37,7 @@ use crate::words::Words;
 
 pub use crate::former::targets::*;
 pub use kept::Kept;
+pub use tls::{Holder, Names, holders};
 
 /// A platform that can run a plan: its properties, and how it writes the files.
 pub trait Target: Platform {
@@ -68,6 +70,9 @@ pub trait Target: Platform {
 
     /// Which copies of the secrets of a cluster it reads.
     fn secrets(&self) -> SecretCopies;
+
+    /// Every host name and address by which it reaches each member, for certificates.
+    fn names<'p>(&self, plan: &'p Plan) -> Names<'p>;
 
     /// How far the versions of its own images may change in one step.
     fn upgrades(&self) -> &'static [Upgrade] {

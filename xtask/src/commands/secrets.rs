@@ -13,6 +13,7 @@ mod keep;
 pub(crate) mod provided;
 mod rotate;
 mod store;
+pub(crate) mod tls;
 mod value;
 
 use std::collections::BTreeMap;
@@ -186,7 +187,8 @@ pub(crate) fn unfinished(
     let path = workspace.generated.join(compiled.name.as_str());
     let text = file::read(&path.join(".env"))?.unwrap_or_default();
     let olds = store::olds(&text).into_iter();
-    Ok(olds.map(|(name, old)| (name, old.command)).collect())
+    let olds = olds.map(|(name, old)| (name, old.command));
+    Ok(olds.chain(tls::unfinished(workspace, compiled)?).collect())
 }
 
 /// How to handle a secret that others issue, as long as its value is not entered.

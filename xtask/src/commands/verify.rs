@@ -20,7 +20,7 @@ use walkdir::WalkDir;
 use self::judge::{Case, cases};
 use self::place::{Places, Source};
 use self::service::Project;
-use crate::commands::secrets::provided;
+use crate::commands::secrets::tls;
 use crate::outcome::{Failure, Verdict};
 use crate::terminal::{ERROR, GOOD, HEADING, WARNING, count, eprint, print};
 use crate::workspace::Workspace;
@@ -99,7 +99,7 @@ fn stand_in(projects: &mut [Project], scratch: &Utf8Path) -> Result<(), Failure>
         if !made.exists() {
             fs::create_dir(&made)?;
             // If this fails, the check of a program that needs the certificate fails too.
-            if let Err(Failure::Machine(why)) = provided::make(&made, &["example.com"]) {
+            if let Err(Failure::Machine(why)) = tls::make(&made) {
                 eprint(&format!("{WARNING}warning:{WARNING:#} {why}\n"));
             }
         }

@@ -26,7 +26,8 @@ use crate::literal::{Cidr, HostName, Name};
 use crate::model::{Identity, Inventory, TargetFeature};
 use crate::plan::{Act, Index, Member, Plan, Platform, Symbol};
 use crate::targets::compose::{self, command};
-use crate::targets::{BookStep, Kept, SecretCopies, Target, each, shell};
+use crate::targets::tls::floating;
+use crate::targets::{BookStep, Kept, Names, SecretCopies, Target, each, shell};
 use crate::words::Words;
 
 pub use rollout::quoted;
@@ -198,6 +199,14 @@ impl Target for Hosts {
 
     fn secrets(&self) -> SecretCopies {
         SecretCopies::ComposeOnHosts
+    }
+
+    fn names<'p>(&self, plan: &'p Plan) -> Names<'p> {
+        let all = plan.members().map(|(workload, member)| {
+            let names = floating(plan, workload).chain([member.address.to_string()]);
+            (&member.name, names.collect())
+        });
+        all.collect()
     }
 
     fn rules(&self) -> &'static [Rule] {

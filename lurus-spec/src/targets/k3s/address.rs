@@ -9,7 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::literal::{Cidr, Ip, Name};
 use crate::model::Identity;
 use crate::plan::{Kind, Member, Plan, Workload};
+use crate::targets::Names;
+use crate::targets::k3s::election::service_of;
 use crate::targets::numbers::spread;
+use crate::targets::tls::floating;
 
 pub(super) const PODS: Cidr = Cidr::containing(Ip::new(10, 42, 0, 0), 16);
 
@@ -70,6 +73,26 @@ pub(super) fn any(group: &Name) -> String {
 /// The Service by which a group is reached from outside the cluster.
 pub(super) fn outside(group: &Name) -> String {
     format!("{group}-outside")
+}
+
+/// Every name and address by which each member is reached.
+pub(super) fn names(plan: &Plan) -> Names<'_> {
+    let (cluster, fixed) = (plan.identity(), fixed(plan).addresses);
+    let all = plan.members().map(|(workload, member)| {
+        let group = &workload.name;
+        let roles = workload.roles.iter().map(|role| service_of(group, role));
+        let own = has_fixed(workload).then(|| pod(workload, member));
+        let services = roles.chain(own).chain([any(group)]);
+        let mut names: Vec<String> = services.map(|name| of_service(cluster, &name)).collect();
+        // Health checks and forwarded ports use the loopback address.
+        names.extend([of_member(cluster, group, member), "127.0.0.1".to_owned()]);
+        names.extend(fixed.get(&member.name).map(Ip::to_string));
+        if plan.ingress.iter().any(|opening| &opening.group == group) {
+            names.extend(floating(plan, workload).chain([member.address.to_string()]));
+        }
+        (&member.name, names)
+    });
+    all.collect()
 }
 
 /// The fixed addresses of members, and the members for which no address is left.

@@ -42,7 +42,7 @@ use crate::literal::{Cidr, Name};
 use crate::model::{Identity, Inventory, TargetFeature, Upgrade, VersionStep};
 use crate::plan::{Act, Elections, Member, Plan, Platform, PlatformService, Role};
 use crate::targets::hosts::Hosts;
-use crate::targets::{BookStep, Kept, SecretCopies, Target};
+use crate::targets::{BookStep, Kept, Names, SecretCopies, Target};
 use crate::words::Words;
 
 pub use read::{Objects, objects};
@@ -144,6 +144,10 @@ impl Target for K3s {
 
     fn secrets(&self) -> SecretCopies {
         SecretCopies::Kubectl
+    }
+
+    fn names<'p>(&self, plan: &'p Plan) -> Names<'p> {
+        address::names(plan)
     }
 
     fn rules(&self) -> &'static [Rule] {

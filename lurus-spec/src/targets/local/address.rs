@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::literal::{Cidr, Ip, Name, Port};
 use crate::model::Identity;
 use crate::plan::{Member, Plan, PortName};
+use crate::targets::Names;
 use crate::targets::numbers::spread;
 
 #[derive(Debug, Default)]
@@ -27,6 +28,18 @@ pub(super) fn of_member(cluster: Identity<'_>, member: &Member) -> String {
         true => format!("{}.{}", member.name, cluster.project()),
         false => member.name.to_string(),
     }
+}
+
+/// Every name and address by which each member is reached.
+pub(super) fn names(plan: &Plan) -> Names<'_> {
+    let fixed = addresses(plan).fixed;
+    let all = plan.members().map(|(workload, member)| {
+        let mut names = vec![member.name.to_string(), of_member(plan.identity(), member)];
+        names.extend(fixed.get(&member.name).map(Ip::to_string));
+        names.extend((!workload.published.is_empty()).then(|| "127.0.0.1".to_owned()));
+        (&member.name, names)
+    });
+    all.collect()
 }
 
 /// The half of a network from which the engine assigns addresses automatically. Fixed addresses come from the other half.

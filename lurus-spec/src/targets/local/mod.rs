@@ -16,7 +16,7 @@ use crate::literal::{Cidr, Name};
 use crate::model::{Identity, Inventory, TargetFeature};
 use crate::plan::{Act, Member, Plan, Platform, Symbol, Workload};
 use crate::targets::compose::{self, all_at_once, command, of_project};
-use crate::targets::{BookStep, Kept, SecretCopies, Target, each};
+use crate::targets::{BookStep, Kept, Names, SecretCopies, Target, each};
 use crate::words::Words;
 
 use render::Engine;
@@ -106,6 +106,10 @@ impl Target for Local {
 
     fn secrets(&self) -> SecretCopies {
         SecretCopies::Compose
+    }
+
+    fn names<'p>(&self, plan: &'p Plan) -> Names<'p> {
+        address::names(plan)
     }
 
     fn rules(&self) -> &'static [Rule] {

@@ -76,6 +76,10 @@ mod tests {
     }
 
     impl Target for Units {
+        fn names<'p>(&self, _: &'p Plan) -> lurus_spec::targets::Names<'p> {
+            lurus_spec::targets::Names::new()
+        }
+
         fn summary(&self) -> Words {
             "units of the host's own system".into()
         }

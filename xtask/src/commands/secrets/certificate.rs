@@ -5,11 +5,12 @@
 
 use std::io::{self, Write as _};
 use std::process::{Command, Stdio};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 /// A certificate that expires in fewer days than this gets a warning.
-const SOON: i64 = 30;
+pub(super) const SOON: i64 = 30;
 
-const DAY: i64 = 24 * 60 * 60;
+pub(super) const DAY: i64 = 24 * 60 * 60;
 
 /// One of the two files, with its name for messages.
 #[derive(Clone, Copy)]
@@ -31,22 +32,46 @@ pub(super) struct Looked {
 
 /// What `openssl` says about one certificate.
 #[derive(Debug, Default)]
-struct Certificate {
-    subject: String,
-    issuer: String,
-    begins: Time,
-    ends: Time,
+pub(super) struct Certificate {
+    pub(super) pem: String,
+    pub(super) subject: String,
+    pub(super) issuer: String,
+    /// Whether it may sign others.
+    pub(super) is_authority: bool,
+    pub(super) begins: Time,
+    pub(super) ends: Time,
     /// The names and addresses that it is for. Clients no longer read a name that is only in its subject.
-    names: Vec<String>,
+    pub(super) names: Vec<String>,
     /// Its public key, in PEM.
     key: String,
 }
 
 /// A day, as people write it, and the seconds since 1970.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Time {
+pub(super) struct Time {
     day: String,
-    seconds: i64,
+    pub(super) seconds: i64,
+}
+
+/// The seconds since 1970.
+pub(super) fn now() -> i64 {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH);
+    now.map_or(0, |since| since.as_secs()).cast_signed()
+}
+
+/// The certificates in a file, at least one; otherwise what is wrong with it.
+pub(super) fn all(file: File<'_>) -> io::Result<Result<Vec<Certificate>, String>> {
+    let blocks = match blocks(file, "x509") {
+        Ok(blocks) => blocks,
+        Err(why) => return Ok(Err(why)),
+    };
+    let blocks = blocks.iter().filter(|one| one.tag.ends_with("CERTIFICATE"));
+    let all = blocks.map(|block| Certificate::read(&block.text));
+    Ok(match all.collect::<io::Result<Option<Vec<_>>>>()? {
+        None => Err(damaged("a certificate", file.name)),
+        Some(all) if all.is_empty() => Err(format!("{} contains no certificate", file.name)),
+        Some(all) => Ok(all),
+    })
 }
 
 /// Checks a certificate, the certificates of its signers, and its key. The time is in seconds since 1970.
@@ -140,6 +165,8 @@ impl Certificate {
         });
         let read = || {
             Some(Self {
+                pem: pem.to_owned(),
+                is_authority: said.contains("CA:TRUE"),
                 subject: after("subject=")?,
                 issuer: after("issuer=")?,
                 begins: time("notBefore=")?,
@@ -177,6 +204,38 @@ impl Certificate {
 }
 
 impl Time {
+    /// `2026-12-31 23:59 UTC`
+    pub(super) fn minute(seconds: i64) -> String {
+        let [year, month, day, hour, minute, _] = Self::parts(seconds);
+        format!("{year}-{month:02}-{day:02} {hour:02}:{minute:02} UTC")
+    }
+
+    /// As a certificate has it: `261231235959Z`, and from 2050 on with the century.
+    pub(super) fn stamp(seconds: i64) -> String {
+        let mut parts = Self::parts(seconds);
+        if parts[0] < 2050 {
+            parts[0] %= 100;
+        }
+        parts.map(|part| format!("{part:02}")).concat() + "Z"
+    }
+
+    /// Year, month, day, hour, minute and second.
+    fn parts(seconds: i64) -> [i64; 6] {
+        let (days, clock) = (seconds.div_euclid(DAY) + 719_468, seconds.rem_euclid(DAY));
+        // As in `read`, years begin in March.
+        let before = |years: i64| 365 * years + years / 4 - years / 100 + years / 400;
+        let years = (0..=days / 365).rfind(|years| before(*years) <= days);
+        let years = years.unwrap_or_default();
+        let days = days - before(years);
+        let from_march = (5 * days + 2) / 153;
+        let (month, day) = (
+            (from_march + 2) % 12 + 1,
+            days - (153 * from_march + 2) / 5 + 1,
+        );
+        let year = years + i64::from(month < 3);
+        [year, month, day, clock / 3600, clock / 60 % 60, clock % 60]
+    }
+
     /// Reads a time as `openssl` prints it: `Dec 31 23:59:59 2026 GMT`.
     fn read(text: &str) -> Option<Self> {
         const MONTHS: &str = "JanFebMarAprMayJunJulAugSepOctNovDec";
@@ -289,7 +348,7 @@ fn private(file: File<'_>) -> Result<Block, String> {
 }
 
 /// Whether a name of a certificate covers this one: `*.example.com` covers one more label, and does not cover `example.com`.
-fn covers(own: &str, name: &str) -> bool {
+pub(super) fn covers(own: &str, name: &str) -> bool {
     let behind = |name: &str| {
         name.split_once('.')
             .map(|(_, behind)| behind.to_lowercase())

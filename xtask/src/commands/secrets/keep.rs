@@ -16,7 +16,7 @@ use lurus_spec::targets::local::Local;
 use super::file::{parent, put, read};
 use super::store::{Found, complete, ended, olds, parse};
 use super::value::{judge, warn_of_quotes};
-use super::{Absent, copies, provided, stepwise_change};
+use super::{Absent, copies, provided, stepwise_change, tls};
 use crate::outcome::Failure;
 use crate::sync::Lock;
 use crate::terminal::{WARNING, count, eprint};
@@ -167,6 +167,7 @@ pub(super) fn update(
     let is_held = |name: &str| edited != Edited::Copied && stepwise.contains(name);
     let mut copies = copy(compiled, &folder, &values, |_| true, is_held)?;
     copies.extend(provided::provide(workspace, compiled, &folder)?);
+    copies.extend(tls::provide(workspace, compiled)?);
     warn_of_leftovers(workspace, compiled, &folder)?;
     Ok(Kept {
         values,

@@ -12,7 +12,6 @@ use std::io::{self, Write as _};
 use std::net::IpAddr;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::{Command, Output, Stdio};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
@@ -27,7 +26,7 @@ use crate::terminal::{ERROR, WARNING, eprint};
 use crate::workspace::Workspace;
 
 /// The folder of the store and of each copy; git ignores it.
-const FOLDER: &str = "provided";
+pub(super) const FOLDER: &str = "provided";
 /// The file that marks a certificate as self-signed, and lists its names.
 const SELF_SIGNED: &str = "self-signed.txt";
 
@@ -87,9 +86,7 @@ fn is_fit(workspace: &Workspace, store: &Utf8Path, content: &Content) -> Result<
     );
     let file = |name, bytes| File { name, bytes };
     let (chain, key) = (file(Content::CHAIN, &*chain), file(Content::KEY, &*key));
-    let now = SystemTime::now().duration_since(UNIX_EPOCH);
-    let now = now.map_or(0, |since| since.as_secs()).cast_signed();
-    let looked = match certificate::look(chain, key, &names(content), now) {
+    let looked = match certificate::look(chain, key, &names(content), certificate::now()) {
         Ok(looked) => looked,
         Err(error) => {
             eprint(&format!(
@@ -142,7 +139,7 @@ fn given(store: &Utf8Path, content: &Content) -> bool {
 }
 
 /// Creates a folder that only its owner can enter, and inside it a folder that everyone could read.
-fn make_private(private: &Utf8Path, inner: &Utf8Path) -> Result<(), Failure> {
+pub(super) fn make_private(private: &Utf8Path, inner: &Utf8Path) -> Result<(), Failure> {
     fs::create_dir_all(inner)?;
     for (folder, mode) in [(private, 0o700), (inner, 0o755)] {
         fs::set_permissions(folder, std::fs::Permissions::from_mode(mode))?;
@@ -150,25 +147,28 @@ fn make_private(private: &Utf8Path, inner: &Utf8Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Copies the files that differ. Each existing file is replaced in one step.
+/// Copies the files that differ.
 fn copy_files(from: &Utf8Path, to: &Utf8Path, content: &Content) -> Result<bool, Failure> {
     let mut changed = false;
     for file in content.files() {
-        let bytes = fs::read(from.join(file))?;
-        let path = to.join(file);
-        if fs::read(&path).is_ok_and(|there| there == bytes) {
-            continue;
-        }
-        let new = to.join(format!("{file}.new"));
-        fs::write(&new, bytes)?;
-        fs::set_permissions(&new, std::fs::Permissions::from_mode(0o644))?;
-        fs::rename(&new, &path)?;
-        changed = true;
+        changed |= put_readable(&to.join(file), &fs::read(from.join(file))?)?;
     }
     if to.join(SELF_SIGNED).exists() {
         fs::remove_file(to.join(SELF_SIGNED))?;
     }
     Ok(changed)
+}
+
+/// Replaces a file in one step, with one that every user of a container can read; returns whether it differed.
+pub(super) fn put_readable(path: &Utf8Path, bytes: &[u8]) -> Result<bool, Failure> {
+    if fs::read(path).is_ok_and(|there| there == bytes) {
+        return Ok(false);
+    }
+    let new = format!("{path}.new");
+    fs::write(&new, bytes)?;
+    fs::set_permissions(&new, std::fs::Permissions::from_mode(0o644))?;
+    fs::rename(&new, path)?;
+    Ok(true)
 }
 
 /// Creates a self-signed certificate if there is none, or if an earlier self-signed one has other names. An operator's own

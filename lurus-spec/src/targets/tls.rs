@@ -1,0 +1,82 @@
+//! Who gets which files for TLS on a target, and which names each certificate has.
+//!
+//! In: a plan, and the names by which its target reaches members. Out: folders and names, never keys.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::literal::Name;
+use crate::plan::{Member, Plan, Tls, Workload};
+use crate::targets::{SecretCopies, Target};
+
+/// The host names and addresses by which others reach each member.
+pub type Names<'p> = BTreeMap<&'p Name, Vec<String>>;
+
+/// Members with the same files: one member, or on Kubernetes a group, whose pods have one template.
+#[derive(Clone, Debug)]
+pub struct Holder<'p> {
+    /// The name of the member, or of the group.
+    pub name: &'p Name,
+    /// Its workload.
+    pub workload: &'p Workload,
+    /// What it needs.
+    pub tls: &'p Tls,
+    /// Who reads the files.
+    pub members: &'p [Member],
+    /// The folder with its files, below that of the cluster.
+    pub folder: String,
+    /// The names in its certificate; empty if it only verifies others.
+    pub names: BTreeSet<String>,
+}
+
+/// Everybody who needs files for TLS on a target, in the order of the plan.
+pub fn holders<'p>(target: &dyn Target, plan: &'p Plan) -> Vec<Holder<'p>> {
+    let mut holders = Vec::new();
+    let reached = std::cell::LazyCell::new(|| target.names(plan));
+    for workload in &plan.workloads {
+        let Some(tls) = &workload.tls else { continue };
+        let names = |members: &'p [Member]| {
+            let names = tls.serves.iter().flat_map(|serves| {
+                let fronts = serves.fronts.iter().filter_map(|name| plan.workload(name));
+                let all = members
+                    .iter()
+                    .chain(fronts.flat_map(|front| &front.members));
+                let all = all.flat_map(|member| &reached[&member.name]);
+                all.chain(&serves.names).cloned()
+            });
+            names.collect()
+        };
+        let mut add = |name: &'p Name, members: &'p [Member], folder: String| {
+            holders.push(Holder {
+                name,
+                workload,
+                tls,
+                members,
+                folder: format!("{folder}/{name}"),
+                names: names(members),
+            });
+        };
+        let (on, tls) = (target.name(), Tls::FOLDER);
+        if target.secrets() == SecretCopies::Kubectl {
+            // Git ignores nothing in the folder of this target but its `.env`.
+            let folder = format!("provided/{tls}/{on}/secrets");
+            add(&workload.name, &workload.members, folder);
+            continue;
+        }
+        for member in &workload.members {
+            let place = match target.secrets() {
+                SecretCopies::ComposeOnHosts => format!("{on}/{}", member.host),
+                SecretCopies::Compose | SecretCopies::Kubectl => on.to_owned(),
+            };
+            let folder = format!("{place}/provided/{tls}");
+            add(&member.name, std::slice::from_ref(member), folder);
+        }
+    }
+    holders
+}
+
+/// The addresses that move between hosts and lead to a workload.
+pub(super) fn floating(plan: &Plan, workload: &Workload) -> impl Iterator<Item = String> {
+    let all = plan.floating.iter();
+    let own = all.filter(|floating| floating.group == workload.name);
+    own.map(|floating| floating.ip.to_string())
+}

@@ -1,0 +1,119 @@
+//! Certificates for TLS between members: keeps the [`Store`] of each target complete, and copies to each member what it needs.
+//!
+//! Each target has an authority of its own, so that a key for development is worth nothing in production, and so that replacing
+//! one authority does not concern the others. The key of an authority is never copied.
+
+mod authority;
+mod openssl;
+mod store;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+
+use camino::{Utf8Path, Utf8PathBuf};
+use fs_err as fs;
+use lurus_spec::Compiled;
+use lurus_spec::plan::{Content, Platform as _, Tls};
+use lurus_spec::targets::TARGETS;
+use lurus_spec::targets::hosts::Hosts;
+
+use self::authority::{Authority, CERTIFICATE};
+use super::certificate::now;
+use super::provided::{FOLDER, make_private, put_readable};
+use crate::outcome::Failure;
+use crate::terminal::{WARNING, eprint};
+use crate::workspace::Workspace;
+
+pub(super) use self::store::Store;
+
+/// Creates what is missing on every target, and updates the copies; returns the folders in which something changed.
+pub(super) fn provide(
+    workspace: &Workspace,
+    compiled: &Compiled,
+) -> Result<BTreeSet<Utf8PathBuf>, Failure> {
+    let (mut written, mut wanted) = (BTreeSet::new(), BTreeSet::new());
+    for store in stores(workspace, compiled) {
+        wanted.extend(store.holders.iter().map(|holder| store.copy_of(holder)));
+        if !store.holders.is_empty() {
+            written.extend(store.provide(now())?);
+            for why in store.warnings(now())? {
+                eprint(&format!("{WARNING}warning:{WARNING:#} {why}\n"));
+            }
+        }
+    }
+    // The copies of the local engine stay: they never leave this machine, and members that are yet to be replaced still read them.
+    let hosts = workspace.generated.join(compiled.name.as_str());
+    for host in entries(&hosts.join(Hosts.name()))? {
+        for copy in entries(&host.join(FOLDER).join(Tls::FOLDER))? {
+            if !wanted.contains(&copy) {
+                fs::remove_dir_all(copy)?;
+            }
+        }
+    }
+    Ok(written)
+}
+
+/// The stores of all targets of a cluster.
+fn stores<'a>(workspace: &'a Workspace, compiled: &'a Compiled) -> impl Iterator<Item = Store<'a>> {
+    TARGETS.iter().filter_map(|target| {
+        let plan = compiled.plans.get(target.name())?;
+        Some(Store::of(workspace, *target, plan))
+    })
+}
+
+/// What is being replaced on some target, with the command that goes on with it.
+pub(super) fn unfinished(
+    workspace: &Workspace,
+    compiled: &Compiled,
+) -> Result<BTreeMap<String, String>, Failure> {
+    let mut all = BTreeMap::new();
+    for store in stores(workspace, compiled).filter(|store| !store.holders.is_empty()) {
+        if let Some((phase, _)) = store.progress()? {
+            let what = format!("the {} on {}", phase.replaces(), store.target);
+            all.insert(what, store.rotate(phase.replaces()));
+        }
+    }
+    Ok(all)
+}
+
+/// Fills an empty folder with files as a member has them, of an authority that is only for this.
+pub(crate) fn make(folder: &Utf8Path) -> Result<(), Failure> {
+    let (own, now) = (folder.with_extension("authority"), now());
+    let authority = Authority::make(&own, "test", now)?;
+    let names = BTreeSet::from(["example.com".to_owned()]);
+    authority.issue("test", &names, now)?;
+    for file in [Content::CHAIN, Content::KEY] {
+        put_readable(&folder.join(file), &fs::read(own.join("test").join(file))?)?;
+    }
+    put_readable(&folder.join(CERTIFICATE), authority.roots.as_bytes()).map(drop)
+}
+
+/// Gives a folder these files and no others; returns whether anything changed. The folder stays, because a container has it mounted.
+fn fill(copy: &Utf8Path, files: &[(&str, String)], prunes: bool) -> Result<bool, Failure> {
+    let mut around = copy.ancestors();
+    let private = around.find(|folder| folder.file_name() == Some(FOLDER));
+    make_private(private.expect("copies are among provided files"), copy)?;
+    let mut changed = false;
+    for (name, text) in files {
+        changed |= put_readable(&copy.join(name), text.as_bytes())?;
+    }
+    for path in entries(copy)?.into_iter().filter(|_| prunes) {
+        if !files.iter().any(|(name, _)| path.ends_with(name)) {
+            fs::remove_file(path)?;
+            changed = true;
+        }
+    }
+    Ok(changed)
+}
+
+/// What is in a folder; nothing if there is no such folder.
+fn entries(folder: &Utf8Path) -> io::Result<Vec<Utf8PathBuf>> {
+    if !folder.is_dir() {
+        return Ok(Vec::new());
+    }
+    let entries = folder.read_dir_utf8()?;
+    entries.map(|entry| Ok(entry?.into_path())).collect()
+}
+
+#[cfg(test)]
+pub(super) mod tests;

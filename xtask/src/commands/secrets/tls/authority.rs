@@ -1,0 +1,273 @@
+//! A folder with an authority and the certificates that it signed: `ca.crt`, `ca.key`, and a folder for each member.
+//!
+//! Lurus makes what is missing. A team may put its own authority there; without its key, the team also brings the certificates.
+
+use std::collections::BTreeSet;
+
+use camino::{Utf8Path, Utf8PathBuf};
+use fs_err as fs;
+use lurus_spec::file_tree::digest;
+use lurus_spec::plan::Content;
+
+use super::super::certificate::{Certificate, DAY, File, Time, all, covers, look};
+use super::super::file::{parent, put, read};
+use super::openssl::{Request, distrust, hex, missing};
+use crate::outcome::Failure;
+
+/// The certificate of the authority, followed by those that signed it.
+pub(super) const CERTIFICATE: &str = "ca.crt";
+/// Its key.
+pub(super) const KEY: &str = "ca.key";
+/// What is known of a certificate that was examined, so that `openssl` need not run for every member in every command.
+const NOTE: &str = "examined.txt";
+
+/// How the name of an authority that Lurus makes begins.
+const NAME: &str = "cluster authority ";
+/// How long an authority that Lurus makes is valid.
+const AUTHORITY_LASTS: i64 = 3650 * DAY;
+/// How long the certificate of a member is valid, unless its authority ends before.
+const MEMBER_LASTS: i64 = 730 * DAY;
+/// Certificates are valid from this long before they were made, because clocks differ.
+const LEEWAY: i64 = 60 * 60;
+
+/// An authority whose files are fit for use.
+pub(super) struct Authority {
+    pub(super) folder: Utf8PathBuf,
+    /// What members trust: the certificates that sign themselves.
+    pub(super) roots: String,
+    /// The certificates between these and a member, which it shows with its own.
+    between: Vec<String>,
+    /// Whether its key is there.
+    pub(super) signs: bool,
+    /// Whether it is as Lurus makes them, and so may sign for any name.
+    pub(super) is_plain: bool,
+    /// From when and until when all of these are valid.
+    pub(super) valid: [i64; 2],
+}
+
+/// The certificate of a member, which fits its key and its authority.
+pub(super) struct Signed {
+    pub(super) names: BTreeSet<String>,
+    pub(super) valid: [i64; 2],
+}
+
+/// What is wrong with files, or what they hold.
+pub(super) type Examined<T> = Result<Result<T, String>, Failure>;
+
+impl Authority {
+    /// Creates an authority in a folder that does not exist or is empty.
+    pub(super) fn make(folder: &Utf8Path, cluster: &str, now: i64) -> Result<Self, Failure> {
+        let request = Request {
+            // Programs find an authority by its name, and for a while they know two.
+            subject: format!("/O={cluster}/CN={NAME}{}", hex()?),
+            names: None,
+            signer: None,
+            valid: [now - LEEWAY, now + AUTHORITY_LASTS],
+        };
+        let [certificate, key] = request.make(parent(folder))?;
+        replace(folder, [(CERTIFICATE, &certificate), (KEY, &key)])?;
+        Ok(Self {
+            folder: folder.to_owned(),
+            roots: certificate,
+            between: Vec::new(),
+            signs: true,
+            is_plain: true,
+            valid: request.valid,
+        })
+    }
+
+    pub(super) fn read(folder: &Utf8Path, now: i64) -> Examined<Self> {
+        let signs = folder.join(KEY).exists();
+        let all = match examine(folder, CERTIFICATE, signs.then_some(KEY), now)? {
+            Ok(all) => all,
+            Err(why) => return Ok(Err(why)),
+        };
+        if let Some(other) = all.iter().find(|one| !one.is_authority) {
+            return Ok(Err(format!(
+                "{CERTIFICATE} has the certificate of {}, which may not sign others: use one with `CA:TRUE`",
+                other.subject
+            )));
+        }
+        let (roots, between): (Vec<_>, Vec<_>) =
+            all.iter().partition(|one| one.subject == one.issuer);
+        if let ([], Some(last)) = (&roots[..], between.last()) {
+            return Ok(Err(format!(
+                "{CERTIFICATE} lacks the certificate of {}: append each signer to the file, up to the one that signs itself",
+                last.issuer
+            )));
+        }
+        Ok(Ok(Self {
+            folder: folder.to_owned(),
+            roots: roots.iter().map(|one| one.pem.as_str()).collect(),
+            between: between.iter().map(|one| one.pem.clone()).collect(),
+            signs,
+            is_plain: all
+                .iter()
+                .all(|one| one.subject.starts_with(&format!("CN={NAME}"))),
+            valid: shared(&all),
+        }))
+    }
+
+    /// Gives a member a new key and a new certificate.
+    pub(super) fn issue(
+        &self,
+        member: &str,
+        names: &BTreeSet<String>,
+        now: i64,
+    ) -> Result<(), Failure> {
+        let signer = [CERTIFICATE, KEY].map(|file| self.folder.join(file));
+        let request = Request {
+            // With the space, nobody takes it for one more host name.
+            subject: format!("/CN=member {member:.57}"),
+            names: Some(names),
+            signer: Some([&signer[0], &signer[1]]),
+            valid: [now - LEEWAY, self.valid[1].min(now + MEMBER_LASTS)],
+        };
+        let [chain, key] = request.make(&self.folder)?;
+        let folder = self.folder.join(member);
+        replace(&folder, [(Content::CHAIN, &chain), (Content::KEY, &key)])?;
+        let (names, valid) = (names.clone(), request.valid);
+        self.note(member, &Signed { names, valid })
+    }
+
+    /// The certificate of a member; `None` if it has none.
+    pub(super) fn signed(&self, member: &str, now: i64) -> Examined<Option<Signed>> {
+        let folder = self.folder.join(member);
+        match [Content::CHAIN, Content::KEY].map(|file| (file, folder.join(file).exists())) {
+            [(_, false), (_, false)] => return Ok(Ok(None)),
+            [(file, false), _] | [_, (file, false)] => {
+                return Ok(Err(format!("{file} is missing: put it there")));
+            }
+            _ => {}
+        }
+        let (note, sum) = (read(&folder.join(NOTE))?, self.sum(member)?);
+        let noted = note.as_ref().and_then(|note| {
+            let mut words = note.strip_prefix(&sum)?.split_whitespace();
+            let valid = [words.next()?.parse().ok()?, words.next()?.parse().ok()?];
+            let names = words.map(str::to_owned).collect();
+            Some(Signed { names, valid })
+        });
+        if noted.is_some() {
+            return Ok(Ok(noted));
+        }
+        let mut all = match examine(&folder, Content::CHAIN, Some(Content::KEY), now)? {
+            Ok(all) => all,
+            Err(why) => return Ok(Err(why)),
+        };
+        let valid = shared(&all);
+        // Its time is judged in every run, in plainer words.
+        let when = now.max(valid[0]).min(valid[1] - 1);
+        if let Some(why) = self.distrust(member, when)? {
+            return Ok(Err(why));
+        }
+        let names = all.remove(0).names.into_iter().collect();
+        let signed = Signed { names, valid };
+        self.note(member, &signed)?;
+        Ok(Ok(Some(signed)))
+    }
+
+    /// Why members would refuse the certificate of this one.
+    pub(super) fn distrust(&self, member: &str, now: i64) -> Result<Option<String>, Failure> {
+        let chain = self.folder.join(member).join(Content::CHAIN);
+        let why = distrust(&self.folder.join(CERTIFICATE), &chain, now)?;
+        Ok(why.map(|why| format!("whoever trusts {CERTIFICATE} refuses the certificate {why}")))
+    }
+
+    /// The files of a member: its certificate with those that signed it, and its key.
+    pub(super) fn files(&self, member: &str) -> Result<[(&'static str, String); 2], Failure> {
+        let text = |file| fs::read_to_string(self.folder.join(member).join(file));
+        let mut chain = text(Content::CHAIN)?
+            .replace('\r', "")
+            .trim_end()
+            .to_owned()
+            + "\n";
+        for signer in &self.between {
+            if !chain.contains(signer) {
+                chain += signer;
+            }
+        }
+        Ok([(Content::KEY, text(Content::KEY)?), (Content::CHAIN, chain)])
+    }
+
+    fn note(&self, member: &str, Signed { names, valid }: &Signed) -> Result<(), Failure> {
+        let names: String = names.iter().map(|name| format!("{name}\n")).collect();
+        let text = format!("{}\n{} {}\n{names}", self.sum(member)?, valid[0], valid[1]);
+        put(&self.folder.join(member).join(NOTE), &text).map(drop)
+    }
+
+    /// The digest of all that a note depends on.
+    fn sum(&self, member: &str) -> Result<String, Failure> {
+        let mut bytes = fs::read(self.folder.join(CERTIFICATE))?;
+        for file in [Content::CHAIN, Content::KEY] {
+            bytes.extend(fs::read(self.folder.join(member).join(file))?);
+        }
+        Ok(digest(&bytes))
+    }
+}
+
+impl Signed {
+    /// Those of these names that it lacks.
+    pub(super) fn lacks<'n>(&self, names: &'n BTreeSet<String>) -> Vec<&'n str> {
+        let names = names.iter().map(String::as_str);
+        let lacked = names.filter(|name| !self.names.iter().any(|own| covers(own, name)));
+        lacked.collect()
+    }
+}
+
+/// Why something that is valid in this time cannot be used yet.
+pub(super) fn too_early([begins, _]: [i64; 2], now: i64) -> Option<String> {
+    (begins > now).then(|| {
+        format!(
+            "it is not valid before {}, and the clock of this machine says {}: set the clock, or wait until then",
+            Time::minute(begins),
+            Time::minute(now)
+        )
+    })
+}
+
+/// The certificates in a file, of which the first belongs to the key.
+fn examine(
+    folder: &Utf8Path,
+    name: &str,
+    key: Option<&str>,
+    now: i64,
+) -> Examined<Vec<Certificate>> {
+    let bytes = &fs::read(folder.join(name))?;
+    let chain = File { name, bytes };
+    if let Some(name) = key {
+        let bytes = &fs::read(folder.join(name))?;
+        let looked = look(chain, File { name, bytes }, &[], now).map_err(missing)?;
+        if let Some(why) = looked.refused.into_iter().next() {
+            return Ok(Err(why));
+        }
+    }
+    all(chain).map_err(missing)
+}
+
+/// The time in which all of these are valid.
+fn shared(all: &[Certificate]) -> [i64; 2] {
+    all.iter().fold([i64::MIN, i64::MAX], |[from, to], one| {
+        [from.max(one.begins.seconds), to.min(one.ends.seconds)]
+    })
+}
+
+/// Replaces a folder with one that has these files. After an interruption, it has both or is not there.
+fn replace(folder: &Utf8Path, files: [(&str, &String); 2]) -> Result<(), Failure> {
+    let [new, old] = ["new", "old"].map(|end| folder.with_extension(end));
+    for left in [&new, &old].into_iter().filter(|left| left.exists()) {
+        fs::remove_dir_all(left)?;
+    }
+    fs::create_dir(&new)?;
+    for (name, text) in files {
+        put(&new.join(name), text)?;
+    }
+    let was_there = folder.exists();
+    if was_there {
+        fs::rename(folder, &old)?;
+    }
+    fs::rename(new, folder)?;
+    if was_there {
+        fs::remove_dir_all(old)?;
+    }
+    Ok(())
+}

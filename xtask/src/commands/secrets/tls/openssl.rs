@@ -1,0 +1,126 @@
+//! Lets `openssl` make keys and certificates, and verify them. Libraries for this need a C compiler, which a build of Lurus does not.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+use std::process::{Command, Stdio};
+
+use camino::Utf8Path;
+use fs_err as fs;
+
+use super::super::certificate::Time;
+use super::super::file::parent;
+use crate::outcome::Failure;
+
+/// What a certificate is made of.
+pub(super) struct Request<'a> {
+    /// `/CN=pg-1`
+    pub(super) subject: String,
+    /// The names of a member; `None` for an authority.
+    pub(super) names: Option<&'a BTreeSet<String>>,
+    /// The files with the certificate and the key that sign it; `None` if it signs itself.
+    pub(super) signer: Option<[&'a Utf8Path; 2]>,
+    /// From when and until when it is valid, in seconds since 1970.
+    pub(super) valid: [i64; 2],
+}
+
+/// Only `openssl ca` can set the first day in all versions, and it wants a database.
+const CONFIG: &str = "\
+[req]\ndistinguished_name = policy\n\
+[policy]\norganizationName = optional\ncommonName = supplied\n\
+[ca]\ndefault_ca = own\n\
+[own]\ndatabase = index\nserial = serial\nnew_certs_dir = .\ndefault_md = default\npolicy = policy\nx509_extensions = extensions\n\
+[extensions]\nsubjectKeyIdentifier = hash\nauthorityKeyIdentifier = keyid\n";
+
+impl Request<'_> {
+    /// A new key with P-256, and its certificate, both in PEM. The key is only ever written below `private`.
+    pub(super) fn make(&self, private: &Utf8Path) -> Result<[String; 2], Failure> {
+        let scratch = tempfile::tempdir_in(private)?;
+        let at = scratch.path();
+        let extensions = match self.names {
+            None => "basicConstraints = critical,CA:TRUE,pathlen:0\nkeyUsage = critical,keyCertSign,cRLSign".to_owned(),
+            Some(names) => {
+                let names = names.iter().map(|name| match name.parse::<IpAddr>() {
+                    Ok(address) => format!("IP:{address}"),
+                    Err(_) => format!("DNS:{name}"),
+                });
+                format!(
+                    "basicConstraints = critical,CA:FALSE\nkeyUsage = critical,digitalSignature\nextendedKeyUsage = serverAuth,clientAuth\nsubjectAltName = {}",
+                    names.collect::<Vec<_>>().join(",")
+                )
+            }
+        };
+        fs::write(at.join("config"), format!("{CONFIG}{extensions}\n"))?;
+        fs::write(at.join("index"), "")?;
+        // Some programs take a renewed certificate only if its number is another one.
+        fs::write(at.join("serial"), format!("40{}{}\n", hex()?, hex()?))?;
+        let mut request = openssl(
+            "req -new -config config -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -pkeyopt ec_param_enc:named_curve -nodes -keyout key -out request",
+        );
+        let mut sign = openssl("ca -batch -notext -config config -in request -out certificate");
+        let [begins, ends] = self.valid.map(Time::stamp);
+        sign.args(["-startdate", &begins, "-enddate", &ends]);
+        match self.signer {
+            Some([certificate, key]) => sign
+                .arg("-cert")
+                .arg(fs::canonicalize(certificate)?)
+                .arg("-keyfile")
+                .arg(fs::canonicalize(key)?),
+            None => sign.args(["-selfsign", "-keyfile", "key"]),
+        };
+        for command in [request.args(["-subj", &self.subject]), &mut sign] {
+            if let Some(why) = refusal(command.current_dir(at))? {
+                let subject = &self.subject;
+                let why = format!("cannot create the certificate {subject}: {why}");
+                return Err(Failure::Machine(why));
+            }
+        }
+        let read = |file: &str| fs::read_to_string(at.join(file));
+        Ok([read("certificate")?, read("key")?])
+    }
+}
+
+/// Why those who trust `authority` refuse `chain`, from a server or from a client; `None` if they accept it.
+pub(super) fn distrust(
+    authority: &Utf8Path,
+    chain: &Utf8Path,
+    now: i64,
+) -> Result<Option<String>, Failure> {
+    for (purpose, of) in [("sslserver", "server"), ("sslclient", "client")] {
+        let mut verify = openssl(&format!("verify -attime {now} -purpose {purpose}"));
+        // Without a folder, it would also trust the authorities of this machine.
+        verify.arg("-CApath").arg(parent(authority));
+        verify.arg("-CAfile").arg(authority);
+        if let Some(why) = refusal(verify.arg("-untrusted").args([chain, chain]))? {
+            let mut reasons = why.lines().filter_map(|line| line.split_once("lookup:"));
+            let why = reasons.next().map_or(why.as_str(), |(_, why)| why.trim());
+            return Ok(Some(format!("as that of a {of}: {why}")));
+        }
+    }
+    Ok(None)
+}
+
+/// Sixteen random hexadecimal digits.
+pub(super) fn hex() -> Result<String, Failure> {
+    let number = getrandom::u64().map_err(|error| Failure::Machine(error.to_string()))?;
+    Ok(format!("{number:016x}"))
+}
+
+fn openssl(words: &str) -> Command {
+    let mut command = Command::new("openssl");
+    command.args(words.split(' ')).stdin(Stdio::null());
+    command
+}
+
+/// What the command printed if it failed.
+fn refusal(command: &mut Command) -> Result<Option<String>, Failure> {
+    let output = command.output().map_err(missing)?;
+    let said = [output.stderr, output.stdout].concat();
+    let said = String::from_utf8_lossy(&said).trim().to_owned();
+    Ok((!output.status.success()).then_some(said))
+}
+
+pub(super) fn missing(error: std::io::Error) -> Failure {
+    Failure::Machine(format!(
+        "cannot run `openssl`, which makes and reads the certificates of members: {error}; install it, and run the command again"
+    ))
+}

@@ -1,0 +1,323 @@
+//! The certificates of one target, in `generated/<cluster>/provided/tls.d/<target>/`.
+//!
+//! | there | is |
+//! |---|---|
+//! | `current/` | the [`Authority`] with its certificates |
+//! | `next/` | the one that will replace it |
+//! | `rotation.txt` | the [`Phase`] of a rotation that has not ended, and the members that are through with it |
+//! | `ca.crt` | what members trust at the moment, for clients outside the cluster |
+//!
+//! The files of members follow from these alone, so any command may write them at any time.
+
+use std::collections::BTreeSet;
+
+use camino::{Utf8Path, Utf8PathBuf};
+use fs_err as fs;
+use lurus_spec::plan::{Content, Plan, Platform as _, Tls};
+use lurus_spec::targets::local::Local;
+use lurus_spec::targets::{Holder, Target, holders};
+
+use super::super::certificate::{DAY, SOON, Time};
+use super::super::file::{parent, read};
+use super::super::provided::{FOLDER, make_private, put_readable};
+use super::super::stepwise_change;
+use super::authority::{Authority, CERTIFICATE, KEY, too_early};
+use super::{entries, fill};
+use crate::outcome::Failure;
+use crate::remote::each;
+use crate::workspace::Workspace;
+
+const CURRENT: &str = "current";
+const NEXT: &str = "next";
+const ROTATION: &str = "rotation.txt";
+
+/// A part of a rotation. Every member is through with one before the next begins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Phase {
+    /// Members get new certificates of the same authority.
+    Renew,
+    /// Members trust the next authority too.
+    TrustBoth,
+    /// Members get certificates of the next authority.
+    Switch,
+    /// Members trust only the next authority.
+    TrustNext,
+}
+
+impl Phase {
+    const ALL: [Self; 4] = [Self::Renew, Self::TrustBoth, Self::Switch, Self::TrustNext];
+
+    fn as_str(self) -> &'static str {
+        match self {
+            Self::Renew => "renew",
+            Self::TrustBoth => "trust-both",
+            Self::Switch => "switch",
+            Self::TrustNext => "trust-next",
+        }
+    }
+
+    /// What its rotation replaces, as the option of `rotate` has it.
+    pub(crate) fn replaces(self) -> &'static str {
+        match self {
+            Self::Renew => "certificates",
+            Self::TrustBoth | Self::Switch | Self::TrustNext => "authority",
+        }
+    }
+}
+
+/// The certificates of one target.
+pub(crate) struct Store<'a> {
+    workspace: &'a Workspace,
+    plan: &'a Plan,
+    pub(crate) target: &'static str,
+    pub(crate) holders: Vec<Holder<'a>>,
+    /// The folder of the cluster.
+    cluster: Utf8PathBuf,
+    folder: Utf8PathBuf,
+}
+
+impl<'a> Store<'a> {
+    pub(crate) fn of(workspace: &'a Workspace, target: &dyn Target, plan: &'a Plan) -> Self {
+        let cluster = workspace.generated.join(plan.folder.as_str());
+        Self {
+            workspace,
+            plan,
+            target: target.name(),
+            holders: holders(target, plan),
+            folder: cluster.join(FOLDER).join(Tls::FOLDER).join(target.name()),
+            cluster,
+        }
+    }
+
+    pub(super) fn copy_of(&self, holder: &Holder<'_>) -> Utf8PathBuf {
+        self.cluster.join(&holder.folder)
+    }
+
+    /// The command that replaces the `certificates` or the `authority`.
+    pub(crate) fn rotate(&self, what: &str) -> String {
+        let option = format!("--{what}");
+        stepwise_change(self.plan.folder.as_str(), &[&option], self.target)
+    }
+
+    /// Creates what is missing, and updates the copies; returns the folders in which something changed.
+    pub(crate) fn provide(&self, now: i64) -> Result<BTreeSet<Utf8PathBuf>, Failure> {
+        let phase = self.progress()?.map(|(phase, _)| phase);
+        let (shown, trusted) = match phase {
+            None | Some(Phase::Renew) => (CURRENT, None),
+            Some(Phase::TrustBoth) => (CURRENT, Some(NEXT)),
+            Some(Phase::Switch) => (NEXT, Some(CURRENT)),
+            // It may have been interrupted while it ended.
+            Some(Phase::TrustNext) if !self.folder.join(NEXT).exists() => (CURRENT, None),
+            Some(Phase::TrustNext) => (NEXT, None),
+        };
+        let shown = self.authority(shown, phase.is_none(), now)?;
+        self.complete(&shown, false, now)?;
+        let other = trusted.map(|name| self.authority(name, false, now));
+        let roots = other.transpose()?.into_iter().map(|other| other.roots);
+        let roots: BTreeSet<String> = roots.chain([shown.roots.clone()]).collect();
+        let roots: String = roots.into_iter().collect();
+        put_readable(&self.folder.join(CERTIFICATE), roots.as_bytes())?;
+        let mut written = BTreeSet::new();
+        for holder in &self.holders {
+            let mut files = vec![(CERTIFICATE, roots.clone())];
+            if holder.tls.serves.is_some() {
+                files.extend(shown.files(holder.name.as_str())?);
+            }
+            let copy = self.copy_of(holder);
+            if fill(&copy, &files, self.target != Local.name())? {
+                written.insert(parent(&copy).to_owned());
+            }
+        }
+        Ok(written)
+    }
+
+    /// The authority in one of the two folders, which is created if that is empty and it `may_be_new`.
+    fn authority(&self, name: &str, may_be_new: bool, now: i64) -> Result<Authority, Failure> {
+        let folder = self.folder.join(name);
+        make_private(&self.cluster.join(FOLDER), &self.folder)?;
+        if may_be_new && entries(&folder)?.is_empty() {
+            return Authority::make(&folder, self.plan.cluster.as_str(), now);
+        }
+        if !folder.join(CERTIFICATE).exists() {
+            let why = format!("{CERTIFICATE} is missing: put the authority's certificate there");
+            return Err(self.refusal(&folder, &why));
+        }
+        let authority = Authority::read(&folder, now)?;
+        let authority = authority.map_err(|why| self.refusal(&folder, &why))?;
+        match too_early(authority.valid, now) {
+            Some(why) => Err(self.refusal(&folder.join(CERTIFICATE), &why)),
+            None => Ok(authority),
+        }
+    }
+
+    /// Sees to it that each member that serves has a certificate with its names; a new one in any case if it `renews`.
+    fn complete(&self, authority: &Authority, renews: bool, now: i64) -> Result<(), Failure> {
+        let (mut due, mut wrong) = (Vec::new(), Vec::new());
+        let found = each(&self.servers(), |holder| {
+            authority.signed(holder.name.as_str(), now)
+        });
+        for (holder, signed) in self.servers().into_iter().zip(found) {
+            let names = Vec::from_iter(holder.names.iter().map(String::as_str)).join(", ");
+            let why = match (signed?, authority.signs) {
+                (Err(why), _) => Some(why),
+                (Ok(Some(own)), true) if !renews && own.names == holder.names => {
+                    too_early(own.valid, now)
+                }
+                (Ok(_), true) => {
+                    due.push(holder);
+                    None
+                }
+                (Ok(None), false) => Some(format!("bring a certificate for {names}")),
+                (Ok(Some(own)), false) => match &own.lacks(&holder.names)[..] {
+                    [] if renews && own.valid[1] < now + SOON * DAY => Some(format!(
+                        "it {}: bring a new one for {names}",
+                        end(own.valid[1], now)
+                    )),
+                    [] => too_early(own.valid, now),
+                    lacked => Some(format!(
+                        "it is not for {}: bring one for {names}",
+                        lacked.join(", ")
+                    )),
+                },
+            };
+            wrong.extend(why.map(|why| format!("\n  {}: {why}", holder.name)));
+        }
+        if !wrong.is_empty() {
+            let next = self.workspace.shown(&self.folder).join(NEXT);
+            let then = match authority.signs {
+                true => format!(
+                    "delete the folder of such a member, and it gets a new certificate\nif you have exchanged the authority while members use the former one, put that back and yours into {next}, and run `{}`",
+                    self.rotate("authority")
+                ),
+                false => format!(
+                    "put {} and {}, for servers and for clients, into a folder with the name of each; or put {KEY} beside {CERTIFICATE}, and Lurus makes them",
+                    Content::CHAIN,
+                    Content::KEY
+                ),
+            };
+            let why = format!("members lack certificates:{}\n{then}", wrong.concat());
+            return Err(self.refusal(&authority.folder, &why));
+        }
+        let is_in_use = self.folder.join(CERTIFICATE).exists();
+        if !due.is_empty() || renews || !is_in_use {
+            self.must_last(authority, now)?;
+        }
+        let issued = each(&due, |holder| {
+            let name = holder.name.as_str();
+            authority.issue(name, &holder.names, now)
+        });
+        issued.into_iter().collect::<Result<(), Failure>>()?;
+        // The authority of a team may be limited to some names or purposes.
+        for holder in due.iter().filter(|_| !authority.is_plain) {
+            if let Some(why) = authority.distrust(holder.name.as_str(), now)? {
+                for holder in &due {
+                    fs::remove_dir_all(authority.folder.join(holder.name.as_str()))?;
+                }
+                let why = format!(
+                    "it cannot sign for {}: {why}; use another authority",
+                    holder.name
+                );
+                return Err(self.refusal(&authority.folder, &why));
+            }
+        }
+        Ok(())
+    }
+
+    /// Refuses an authority that has ended, or ends within the month.
+    fn must_last(&self, authority: &Authority, now: i64) -> Result<(), Failure> {
+        if authority.valid[1] >= now + SOON * DAY {
+            return Ok(());
+        }
+        let is_in_use =
+            authority.folder.ends_with(CURRENT) && self.folder.join(CERTIFICATE).exists();
+        let then = match is_in_use {
+            true => self.advice("authority"),
+            false => "put one there that lasts longer".to_owned(),
+        };
+        let why = format!("the authority {}: {then}", end(authority.valid[1], now));
+        Err(self.refusal(&authority.folder, &why))
+    }
+
+    /// What has ended, or ends within the month, with what to type.
+    pub(crate) fn warnings(&self, now: i64) -> Result<Vec<String>, Failure> {
+        let Some((what, ends)) = self.first_end(now)? else {
+            return Ok(Vec::new());
+        };
+        let whose = match what {
+            "authority" => "the authority",
+            _ => "a member's certificate",
+        };
+        let (target, when) = (self.target, end(ends, now));
+        let why = format!("{whose} on {target} {when}: {}", self.advice(what));
+        Ok(Vec::from_iter((ends < now + SOON * DAY).then_some(why)))
+    }
+
+    /// What has to be replaced next, and when it ends; `None` if nothing can be read.
+    pub(crate) fn first_end(&self, now: i64) -> Result<Option<(&'static str, i64)>, Failure> {
+        let folder = self.folder.join(CURRENT);
+        if self.holders.is_empty() || !folder.join(CERTIFICATE).exists() {
+            return Ok(None);
+        }
+        let Ok(authority) = Authority::read(&folder, now)? else {
+            return Ok(None);
+        };
+        let mut first = ("authority", authority.valid[1]);
+        // New certificates of an authority that ends soon would not help.
+        for holder in self
+            .servers()
+            .iter()
+            .filter(|_| authority.valid[1] >= now + SOON * DAY)
+        {
+            if let Ok(Some(own)) = authority.signed(holder.name.as_str(), now)?
+                && own.valid[1] < first.1
+            {
+                first = ("certificates", own.valid[1]);
+            }
+        }
+        Ok(Some(first))
+    }
+
+    fn advice(&self, what: &str) -> String {
+        format!(
+            "run `{}`; if {} does not run there, delete {} instead",
+            self.rotate(what),
+            self.plan.folder,
+            self.workspace.shown(&self.folder)
+        )
+    }
+
+    /// The phase of a rotation that has begun, and the members that are through with it.
+    pub(crate) fn progress(&self) -> Result<Option<(Phase, BTreeSet<String>)>, Failure> {
+        let path = self.folder.join(ROTATION);
+        let Some(text) = read(&path)? else {
+            return Ok(None);
+        };
+        let mut lines = text.lines();
+        let first = lines.next();
+        let mut phases = Phase::ALL.into_iter();
+        let phase = phases.find(|phase| Some(phase.as_str()) == first);
+        let phase = phase.ok_or_else(|| {
+            let all = Phase::ALL.map(Phase::as_str).join(", ");
+            self.refusal(
+                &path,
+                &format!("its first line must be one of {all}: undo the edit"),
+            )
+        })?;
+        Ok(Some((phase, lines.map(str::to_owned).collect())))
+    }
+
+    fn servers(&self) -> Vec<&Holder<'a>> {
+        let all = self.holders.iter();
+        all.filter(|holder| holder.tls.serves.is_some()).collect()
+    }
+
+    fn refusal(&self, path: &Utf8Path, why: &str) -> Failure {
+        Failure::Machine(format!("{}: {why}", self.workspace.shown(path)))
+    }
+}
+
+/// `ends on 2027-01-05`
+fn end(ends: i64, now: i64) -> String {
+    let verb = if ends <= now { "ended" } else { "ends" };
+    format!("{verb} on {}", &Time::minute(ends)[..10])
+}

@@ -1,0 +1,233 @@
+use std::process::Command;
+
+use lurus_spec::plan::{Cost, Serves};
+use lurus_spec::targets::Target;
+use lurus_spec::targets::local::Local;
+
+use super::super::certificate::DAY;
+use super::*;
+use crate::Spec;
+
+/// A cluster in which PostgreSQL serves TLS, and Redis only verifies others.
+pub(crate) struct Place {
+    _directory: tempfile::TempDir,
+    pub(crate) workspace: Workspace,
+    pub(crate) compiled: Compiled,
+}
+
+impl Place {
+    pub(crate) fn new() -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        let generated = Utf8PathBuf::try_from(directory.path().join("generated")).unwrap();
+        let mut place = Self {
+            _directory: directory,
+            workspace: Workspace::new(Spec::default(), Some(generated)).unwrap(),
+            compiled: lurus_spec::compile(&crate::fixture::cluster("shop")).unwrap(),
+        };
+        place.give("cache", Some(Tls::client(Cost::Restart)));
+        place.serve(&[]);
+        place
+    }
+
+    fn serve(&mut self, names: &[&str]) {
+        let serves = Serves {
+            renewal: Cost::Reload("reload".to_owned()),
+            fronts: Vec::new(),
+            names: names.iter().map(ToString::to_string).collect(),
+            ports: Vec::new(),
+        };
+        let (trust, serves) = (Cost::Restart, Some(serves));
+        self.give("pg", Some(Tls { trust, serves }));
+    }
+
+    fn give(&mut self, group: &str, tls: Option<Tls>) {
+        let plans = self.compiled.plans.values_mut();
+        let all = plans.flat_map(|plan| &mut plan.workloads);
+        for workload in all.filter(|workload| workload.name.as_str() == group) {
+            workload.tls.clone_from(&tls);
+        }
+    }
+
+    pub(crate) fn store(&self, target: &dyn Target) -> Store<'_> {
+        Store::of(&self.workspace, target, &self.compiled.plans[target.name()])
+    }
+
+    pub(crate) fn path(&self, path: &str) -> Utf8PathBuf {
+        self.workspace.generated.join("shop").join(path)
+    }
+
+    pub(crate) fn read(&self, path: &str) -> String {
+        fs::read_to_string(self.path(path)).unwrap()
+    }
+
+    /// Runs a script in a folder below that of the cluster, and returns what it printed.
+    pub(crate) fn sh(&self, folder: &str, script: &str) -> String {
+        fs::create_dir_all(self.path(folder)).unwrap();
+        let mut shell = Command::new("sh");
+        let shell = shell.args(["-ec", script]).current_dir(self.path(folder));
+        let output = shell.output().unwrap();
+        assert!(output.status.success(), "{script}: {output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    }
+
+    /// Why the local target gets no files at this time.
+    fn refusal(&self, now: i64) -> String {
+        match self.store(&Local).provide(now) {
+            Err(Failure::Machine(why)) => why,
+            other => panic!("{other:?}"),
+        }
+    }
+}
+
+const CURRENT: &str = "provided/tls.d/local/current";
+const STRICT: &str = "openssl verify -x509_strict -CAfile ca.crt -untrusted tls.crt";
+
+/// A root with an intermediate authority of a team, which lasts this many days and has this further extension.
+pub(crate) fn of_team(days: u32, more: &str) -> String {
+    format!(
+        "new='openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -addext keyUsage=critical,keyCertSign'
+         $new -subj /CN=root -days 900 -keyout root.key -out root.crt
+         $new -subj /CN=team -days {days} -keyout ca.key -out team.crt -CA root.crt -CAkey root.key {more}
+         cat team.crt root.crt > ca.crt"
+    )
+}
+
+#[test]
+fn each_host_gets_the_keys_of_its_own_servers_and_no_other() {
+    let mut place = Place::new();
+    provide(&place.workspace, &place.compiled).unwrap();
+    let files = |place: &Place| place.sh("hosts", "find . -type f | sort | xargs");
+    assert_eq!(
+        files(&place).replace("provided/tls.d/", ""),
+        "./node-1/cache-1/ca.crt ./node-1/pg-1/ca.crt ./node-1/pg-1/tls.crt ./node-1/pg-1/tls.key \
+         ./node-2/pg-2/ca.crt ./node-2/pg-2/tls.crt ./node-2/pg-2/tls.key\n"
+    );
+    let (_, member) = place.compiled.plans["hosts"]
+        .member(&"pg-2".parse().unwrap())
+        .unwrap();
+    let address = member.address;
+    place.sh(
+        "hosts/node-2/provided/tls.d/pg-2",
+        &format!("for as in sslserver sslclient; do {STRICT} -purpose $as -verify_ip {address} tls.crt; done; ! {STRICT} -verify_hostname pg-2 tls.crt"),
+    );
+    assert!(
+        provide(&place.workspace, &place.compiled)
+            .unwrap()
+            .is_empty()
+    );
+
+    let key = place.read("hosts/node-2/provided/tls.d/pg-2/tls.key");
+    place.give("pg", None);
+    provide(&place.workspace, &place.compiled).unwrap();
+    assert_eq!(files(&place), "./node-1/provided/tls.d/cache-1/ca.crt\n");
+    place.serve(&[]);
+    provide(&place.workspace, &place.compiled).unwrap();
+    assert_eq!(key, place.read("hosts/node-2/provided/tls.d/pg-2/tls.key"));
+}
+
+#[test]
+fn another_name_gives_another_certificate_of_the_same_authority() {
+    let mut place = Place::new();
+    place.store(&Local).provide(now()).unwrap();
+    let before = place.read("local/provided/tls.d/pg-1/ca.crt");
+    place.serve(&["db.example.com"]);
+    place.store(&Local).provide(now()).unwrap();
+    let verify = format!("{STRICT} -verify_hostname db.example.com tls.crt; cat ca.crt");
+    let said = place.sh("local/provided/tls.d/pg-1", &verify);
+    assert!(said.ends_with(&before));
+}
+
+#[test]
+fn members_show_the_intermediate_authority_of_a_team_and_trust_its_root() {
+    let place = Place::new();
+    place.sh(CURRENT, &of_team(100, ""));
+    let store = place.store(&Local);
+    store.provide(now()).unwrap();
+    let said = place.sh(
+        "local/provided/tls.d/pg-1",
+        &format!("{STRICT} tls.crt >&2; cat ca.crt"),
+    );
+    assert_eq!(said, place.read(&format!("{CURRENT}/root.crt")));
+    assert!(store.warnings(now() + 60 * DAY).unwrap().is_empty());
+    let warned = store.warnings(now() + 80 * DAY).unwrap().concat();
+    assert!(warned.contains("rotate shop --authority`"), "{warned}");
+}
+
+#[test]
+fn an_authority_that_members_could_not_use_is_refused() {
+    let limited = "-addext 'nameConstraints=permitted;DNS:example.com'";
+    for (script, days, expected) in [
+        (of_team(20, ""), 0, "the authority ends on "),
+        (of_team(20, ""), 21, "the authority ended on "),
+        (of_team(99, ""), -1, "set the clock"),
+        (
+            of_team(99, "") + "; cp root.key ca.key",
+            0,
+            "has to come first",
+        ),
+        (
+            of_team(99, "") + "; cp root.crt ca.crt",
+            0,
+            "ca.key belongs to another",
+        ),
+        (
+            of_team(99, "") + "; cp team.crt ca.crt",
+            0,
+            "lacks the certificate of CN=root",
+        ),
+        (of_team(99, "") + "; rm ca.crt", 0, "ca.crt is missing"),
+        (of_team(99, limited), 0, "permitted subtree violation"),
+    ] {
+        let place = Place::new();
+        place.sh(CURRENT, &script);
+        let why = place.refusal(now() + days * DAY);
+        assert!(why.contains(expected), "{expected}: {why}");
+        assert!(!place.path("local").exists());
+    }
+}
+
+#[test]
+fn without_the_key_of_its_authority_a_team_brings_the_certificates() {
+    let place = Place::new();
+    place.sh(CURRENT, &(of_team(99, "") + "; mv ca.key team.key"));
+    let why = place.refusal(now());
+    assert!(why.contains("\n  pg-2: bring a certificate for "), "{why}");
+    let store = place.store(&Local);
+    let bring = |member: &str, names: &str, more: &str| {
+        let script = format!(
+            "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=x -days 90 -keyout tls.key -out tls.crt \
+             -CA ../team.crt -CAkey ../team.key -addext basicConstraints=CA:FALSE -addext subjectAltName={names} {more}"
+        );
+        place.sh(&format!("{CURRENT}/{member}"), &script);
+    };
+    let all = store.holders.iter().flat_map(|holder| &holder.names);
+    let all = all.map(|name| match name.starts_with("pg") {
+        true => format!("DNS:{name}"),
+        false => format!("IP:{name}"),
+    });
+    let all = all.collect::<Vec<_>>().join(",");
+    bring("pg-1", "DNS:other", "");
+    bring("pg-2", &all, "-addext extendedKeyUsage=serverAuth");
+    let why = place.refusal(now());
+    assert!(why.contains("pg-1: it is not for "), "{why}");
+    assert!(
+        why.contains("pg-2: whoever trusts ca.crt refuses the certificate as that of a client"),
+        "{why}"
+    );
+    bring("pg-1", &all, "");
+    bring("pg-2", &all, "");
+    store.provide(now()).unwrap();
+    place.sh("local/provided/tls.d/pg-2", &format!("{STRICT} tls.crt"));
+    place.sh(CURRENT, "cp pg-1/tls.key pg-2/");
+    let why = place.refusal(now());
+    assert!(why.contains("pg-2: tls.key belongs to another"), "{why}");
+}
+
+#[test]
+fn an_authority_is_not_exchanged_under_running_members() {
+    let place = Place::new();
+    place.store(&Local).provide(now()).unwrap();
+    place.sh(CURRENT, &of_team(99, ""));
+    let why = place.refusal(now());
+    assert!(why.contains("rotate shop --authority`"), "{why}");
+}
