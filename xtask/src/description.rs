@@ -128,8 +128,17 @@ pub(crate) fn compiled(
     name: Option<&str>,
     warnings: Warnings,
 ) -> Result<Description, Failure> {
-    let clusters = clusters(workspace, name)?;
-    let judged = judge(&clusters);
+    of(workspace, &clusters(workspace, name)?, name, warnings)
+}
+
+/// Like [`compiled`], for clusters that the caller has read, and perhaps changed.
+pub(crate) fn of(
+    workspace: &Workspace,
+    clusters: &[Cluster],
+    name: Option<&str>,
+    warnings: Warnings,
+) -> Result<Description, Failure> {
+    let judged = judge(clusters);
     let mut compiled = Vec::new();
     let mut found = Report::default();
     let mut summaries = String::new();

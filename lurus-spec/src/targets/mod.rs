@@ -12,6 +12,7 @@
 mod clients;
 pub mod compose;
 mod connections;
+pub mod encryption;
 pub mod hosts;
 pub mod k3s;
 mod kept;

@@ -1,6 +1,7 @@
 //! `up` and `down`: start and stop a generated cluster on the local engine.
 
 mod rolling;
+mod states;
 
 use std::collections::BTreeMap;
 use std::io::{self, IsTerminal as _, Write as _};
@@ -12,8 +13,10 @@ use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::compose::{ComposeFile, Container, shortfalls};
 use lurus_spec::targets::local::Local;
 
+use crate::commands::rollout::carry_out::carry_out;
+use crate::commands::rollout::encryption::{self, Pass};
 use crate::commands::secrets::{self, Absent};
-use crate::description::{self, Warnings, clusters};
+use crate::description::{self, Description, Warnings, clusters};
 use crate::engine::{LocalProject, containers, last_health, last_lines};
 use crate::neighbours;
 use crate::outcome::{Failure, Verdict};
@@ -89,6 +92,46 @@ pub(crate) fn up(workspace: &Workspace, arguments: &Up) -> Result<Verdict, Failu
         }
         values.extend(kept.values);
     }
+    let plan = description.compiled[0].plans.get(Local.name());
+    let passes = plan.map(|plan| states::passes(workspace, &project, plan));
+    let mut passes = passes.transpose()?.unwrap_or_default();
+    if !passes.is_empty() {
+        encryption::announce(cluster, &passes)?;
+    }
+    let last = passes.pop();
+    for pass in &passes {
+        let between = pass.written(workspace, cluster)?;
+        pass.begins()?;
+        start(
+            &between.workspace,
+            &between.description,
+            arguments,
+            pass,
+            &values,
+        )?;
+    }
+    last.iter().try_for_each(Pass::begins)?;
+    start(
+        workspace,
+        &description,
+        arguments,
+        &last.unwrap_or_default(),
+        &values,
+    )?;
+    encryption::forget(workspace, cluster)?;
+    Ok(Verdict::Fine)
+}
+
+/// Brings the engine to the files of a description, with a step of encryption. `values` are the secrets.
+fn start(
+    workspace: &Workspace,
+    description: &Description,
+    arguments: &Up,
+    pass: &Pass,
+    values: &BTreeMap<String, String>,
+) -> Result<(), Failure> {
+    let cluster = &arguments.cluster;
+    let project = LocalProject::open(workspace, cluster)?;
     let files = project.files()?;
     let all = files.started().count();
     neighbours::warn(all);
@@ -98,11 +141,16 @@ pub(crate) fn up(workspace: &Workspace, arguments: &Up) -> Result<Verdict, Failu
     let bound = Duration::from_secs(arguments.timeout);
     let plans = description.compiled.iter();
     let plans = plans.filter_map(|compiled| compiled.plans.get(Local.name()));
-    for plan in plans.filter(|_| !arguments.at_once) {
-        rolling::replace(&project, &files, plan, bound)?;
+    for plan in plans {
+        let mut first = vec![pass.questions(&Local, plan), pass.orders(&Local, plan)];
+        first.retain(|stage| !stage.steps.is_empty());
+        carry_out(&workspace.root, &first)?;
+        if !arguments.at_once {
+            rolling::replace(&project, &files, plan, pass, bound)?;
+        }
     }
     if !project.up()?.success() {
-        explain(&files, &containers(&files)?, &values);
+        explain(&files, &containers(&files)?, values);
         return Err(project.failed(workspace, "up"));
     }
     let start = Instant::now();
@@ -116,16 +164,15 @@ pub(crate) fn up(workspace: &Workspace, arguments: &Up) -> Result<Verdict, Failu
         progress.show(all - waiting.len(), &waiting);
         if waiting.is_empty() {
             progress.end();
-            print(&format!(
+            return print(&format!(
                 "{GOOD}up:{GOOD:#} {cluster}, {} ready after {:.0} s; `cargo xtask status {cluster}` compares them with their files\n",
                 count(all, "service"),
                 start.elapsed().as_secs_f64()
-            ))?;
-            return Ok(Verdict::Fine);
+            ));
         }
         if start.elapsed() >= bound {
             progress.end();
-            explain(&files, &containers, &values);
+            explain(&files, &containers, values);
             return Err(Failure::Machine(format!(
                 "{cluster} is not up after {} s: {} not ready; it keeps running, and `cargo xtask status {cluster}` shows its state",
                 bound.as_secs(),
@@ -139,6 +186,7 @@ pub(crate) fn up(workspace: &Workspace, arguments: &Up) -> Result<Verdict, Failu
 pub(crate) fn down(workspace: &Workspace, arguments: &Down) -> Result<Verdict, Failure> {
     clusters(workspace, Some(&arguments.cluster))?;
     let project = LocalProject::open(workspace, &arguments.cluster)?;
+    states::remember(workspace, &project, arguments)?;
     let volumes = arguments.volumes.then_some("--volumes");
     if !project.down(volumes)?.success() {
         return Err(project.failed(workspace, "down"));

@@ -5,9 +5,11 @@
 //! not all equally. Steps may be repeated, so an interrupted rollout is finished by the same command.
 
 pub(super) mod carry_out;
+mod certificates;
 mod change;
 mod checks;
 mod compare;
+pub(super) mod encryption;
 mod kubernetes;
 mod left;
 mod pause;
@@ -22,9 +24,14 @@ use camino::{Utf8Path, Utf8PathBuf};
 use clap::Args;
 use fs_err as fs;
 use lurus_spec::Compiled;
+use lurus_spec::literal::Name;
+use lurus_spec::model::Encryption;
 use lurus_spec::plan::{Plan, Platform as _};
+use lurus_spec::targets::encryption::states;
 use lurus_spec::targets::hosts::{Hosts, quoted};
+use tempfile::TempDir;
 
+use self::encryption::{Between, Pass};
 use self::pause::Pauses;
 use self::problems::problems;
 use self::steps::{Places, Stage};
@@ -41,7 +48,7 @@ use crate::terminal::{GOOD, HEADING, WARNING, count, eprint, is_agreed, print};
 use crate::workspace::Workspace;
 
 /// Bring running or fresh hosts to the committed files, while clients keep working
-#[derive(Args)]
+#[derive(Args, Clone)]
 #[command(after_help = "\
 Examples:
   cargo xtask rollout minimal                      show the steps, ask, and carry them out
@@ -131,17 +138,11 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             return Err(Failure::Machine(missing));
         }
         must_be_provided(workspace, compiled, plan)?;
-        if arguments.on == On::K3s {
-            let stages = kubernetes::stages(plan);
-            agreed(cluster, &stages, arguments, || {
-                carry_out::carry_out(root, &stages)
-            })?;
-            continue;
-        }
         let images = arguments.images.as_deref();
         let images = images.map(|folder| saved(folder, cluster, plan));
         let rollout = Rollout {
-            images: images.transpose()?.unwrap_or_default(),
+            images: &images.transpose()?.unwrap_or_default(),
+            pass: &Pass::default(),
             workspace,
             description: &description,
             compiled,
@@ -217,9 +218,12 @@ fn saved(folder: &Utf8Path, cluster: &str, plan: &Plan) -> Result<Kept, Failure>
     }
 }
 
+#[derive(Clone, Copy)]
 struct Rollout<'a> {
     /// Images that hosts get from files.
-    images: Kept,
+    images: &'a Kept,
+    /// The step of encryption that it takes.
+    pass: &'a Pass,
     workspace: &'a Workspace,
     description: &'a Description,
     compiled: &'a Compiled,
@@ -229,8 +233,17 @@ struct Rollout<'a> {
 
 impl Rollout<'_> {
     fn run(&self, arguments: &Arguments) -> Result<(), Failure> {
-        let copies = tempfile::tempdir()?;
-        let hosts = self.ask(&Utf8PathBuf::try_from(copies.path().to_owned())?)?;
+        if arguments.on == On::K3s {
+            let running = kubernetes::states(self.root, self.plan)?;
+            let passes = encryption::passes(self.plan, &running, &BTreeMap::new());
+            return self.in_passes(arguments, &passes, |rollout, arguments| {
+                let stages = kubernetes::stages(rollout.plan, rollout.pass);
+                agreed(&arguments.cluster, &stages, arguments, || {
+                    carry_out::carry_out(rollout.root, &stages)
+                })
+            });
+        }
+        let (_copies, hosts) = self.ask()?;
         if arguments.unlock {
             self.unlock(hosts.keys().map(String::as_str))?;
             let by = hosts.values().map(|there| there.lock.as_str());
@@ -241,13 +254,103 @@ impl Rollout<'_> {
             });
         }
         self.judge(&hosts, arguments.anyway)?;
-        let comparison = self.compare(&hosts)?;
+        let answers = hosts.values().map(|there| there.encryption.as_str());
+        let running = states(self.plan, &answers.collect::<Vec<_>>().join("\n"));
+        let mut passes = encryption::passes(self.plan, &running, &self.begun(&hosts));
+        let Some(first) = passes.first() else {
+            return self.change(arguments, &hosts);
+        };
+        // Other changes come first and alone, unless a step is under way.
+        let is_calm = running.values().all(|states| states.len() == 1);
+        if is_calm && arguments.plan.is_none() && self.begun(&hosts).is_empty() {
+            passes.insert(0, first.before());
+        }
+        self.in_passes(arguments, &passes, |rollout, arguments| {
+            let (_copies, hosts) = rollout.ask()?;
+            rollout.judge(&hosts, arguments.anyway)?;
+            rollout.change(arguments, &hosts)
+        })
+    }
+
+    /// The states that an interrupted rollout was on its way to.
+    fn begun(&self, hosts: &BTreeMap<String, There>) -> BTreeMap<Name, Encryption> {
+        let begun = self.plan.members().filter_map(|(workload, member)| {
+            let there = hosts.get(member.host.as_str())?;
+            let [before, now] = [&there.before, &there.described]
+                .map(|file| Some(file.services.get(member.name.as_str())?.encryption()));
+            (before? != now?).then(|| Some((workload.component.clone(), now?)))?
+        });
+        begun.collect()
+    }
+
+    /// Does the work once for each pass. The last one has the committed files.
+    fn in_passes(
+        &self,
+        arguments: &Arguments,
+        passes: &[Pass],
+        work: impl Fn(&Rollout<'_>, &Arguments) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        let cluster = self.compiled.name.as_str();
+        let Some((last, others)) = passes.split_last() else {
+            return work(self, arguments);
+        };
+        if let (Some(_), Some(first)) = (&arguments.plan, others.first()) {
+            return refuse(vec![format!(
+                "a script takes one step of encryption, and {cluster} needs {}: describe the first one alone ({}), or leave out `--plan`",
+                passes.len(),
+                first.text()
+            )]);
+        }
+        if arguments.plan.is_none() {
+            encryption::announce(cluster, passes)?;
+            must_agree(cluster, arguments)?;
+        }
+        let agreed = Arguments {
+            yes: true,
+            ..arguments.clone()
+        };
+        for pass in others {
+            let Between {
+                workspace,
+                description,
+            } = &pass.written(self.workspace, cluster)?;
+            let compiled = &description.compiled[0];
+            let rollout = Rollout {
+                images: self.images,
+                pass,
+                workspace,
+                description,
+                compiled,
+                plan: &compiled.plans[arguments.on.name()],
+                root: workspace.generated.parent().unwrap_or(self.root),
+            };
+            pass.begins()?;
+            work(&rollout, &agreed)?;
+        }
+        last.begins()?;
+        work(
+            &Rollout {
+                pass: last,
+                ..*self
+            },
+            &agreed,
+        )?;
+        encryption::forget(self.workspace, cluster)
+    }
+
+    /// Brings hosts that may change to the files of this rollout.
+    fn change(
+        &self,
+        arguments: &Arguments,
+        hosts: &BTreeMap<String, There>,
+    ) -> Result<(), Failure> {
+        let comparison = self.compare(hosts)?;
         let places: Places<'_> = hosts
             .iter()
             .map(|(host, there)| (host.as_str(), there))
             .collect();
         let mut stages = self.stages(&places, &comparison, arguments.anyway)?;
-        stages.extend(self.left(&hosts));
+        stages.extend(self.left(hosts));
         let cluster = self.compiled.name.as_str();
         if stages.is_empty() {
             return print(&format!(
@@ -256,15 +359,17 @@ impl Rollout<'_> {
             ));
         }
         agreed(cluster, &stages, arguments, || {
-            self.lock(&hosts)?;
+            self.lock(hosts)?;
             let done = carry_out::carry_out(self.root, &stages);
             self.unlock(hosts.keys().map(String::as_str))?;
             done
         })
     }
 
-    /// Asks all hosts at the same time. Fails with the names of all that do not answer.
-    fn ask(&self, copies: &Utf8Path) -> Result<BTreeMap<String, There>, Failure> {
+    /// Asks all hosts at the same time. Fails with the names of all that do not answer. The folder has the copies of their files.
+    fn ask(&self) -> Result<(TempDir, BTreeMap<String, There>), Failure> {
+        let folder = tempfile::tempdir()?;
+        let copies = &Utf8PathBuf::try_from(folder.path().to_owned())?;
         let members = self.plan.members().map(|(_, member)| member.host.as_str());
         let services = self.plan.host_services.iter();
         let services = services.map(|service| service.member.host.as_str());
@@ -287,7 +392,7 @@ impl Rollout<'_> {
             }
         }
         refuse(silent)?;
-        Ok(hosts)
+        Ok((folder, hosts))
     }
 
     /// Refuses to begin while anything speaks against it.
@@ -302,6 +407,12 @@ impl Rollout<'_> {
                 String::new()
             };
             found.extend(problems(self.plan, host, there, &secrets, anyway));
+            if certificates::has_other_authority(&self.folder(host), there) {
+                found.push(format!(
+                    "{host} trusts another authority than this machine has: copy generated/{0}/provided from the machine that has the secrets of this cluster; `cargo xtask secrets rotate {0} --authority --on hosts` replaces an authority",
+                    self.plan.folder
+                ));
+            }
             if !there.lock.is_empty() && !is_own(&there.lock) {
                 locks.insert(there.lock.clone());
             }
@@ -389,11 +500,7 @@ fn agreed(
         ));
     }
     print(&text(cluster, stages))?;
-    if !arguments.yes && !is_agreed(&format!("bring {cluster} there?"))? {
-        return Err(Failure::Machine(
-            "nothing was changed, because the answer was not `y`".to_owned(),
-        ));
-    }
+    must_agree(cluster, arguments)?;
     let start = Instant::now();
     let pauses = work().map_err(|failure| match failure {
         Failure::Machine(why) => Failure::Machine(format!(
@@ -406,6 +513,15 @@ fn agreed(
         start.elapsed().as_secs(),
         pauses.text()
     ))
+}
+
+fn must_agree(cluster: &str, arguments: &Arguments) -> Result<(), Failure> {
+    match arguments.yes || is_agreed(&format!("bring {cluster} there?"))? {
+        true => Ok(()),
+        false => Err(Failure::Machine(
+            "nothing was changed, because the answer was not `y`".to_owned(),
+        )),
+    }
 }
 
 /// Who rolls out, for whoever finds the lock.

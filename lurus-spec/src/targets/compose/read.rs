@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use serde_json::Value;
 
+use crate::model::Encryption;
 use crate::targets::Kept;
 use crate::yaml;
 
@@ -133,6 +134,14 @@ impl ComposeService {
     /// Whether the file says how to build the image.
     pub fn is_built(&self) -> bool {
         !self.0["build"].is_null()
+    }
+
+    /// How far it is encrypted, by its label.
+    pub fn encryption(&self) -> Encryption {
+        let mut labels = self.0["labels"].as_object().into_iter().flatten();
+        let label = labels.find(|(name, _)| name.ends_with(".encryption"));
+        let state = label.and_then(|(_, state)| Encryption::named(state.as_str()?));
+        state.unwrap_or_default()
     }
 
     /// Whether the file says how to check its health.

@@ -10,6 +10,7 @@ use lurus_spec::plan::{Kind, Member, Plan, Workload};
 use lurus_spec::targets::compose::{ComposeFile, Made, ServiceKind, answers, digests, shortfalls};
 use lurus_spec::targets::local::Local;
 
+use crate::commands::rollout::encryption::Pass;
 use crate::engine::{LocalProject, containers};
 use crate::outcome::Failure;
 use crate::terminal::eprint;
@@ -19,10 +20,15 @@ pub(super) fn replace(
     project: &LocalProject,
     files: &ComposeFile,
     plan: &Plan,
+    pass: &Pass,
     longest: Duration,
 ) -> Result<(), Failure> {
     let state = project.answer(&Local::state(plan, project.file.as_str()))?;
-    for (workload, mut members) in groups(plan, files, &state.out) {
+    let mut groups = groups(plan, files, &state.out);
+    if pass.is_falling() {
+        groups.reverse();
+    }
+    for (workload, mut members) in groups {
         // Others take over only once if the member that they follow is the last.
         let leads = |member: &Member| {
             let line = Local::leads(plan, workload, member);

@@ -41,7 +41,10 @@ pub(in crate::commands) struct Secrets<'a> {
 }
 
 /// Does every step. Stops after the first stage in which one has failed. Returns how long components had nobody who leads.
-pub(super) fn carry_out(folder: &Utf8Path, stages: &[Stage]) -> Result<Pauses, Failure> {
+pub(in crate::commands) fn carry_out(
+    folder: &Utf8Path,
+    stages: &[Stage],
+) -> Result<Pauses, Failure> {
     let first = FUNCTIONS.to_owned();
     let (shell, start) = (Shell { folder, first }, Instant::now());
     let mut pauses = Pauses::default();

@@ -4,13 +4,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lurus_spec::file_tree::TreePath;
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Kind, Member, Plan, Platform as _, Steps};
+use lurus_spec::plan::{Cost, Kind, Member, Plan, Platform as _, Steps};
 use lurus_spec::targets::Target as _;
+use lurus_spec::targets::compose::ComposeFile;
 use lurus_spec::targets::hosts::Hosts;
 
-use super::Rollout;
 use super::steps::{Alarms, Known, Places, Stage, stages};
+use super::{Rollout, certificates};
 use crate::commands::diff::danger::dangers;
 use crate::commands::diff::{Deed, Stale, Turn, by_hand, by_program, compose_files, order};
 use crate::commands::status;
@@ -49,7 +51,15 @@ impl Rollout<'_> {
         let anew = steps
             .iter()
             .filter(|(_, steps)| steps.iter().any(|steps| steps.renews));
-        let anew: BTreeSet<&str> = anew.map(|(member, _)| member.as_str()).collect();
+        let mut anew: BTreeSet<&str> = anew.map(|(member, _)| member.as_str()).collect();
+        let mut reloads: BTreeMap<&Name, Vec<String>> = BTreeMap::new();
+        let mut renewing: BTreeSet<&str> = BTreeSet::new();
+        let unfinished = hosts.iter().filter(|(_, there)| there.is_unfinished);
+        let described = unfinished.filter_map(|(host, _)| {
+            let path = TreePath::new(&format!("{place}{host}/docker-compose.yml")).ok()?;
+            Some((*host, ComposeFile::read(&tree.get(&path)?.text).ok()?))
+        });
+        let described: BTreeMap<&str, ComposeFile> = described.collect();
         let mut stale = Stale::new();
         let mut done: BTreeSet<&str> = BTreeSet::new();
         for (workload, member) in self.plan.members() {
@@ -57,9 +67,23 @@ impl Rollout<'_> {
             let Some(there) = hosts.get(host) else {
                 continue;
             };
+            let renewals = certificates::renewals(&self.folder(host), there, workload, member);
+            for cost in renewals.into_iter().filter(|_| there.runs(name)) {
+                renewing.insert(host);
+                if let Cost::Reload(how) = &cost {
+                    let lines = reloads.entry(&workload.component).or_default();
+                    lines.extend(Hosts.reload(self.plan, member, how));
+                } else if cost != Cost::Nothing {
+                    anew.insert(name);
+                }
+            }
+            // The rollout that was interrupted may have been to other files.
+            let is_other = there.is_unfinished
+                && described.get(host).and_then(|file| file.services.get(name))
+                    != there.described.services.get(name);
             let waits = anew.contains(name) && !there.renewed.contains(name);
             let is_scheduled = matches!(workload.kind, Kind::Scheduled(_));
-            if !is_scheduled && (waits || !there.is_as_described(name)) {
+            if !is_scheduled && (waits || is_other || !there.is_as_described(name)) {
                 let stale = stale.entry(host.to_owned()).or_default();
                 stale.insert(name.to_owned());
             } else if there.is_unfinished {
@@ -87,7 +111,10 @@ impl Rollout<'_> {
         });
         let changed: BTreeSet<&str> = changed.collect();
         let concerned = hosts.iter().filter(|(host, there)| {
-            changed.contains(*host) || stale.contains_key(**host) || there.is_unfinished
+            changed.contains(*host)
+                || renewing.contains(*host)
+                || stale.contains_key(**host)
+                || there.is_unfinished
         });
         let concerned: Places<'_> = concerned.map(|(host, there)| (*host, *there)).collect();
         if concerned.is_empty() {
@@ -96,12 +123,25 @@ impl Rollout<'_> {
         let known = Known {
             leaders: self.leaders(&concerned, &turns),
             anew: anew.into_iter().map(str::to_owned).collect(),
-            images: &self.images,
-            alarms: self.alarms(hosts),
+            images: self.images,
+            alarms: self.alarms(hosts).filter(|_| !self.pass.turns_clients()),
+            first: self.pass.orders(&Hosts, self.plan),
         };
-        let deeds = turns.into_iter().map(|turn| turn.deed).collect();
+        let mut deeds: Vec<Deed<'_>> = turns.into_iter().map(|turn| turn.deed).collect();
+        if self.pass.is_falling() {
+            clients_first(&mut deeds);
+        }
+        // A certificate has the name of a new balancer before clients use that one.
+        let reloads = reloads.into_iter();
+        deeds.splice(
+            ..0,
+            reloads.map(|(component, lines)| Deed::Tell(component, lines)),
+        );
         let deeds = self.with_settings(deeds, &steps, hosts);
-        Ok(stages(self.plan, &concerned, &deeds, &known))
+        let mut all = vec![self.pass.questions(&Hosts, self.plan)];
+        all.retain(|stage| !stage.steps.is_empty());
+        all.extend(stages(self.plan, &concerned, &deeds, &known));
+        Ok(all)
     }
 
     /// Adds the commands that change settings of a whole component, before its members start anew and after.
@@ -118,17 +158,9 @@ impl Rollout<'_> {
         let mut lines = settings(self.plan, steps, runs);
         let mut out = Vec::new();
         for deed in deeds {
-            let component = match &deed {
-                Deed::Start(component, ..) | Deed::Tell(component, _) => *component,
-                Deed::LetIn(_)
-                | Deed::System { .. }
-                | Deed::Move(_)
-                | Deed::Set(..)
-                | Deed::Exchange(_)
-                | Deed::ShutOut(_) => {
-                    out.push(deed);
-                    continue;
-                }
+            let Some(component) = deed.component() else {
+                out.push(deed);
+                continue;
             };
             let [first, last] = lines.remove(component).unwrap_or_default();
             let set = |lines: BTreeSet<String>| {
@@ -192,6 +224,16 @@ impl Rollout<'_> {
         });
         let leading = asked.into_iter().zip(leads).filter(|(_, leads)| *leads);
         leading.map(|((name, _), _)| name).collect()
+    }
+}
+
+/// Turns the order of the components around. What is done to whole hosts keeps its place before and after them.
+fn clients_first(deeds: &mut [Deed<'_>]) {
+    for run in deeds.split_mut(|deed| deed.component().is_none()) {
+        run.reverse();
+        for own in run.chunk_by_mut(|one, next| one.component() == next.component()) {
+            own.reverse();
+        }
     }
 }
 

@@ -17,4 +17,7 @@ say secrets
 [ ! -r "$1/.env" ] || grep -E '^[A-Z0-9_]+=.' "$1/.env" | while IFS= read -r line; do
     printf '%s %s\n' "${line%%=*}" "$(printf '%s' "$line" | sha256sum | cut -c 1-64)"
 done
+say certificates
+# Until a rollout is done, members may not have read the newer ones.
+({ cd "$2/before/provided" || cd "$1/provided"; } && find . -name '*.crt' -exec sha256sum {} +) 2>/dev/null
 say end

@@ -21,7 +21,7 @@ const LATE: Duration = Duration::from_secs(60);
 
 /// The longest pause of each component.
 #[derive(Debug, Default)]
-pub(super) struct Pauses(BTreeMap<String, Duration>);
+pub(in crate::commands) struct Pauses(BTreeMap<String, Duration>);
 
 impl Pauses {
     pub(super) fn note(&mut self, watch: Option<&Watch>, pause: Duration) {

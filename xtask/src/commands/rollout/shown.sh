@@ -67,3 +67,33 @@ loaded() {
         *) ssh -C "$4" docker load --quiet <"$3" ;;
     esac
 }
+
+# encrypted STORE COMMAND…: fails if one of the commands still names a client after half a minute. Each names those that speak plain.
+encrypted() {
+    store=$1 end=$(($(date +%s) + 30))
+    shift
+    while true; do
+        plain=$(for typed; do (eval "$typed") || exit; done) || return
+        [ -n "$plain" ] || return 0
+        [ "$(date +%s)" -lt "$end" ] || break
+        sleep 2
+    done
+    printf '%s would refuse these clients, which speak plain: %s. Let them use TLS, or keep it at `Encryption::Accepted` with `cluster.encryption_of(…)`\n' \
+        "$store" "$(printf '%s\n' "$plain" | sed 's/ *$//' | sort -u | paste -s -d ';' - | sed 's/;/; /g')" >&2
+    return 1
+}
+
+# ordered COMMAND [LOOKUP LINE]: repeats a command until it succeeds, for a minute. FOUND in it stands for the first group of the pattern
+# LINE in the output of LOOKUP; if no line is like that, nothing is left to do.
+ordered() {
+    end=$(($(date +%s) + 60))
+    while true; do
+        if listed=$(eval "${2:-}"); then
+            found=$(printf '%s\n' "$listed" | tr -d '\r' | sed -nE "s/^${3:-(.+)}\$/\\1/p")
+            [ $# = 1 ] || [ -n "$found" ] || return 0
+            (eval "$(printf '%s' "$1" | sed "${found:+s/FOUND/$found/}")") && return
+        fi
+        [ "$(date +%s)" -lt "$end" ] || return 1
+        sleep 2
+    done
+}

@@ -17,7 +17,7 @@ use crate::commands::diff::Deed;
 use crate::commands::images::Kept;
 
 /// Steps that are done at the same time.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(in crate::commands) struct Stage {
     pub(in crate::commands) steps: Vec<Step>,
     /// Who leads the component whose members are replaced.
@@ -31,7 +31,7 @@ impl Stage {
 }
 
 /// Lines that succeed for the members that others follow.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Watch {
     pub(super) component: String,
     pub(super) lines: Vec<String>,
@@ -45,7 +45,7 @@ pub(super) struct Alarms {
 }
 
 /// Something that is done on one host. It may be repeated.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(in crate::commands) struct Step {
     pub(in crate::commands) says: String,
     /// Lines for a shell in the folder with `generated`. The step has succeeded once the last one has; each has a time limit of its own.
@@ -77,6 +77,8 @@ pub(super) struct Known<'t> {
     /// Images that hosts get from files.
     pub(super) images: &'t Kept,
     pub(super) alarms: Option<Alarms>,
+    /// What is done once the hosts are ready for the change, before the first member changes.
+    pub(super) first: Stage,
 }
 
 /// The hosts, by name.
@@ -134,7 +136,14 @@ pub(super) fn stages(
         has_images: false,
     };
     builder.prepare(deeds);
+    let mut first = Some(&known.first).filter(|first| !first.steps.is_empty());
     for deed in deeds {
+        if let Some(first) = first.take_if(|_| deed.component().is_some()) {
+            // The files say to whoever goes on after an interruption that this has begun.
+            let take = hosts.keys().flat_map(|host| builder.take(host)).collect();
+            builder.alone("the hosts take their new files".to_owned(), take);
+            builder.stages.push(first.clone());
+        }
         if matches!(deed, Deed::Start(..)) && !builder.has_images {
             builder.images(deeds, false);
             builder.has_images = true;
@@ -528,6 +537,7 @@ mod tests {
             anew: BTreeSet::new(),
             images,
             alarms: None,
+            first: Stage::default(),
         }
     }
 

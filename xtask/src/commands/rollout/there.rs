@@ -9,6 +9,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 use lurus_spec::plan::Plan;
 use lurus_spec::targets::compose::{ComposeFile, Made, answers, digests};
+use lurus_spec::targets::encryption;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use crate::outcome::Failure;
@@ -39,6 +40,10 @@ pub(super) struct There {
     pub(super) renewed: BTreeSet<String>,
     /// The digest of each line with a secret, by its name.
     pub(super) secrets: BTreeMap<String, String>,
+    /// The digest of each certificate, by its path among the provided files.
+    pub(super) certificates: BTreeMap<String, String>,
+    /// What its engine says about the encryption of its members.
+    pub(super) encryption: String,
     /// The folder with copies of the files that its members were made from.
     pub(super) runs: Utf8PathBuf,
     /// Whether an earlier rollout was not done.
@@ -99,6 +104,8 @@ impl There {
         there.before = read(&there.runs)?;
         if there.has_engine {
             let answer = ask(&Hosts::state(plan, host, &[]), None)?;
+            let states = quoted(&["ssh", host, &encryption::of_containers(plan.identity())]);
+            there.encryption = ask(&states, None)?;
             let answers = answers(&answer);
             let answer = |name: &str| answers.get(name).copied().and_then(Result::ok);
             there.made = Made::read(answer("containers").unwrap_or_default());
@@ -132,7 +139,12 @@ impl There {
         let now = now.map_or(0, |now| now.as_secs()).cast_signed();
         let secrets = part("secrets").lines();
         let secrets = secrets.filter_map(|line| line.split_once(' '));
+        let certificates = part("certificates").lines();
+        let certificates = certificates.filter_map(|line| line.split_once("  ./"));
         Ok(Self {
+            certificates: certificates
+                .map(|(digest, path)| (path.to_owned(), digest.to_owned()))
+                .collect(),
             ahead: part("clock").parse().map_or(0, |there: i64| there - now),
             sudo: part("sudo").to_owned(),
             addresses: part("addresses")

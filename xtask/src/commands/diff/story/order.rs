@@ -58,6 +58,22 @@ pub(in crate::commands) enum Deed<'p> {
     ShutOut(Vec<String>),
 }
 
+impl<'p> Deed<'p> {
+    /// The component that changes; `None` if it is about whole hosts.
+    pub(in crate::commands) fn component(&self) -> Option<&'p Name> {
+        match self {
+            Self::Start(component, ..) | Self::Set(component, _) | Self::Tell(component, _) => {
+                Some(component)
+            }
+            Self::LetIn(_)
+            | Self::System { .. }
+            | Self::Move(_)
+            | Self::Exchange(_)
+            | Self::ShutOut(_) => None,
+        }
+    }
+}
+
 impl<'p> Turn<'p> {
     fn of_hosts(says: String, types: Vec<String>, deed: Deed<'p>) -> Self {
         Self {

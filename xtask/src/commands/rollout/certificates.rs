@@ -1,0 +1,41 @@
+//! Certificates that differ between this machine and a host.
+//!
+//! In: the digests of those that the members of a host have read. Out: what it costs to give them today's.
+
+use camino::Utf8Path;
+use lurus_spec::file_tree::digest;
+use lurus_spec::plan::{Content, Cost, Member, Tls, Workload};
+
+use super::there::There;
+
+/// Whether a host has a provided file, and this machine another one in the folder of that host.
+fn differs(folder: &Utf8Path, there: &There, path: &str) -> bool {
+    let here = std::fs::read(folder.join("provided").join(path));
+    let both = there.certificates.get(path).zip(here.ok());
+    both.is_some_and(|(there, here)| *there != digest(&here))
+}
+
+/// What makes a running member use the certificates in `folder`.
+pub(super) fn renewals(
+    folder: &Utf8Path,
+    there: &There,
+    workload: &Workload,
+    member: &Member,
+) -> Vec<Cost> {
+    let provided = workload.provided.iter();
+    let provided = provided.map(|own| (own.name.to_string(), &own.cost));
+    let serves = workload.tls.iter().filter_map(|tls| tls.serves.as_ref());
+    let serves = serves.map(|own| (format!("{}/{}", Tls::FOLDER, member.name), &own.renewal));
+    let all = provided.chain(serves);
+    let changed =
+        all.filter(|(name, _)| differs(folder, there, &format!("{name}/{}", Content::CHAIN)));
+    changed.map(|(_, cost)| cost.clone()).collect()
+}
+
+/// Whether members of a host trust another authority than this machine has. Its certificates would cut them off from the others.
+pub(super) fn has_other_authority(folder: &Utf8Path, there: &There) -> bool {
+    let mut paths = there.certificates.keys();
+    paths.any(|path| {
+        path.starts_with(Tls::FOLDER) && path.ends_with("/ca.crt") && differs(folder, there, path)
+    })
+}
