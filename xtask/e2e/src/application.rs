@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
+use lurus_spec::plan::Tls;
 use tokio_postgres::Config;
 
 use crate::env_file::EnvFile;
@@ -25,12 +26,18 @@ pub fn postgres(directory: &Path, secrets: &EnvFile) -> Result<Vec<Config>> {
         let values = EnvFile::parse(&text).with_context(what)?;
         for (name, value) in values.filled(secrets, |text| text.starts_with(SCHEME))? {
             if seen.insert(value.clone()) {
-                let config = value.parse::<Config>();
+                let config = understood(&value).parse::<Config>();
                 found.push(config.with_context(|| format!("{name} in {}", file.display()))?);
             }
         }
     }
     Ok(found)
+}
+
+/// A connection string in the words of this client, which always verifies the name, and finds the authority by itself.
+fn understood(dsn: &str) -> String {
+    let dsn = dsn.replace(&format!("&sslrootcert={}", Tls::AUTHORITY), "");
+    dsn.replace("sslmode=verify-full", "sslmode=require")
 }
 
 /// The env files in `directory` itself and in each host's folder below it.

@@ -5,22 +5,27 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use redis::{AsyncTypedCommands as _, ConnectionAddr, ConnectionInfo, IntoConnectionInfo as _};
+use redis::{
+    AsyncTypedCommands as _, ConnectionAddr, ConnectionInfo, IntoConnectionInfo as _,
+    TlsCertificates,
+};
 
 use crate::contract::{self, LocalAddress};
+use crate::tls::Trust;
 
 /// A server and its password.
 pub(crate) struct Cache {
     pub(crate) entry: contract::Redis,
     pub(crate) password: String,
+    pub(crate) trust: Trust,
 }
 
 const KEY: &str = "lurus-e2e:cache";
 
 impl Cache {
     pub(crate) async fn exercise(&self) -> Result<()> {
-        let info = connection_info(self.entry.address, None, &self.password)?;
-        let client = redis::Client::open(info)?;
+        let info = connection_info(self.entry.address, self.entry.tls, None, &self.password)?;
+        let client = client(info, &self.trust)?;
         let work = async {
             let mut connection = client.get_multiplexed_async_connection().await?;
             connection.set(KEY, "kept").await?;
@@ -38,6 +43,7 @@ impl Cache {
 /// How to log in to a server; without a user, as its default user.
 pub(crate) fn connection_info(
     address: LocalAddress,
+    tls: bool,
     user: Option<&str>,
     password: &str,
 ) -> Result<ConnectionInfo> {
@@ -46,6 +52,30 @@ pub(crate) fn connection_info(
         settings = settings.set_username(user);
     }
     let socket = address.socket();
-    let server = ConnectionAddr::Tcp(socket.ip().to_string(), socket.port());
+    let (host, port) = (socket.ip().to_string(), socket.port());
+    let server = match tls {
+        true => ConnectionAddr::TcpTls {
+            host,
+            port,
+            insecure: false,
+            tls_params: None,
+        },
+        false => ConnectionAddr::Tcp(host, port),
+    };
     Ok(server.into_connection_info()?.set_redis_settings(settings))
+}
+
+/// A client for one server.
+pub(crate) fn client(info: ConnectionInfo, trust: &Trust) -> Result<redis::Client> {
+    Ok(match matches!(info.addr(), ConnectionAddr::TcpTls { .. }) {
+        true => redis::Client::build_with_tls(info, certificates(trust)?)?,
+        false => redis::Client::open(info)?,
+    })
+}
+
+pub(crate) fn certificates(trust: &Trust) -> Result<TlsCertificates> {
+    Ok(TlsCertificates {
+        client_tls: None,
+        root_cert: Some(trust.pem()?),
+    })
 }

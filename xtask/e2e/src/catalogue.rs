@@ -9,7 +9,7 @@ use anyhow::{Result, ensure};
 use serde::Deserialize;
 
 use crate::contract::Consul;
-use crate::http::Client;
+use crate::tls::Trust;
 
 /// One element of the answer of `GET /v1/health/service/<name>`.
 #[derive(Deserialize)]
@@ -25,11 +25,15 @@ struct Instance {
 }
 
 /// The number of instances that every member lists as passing. They have to be the instances of the contract that are started.
-pub(crate) async fn listed(consul: &Consul, has: impl Fn(&str) -> bool) -> Result<usize> {
+pub(crate) async fn listed(
+    consul: &Consul,
+    trust: &Trust,
+    has: impl Fn(&str) -> bool,
+) -> Result<usize> {
     let mut count = 0;
     for member in consul.members.iter().filter(|member| has(&member.service)) {
         count = 0;
-        let client = Client::plain(member.address.socket());
+        let client = trust.http(member.address.socket(), consul.tls)?;
         for (name, placed) in &consul.services {
             let placed = placed.iter().map(String::as_str);
             let wanted: BTreeSet<&str> = placed.filter(|service| has(service)).collect();

@@ -71,7 +71,7 @@
 //! ```
 //!
 //! Unknown keys are refused, so that an entry that this driver cannot test is noticed. A `password_env` is a variable of the env
-//! file.
+//! file. With `"tls": true`, the addresses of an entry serve TLS, with certificates of the cluster's authority that name them.
 
 mod address;
 
@@ -135,6 +135,8 @@ pub struct Clients {
 #[serde(deny_unknown_fields)]
 pub struct Postgres {
     pub component: String,
+    #[serde(default)]
+    pub tls: bool,
     /// The database members. The `name` of each is its name in Patroni, if there is one, and its `status` prints the answer of
     /// Patroni's `GET /cluster`. Without a `status`, the driver asks each member for its role.
     pub members: Vec<Member>,
@@ -162,6 +164,9 @@ pub struct Postgres {
 #[serde(deny_unknown_fields)]
 pub struct PostgresPool {
     pub component: String,
+    /// Not read: the connection strings of applications say it.
+    #[serde(default, rename = "tls")]
+    _tls: bool,
     pub members: Vec<AddressedMember>,
     /// The PostgreSQL component that the pools connect to.
     pub to: String,
@@ -172,6 +177,8 @@ pub struct PostgresPool {
 #[serde(deny_unknown_fields)]
 pub struct RedisCluster {
     pub component: String,
+    #[serde(default)]
+    pub tls: bool,
     /// All nodes, at the addresses that they announce to clients.
     pub members: Vec<AddressedMember>,
     /// Replicas of each master. At least 1, because a write only counts after a replica has confirmed it.
@@ -186,6 +193,8 @@ pub struct RedisCluster {
 #[serde(deny_unknown_fields)]
 pub struct JetStream {
     pub component: String,
+    #[serde(default)]
+    pub tls: bool,
     /// The servers. The `name` of each is its `server_name`.
     pub members: Vec<AddressedMember>,
     pub user: String,
@@ -247,6 +256,8 @@ pub struct Web {
 #[serde(deny_unknown_fields)]
 pub struct Consul {
     pub component: String,
+    #[serde(default)]
+    pub tls: bool,
     pub members: Vec<AddressedMember>,
     /// The registered services: for each name, the services in the compose file that pass their health check if the cluster
     /// works.
@@ -258,6 +269,8 @@ pub struct Consul {
 #[serde(deny_unknown_fields)]
 pub struct ClickHouse {
     pub component: String,
+    #[serde(default)]
+    pub tls: bool,
     /// Its members, which are queried over HTTP.
     pub members: Vec<AddressedMember>,
     pub writer: User,
@@ -274,6 +287,8 @@ pub struct ClickHouse {
 #[serde(deny_unknown_fields)]
 pub struct Redis {
     pub component: String,
+    #[serde(default)]
+    pub tls: bool,
     pub address: LocalAddress,
     pub password_env: String,
 }

@@ -36,6 +36,7 @@ use crate::patience;
 use crate::program::rest;
 use crate::score::Score;
 use crate::service::{self, Hazard, Service};
+use crate::tls::Trust;
 use crate::watch::Watch;
 
 /// Starts a new local cluster, kills its members one after the other under load, and checks that no acknowledged write is lost.
@@ -181,12 +182,17 @@ impl Drill {
         if !options.only_up {
             project.check_when_asked()?;
         }
+        let trust = Trust::new(&directory);
         let stores = clients.clickhouse.iter();
-        let stores = stores.map(|entry| LogStore::new(entry, &secrets));
+        let stores = stores.map(|entry| LogStore::new(entry, &secrets, &trust));
         let caches = clients.redis.iter().map(|entry| {
             let password = secrets.get(&entry.password_env)?.to_owned();
             let entry = entry.clone();
-            Ok(Cache { entry, password })
+            Ok(Cache {
+                entry,
+                password,
+                trust: trust.clone(),
+            })
         });
         Ok(Self {
             _alone: alone,

@@ -55,13 +55,19 @@ pub(crate) struct Authority(Arc<ClientConfig>);
 impl Authority {
     /// Trusts only the certificates in these PEM files.
     pub(crate) fn read(files: impl Iterator<Item = PathBuf>) -> Result<Self> {
+        let texts = files.map(|file| crate::drill::read(&file));
+        Self::of(texts.collect::<Result<Vec<_>>>()?.join("\n").as_bytes())
+    }
+
+    pub(crate) fn config(&self) -> ClientConfig {
+        ClientConfig::clone(&self.0)
+    }
+
+    /// Trusts only the certificates in this text.
+    pub(crate) fn of(pem: &[u8]) -> Result<Self> {
         let mut roots = RootCertStore::empty();
-        for file in files {
-            let what = || format!("{} is not a file of certificates", file.display());
-            for certificate in CertificateDer::pem_file_iter(&file).with_context(what)? {
-                let certificate = certificate.with_context(what)?;
-                roots.add(certificate).with_context(what)?;
-            }
+        for certificate in CertificateDer::pem_slice_iter(pem) {
+            roots.add(certificate.context("a certificate cannot be read")?)?;
         }
         let config = ClientConfig::builder()
             .with_root_certificates(roots)

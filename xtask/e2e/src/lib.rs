@@ -57,4 +57,5 @@ mod ledger;
 mod log_store;
 mod program;
 mod recovery;
+mod tls;
 mod watch;

@@ -8,12 +8,14 @@ use crate::contract::{self, AddressedMember};
 use crate::env_file::EnvFile;
 use crate::http::{Answer, Client};
 use crate::service::Step;
+use crate::tls::Trust;
 
 /// A log store with its users.
 pub(crate) struct LogStore {
     pub(crate) entry: contract::ClickHouse,
     writer: User,
     reader: User,
+    trust: Trust,
 }
 
 struct User {
@@ -34,7 +36,11 @@ const UNKNOWN: &[&str] = &["192", "516"];
 const LINE: &str = "lurus-e2e";
 
 impl LogStore {
-    pub(crate) fn new(entry: &contract::ClickHouse, secrets: &EnvFile) -> Result<Self> {
+    pub(crate) fn new(
+        entry: &contract::ClickHouse,
+        secrets: &EnvFile,
+        trust: &Trust,
+    ) -> Result<Self> {
         let user = |user: &contract::User| -> Result<User> {
             Ok(User {
                 name: user.user.clone(),
@@ -45,6 +51,7 @@ impl LogStore {
             writer: user(&entry.writer)?,
             reader: user(&entry.reader)?,
             entry: entry.clone(),
+            trust: trust.clone(),
         })
     }
 
@@ -54,8 +61,12 @@ impl LogStore {
         let (writes, reads) = (&entry.writer.user, &reader.name);
         let mut steps = Vec::new();
         for member in self.started(has) {
-            let (at, service) = (Client::plain(member.address.socket()), &member.service);
+            let service = &member.service;
             let title = |what: String| format!("{}: {what} through {service}", entry.component);
+            let at = match self.trust.http(member.address.socket(), entry.tls) {
+                Ok(at) => at,
+                Err(why) => return vec![(title("a client connects".to_owned()), Err(why))],
+            };
             let what = format!("{reads} reads a line that {writes} wrote");
             steps.push((title(what), self.written(&at, service).await));
             let what = format!("{reads} may not write");
@@ -75,7 +86,7 @@ impl LogStore {
     /// Checks that each written line is still there exactly once.
     pub(crate) async fn read_back(&self, has: impl Fn(&str) -> bool) -> Result<()> {
         for member in self.started(has) {
-            let at = Client::plain(member.address.socket());
+            let at = self.trust.http(member.address.socket(), self.entry.tls)?;
             self.read(&at, &member.service).await?;
         }
         Ok(())

@@ -55,6 +55,7 @@ use crate::program::rest;
 use crate::score::Score;
 use crate::service::{self, Hazard, Service};
 use crate::table::table;
+use crate::tls::Trust;
 
 /// Loses data in several ways while clients write, and brings it back as the runbook says
 #[derive(Parser)]
@@ -136,7 +137,7 @@ pub(crate) async fn run(files: &Files, arguments: &Arguments) -> Result<bool> {
     )
     .await?;
     let logs = clients.clickhouse.iter();
-    let logs = logs.map(|entry| LogStore::new(entry, &secrets));
+    let logs = logs.map(|entry| LogStore::new(entry, &secrets, &Trust::new(&folder)));
     let mut trial = Trial {
         project,
         name,

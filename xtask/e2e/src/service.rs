@@ -23,6 +23,7 @@ use crate::contract::Clients;
 use crate::env_file::EnvFile;
 use crate::hosts::agent::Remote;
 use crate::ledger::Answer;
+use crate::tls::Trust;
 
 /// One component under test.
 pub enum Service {
@@ -135,6 +136,7 @@ pub fn services(
     writer: &str,
 ) -> Result<Vec<Service>> {
     let mut services = Vec::new();
+    let trust = Trust::new(directory);
     let given = application::postgres(directory, secrets)?;
     for entry in &clients.postgres {
         let pools = clients.postgres_pool.iter();
@@ -146,6 +148,7 @@ pub fn services(
             entry: entry.clone(),
             password: secrets.get(&entry.password_env)?.to_owned(),
             writer: writer.to_owned(),
+            trust: trust.clone(),
             pool,
             given,
             others,
@@ -156,6 +159,7 @@ pub fn services(
             entry: entry.clone(),
             password: secrets.get(&entry.password_env)?.to_owned(),
             writer: writer.to_owned(),
+            trust: trust.clone(),
         }));
     }
     for entry in &clients.jetstream {
@@ -163,6 +167,7 @@ pub fn services(
             entry: entry.clone(),
             password: secrets.get(&entry.password_env)?.to_owned(),
             writer: writer.to_owned(),
+            trust: trust.clone(),
         }));
     }
     for entry in &clients.etcd {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use super::Drill;
 use super::alarm::OFTEN;
+use crate::tls::Trust;
 use crate::watch::Watch;
 use crate::{catalogue, dashboard, patience};
 
@@ -56,11 +57,12 @@ impl Drill {
             if !members.any(|member| self.project.has(&member.service)) {
                 continue;
             }
-            let mut listed = 0;
+            let (mut listed, trust) = (0, Trust::new(&self.directory));
             let component = &consul.component;
             let what = "the catalogue lists every instance";
             let outcome = patience::until(what, KNOWN, OFTEN, async || {
-                listed = catalogue::listed(consul, |service| self.project.has(service)).await?;
+                listed =
+                    catalogue::listed(consul, &trust, |service| self.project.has(service)).await?;
                 Ok(())
             })
             .await;

@@ -14,22 +14,24 @@ use async_nats::{ConnectOptions, ServerAddr};
 use futures_util::StreamExt;
 
 use super::{Alarm, Cause, Offer, Step, Victim};
-use crate::contract;
+use crate::contract::{self, Clients};
 use crate::ledger::Answer;
 use crate::patience;
+use crate::tls::{Following, Trust, Way};
 
+#[derive(Clone)]
 pub struct JetStream {
     pub(super) entry: contract::JetStream,
     pub(super) password: String,
     pub(super) writer: String,
+    pub(super) trust: Trust,
 }
 
 /// A publisher that knows all servers and stays connected, like an application.
 pub struct Writer {
-    entry: contract::JetStream,
-    password: String,
+    subject: String,
     lane: String,
-    context: Option<jetstream::Context>,
+    context: Following<JetStream>,
 }
 
 /// The time limit for connecting to one server.
@@ -142,7 +144,7 @@ impl JetStream {
     pub(crate) async fn fill(&self) -> Result<i64> {
         let room = self.stream().await?.cached_info().config.max_bytes;
         let subjects = room / 10 * 9 / LARGE;
-        let context = connect(&self.entry, &self.password).await?;
+        let context = self.clone().open().await?;
         let payload = "x".repeat(usize::try_from(LARGE)?);
         for first in (0..subjects).step_by(100) {
             let mut promises = Vec::new();
@@ -204,7 +206,7 @@ impl JetStream {
     }
 
     async fn stream(&self) -> Result<Stream> {
-        let context = connect(&self.entry, &self.password).await?;
+        let context = self.clone().open().await?;
         let stream = context.get_stream(&self.entry.stream).await;
         stream.with_context(|| format!("stream {} cannot be found", self.entry.stream))
     }
@@ -216,24 +218,25 @@ impl JetStream {
 
     fn writer(&self, lane: &str) -> Writer {
         Writer {
-            entry: self.entry.clone(),
-            password: self.password.clone(),
+            subject: self.entry.subject.clone(),
             lane: self.lane(lane),
-            context: None,
+            context: Following::new(self.clone(), &self.trust),
         }
     }
 }
 
 impl Writer {
     pub async fn write(&mut self, id: u64) -> Result<Answer> {
-        let context = match &mut self.context {
-            Some(context) => context,
-            none => none.insert(connect(&self.entry, &self.password).await?),
-        };
+        let context = self.context.take().await?;
+        // It reconnects by itself, but only in the way in which it began.
+        if !self.context.has_choice() {
+            self.context.keep(context.clone());
+        }
         let payload = format!("{} {id}", self.lane);
-        let subject = self.entry.subject.clone();
+        let subject = self.subject.clone();
         let promise = context.publish(subject, payload.into()).await?;
         let ack = promise.await?;
+        self.context.keep(context);
         ensure!(
             !ack.duplicate,
             "the server treated message {id} as a duplicate"
@@ -242,22 +245,46 @@ impl Writer {
     }
 }
 
-/// Connects to any server of the contract that answers, and to no others.
-async fn connect(entry: &contract::JetStream, password: &str) -> Result<jetstream::Context> {
-    let members = entry.members.iter();
-    let servers = members.map(|member| format!("nats://{}", member.address).parse());
-    let servers: Result<Vec<ServerAddr>, _> = servers.collect();
-    let client = ConnectOptions::with_user_and_password(entry.user.clone(), password.to_owned())
-        .name("lurus-e2e")
-        .ignore_discovered_servers()
-        .connection_timeout(CONNECT)
-        // Pings detect a server that is gone without closing its connections.
-        .ping_interval(Duration::from_secs(2))
-        .connect(servers?)
-        .await?;
-    Ok(jetstream::ContextBuilder::new()
-        .timeout(RESPONSE)
-        .build(client))
+impl Way for JetStream {
+    type Link = jetstream::Context;
+
+    fn is_tls(&self) -> bool {
+        self.entry.tls
+    }
+
+    fn described(&self, clients: Clients) -> Option<Self> {
+        let mut entries = clients.jetstream.into_iter();
+        let entry = entries.find(|entry| entry.component == self.entry.component)?;
+        Some(Self {
+            entry,
+            ..self.clone()
+        })
+    }
+
+    /// Connects to any server of the contract that answers, and to no others.
+    async fn open(self) -> Result<jetstream::Context> {
+        let entry = self.entry;
+        let members = entry.members.iter();
+        let servers = members.map(|member| format!("nats://{}", member.address).parse());
+        let servers: Result<Vec<ServerAddr>, _> = servers.collect();
+        let mut options = ConnectOptions::with_user_and_password(entry.user, self.password);
+        if entry.tls {
+            options = options
+                .require_tls(true)
+                .tls_client_config(self.trust.config()?);
+        }
+        let client = options
+            .name("lurus-e2e")
+            .ignore_discovered_servers()
+            .connection_timeout(CONNECT)
+            // Pings detect a server that is gone without closing its connections.
+            .ping_interval(Duration::from_secs(2))
+            .connect(servers?)
+            .await?;
+        Ok(jetstream::ContextBuilder::new()
+            .timeout(RESPONSE)
+            .build(client))
+    }
 }
 
 /// The number in a message of this lane.

@@ -13,22 +13,26 @@ mod way;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
+use tokio_postgres::config::SslMode;
 use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Config, NoTls};
+use tokio_postgres_rustls::MakeRustlsConnect;
 
 use self::replication::{Cluster, ClusterMember, follower, leader, whole};
 use self::way::{named, toward};
 use super::{Alarm, Cause, Hazard, Offer, Step, Victim};
 use crate::compose::{Inside, Project};
-use crate::contract::{self, AddressedMember, LocalAddress};
+use crate::contract::{self, AddressedMember, Clients, LocalAddress};
 use crate::drill::INTERVAL;
 use crate::ledger::Answer;
 use crate::patience;
+use crate::tls::{Following, Trust, Way};
 
 pub struct Postgres {
     pub(super) entry: contract::Postgres,
     pub(super) password: String,
     pub(super) writer: String,
+    pub(super) trust: Trust,
     /// The connection pools of applications.
     pub(super) pool: Vec<AddressedMember>,
     /// The connection strings of applications for the database that the test writes to.
@@ -39,10 +43,17 @@ pub struct Postgres {
 
 /// A client for one address that leads to the primary. It works like an application.
 pub struct Writer {
-    config: Config,
     lane: String,
     answer: Answer,
-    client: Option<Client>,
+    client: Following<Door>,
+}
+
+/// One address of a component, with the settings for it.
+#[derive(Clone)]
+struct Door {
+    component: String,
+    config: Config,
+    trust: Trust,
 }
 
 /// The time limit for a connection. Statements have the time limit of the lane.
@@ -92,7 +103,7 @@ impl Postgres {
                     member.service
                 );
                 let config = toward(given, member.address);
-                steps.push((title, migration::migrate(&config).await));
+                steps.push((title, migration::migrate(&config, &self.trust).await));
             }
         }
         let direct = entry.write.iter();
@@ -126,10 +137,16 @@ impl Postgres {
             title: format!("{} through {}", self.entry.component, named(member)),
             door: Some(member.address.socket()),
             writer: super::Writer::Postgres(Writer {
-                config,
                 lane: self.lane(&member.address.to_string()),
                 answer,
-                client: None,
+                client: Following::new(
+                    Door {
+                        component: self.entry.component.clone(),
+                        config,
+                        trust: self.trust.clone(),
+                    },
+                    &self.trust,
+                ),
             }),
         };
         self.ways().into_iter().map(offer).collect()
@@ -192,7 +209,7 @@ impl Postgres {
     pub async fn read_back(&self, lane: &str) -> Result<Vec<u64>> {
         let ways = self.ways();
         let (_, config) = ways.first().context("the contract has no write address")?;
-        let client = connect(config).await?;
+        let client = connect(config, &self.trust).await?;
         select(&client, &self.lane(lane)).await
     }
 
@@ -203,7 +220,7 @@ impl Postgres {
 
     /// Writes row `id` of the first use and reads it back.
     async fn write_once(&self, config: &Config, id: i64) -> Result<()> {
-        let client = connect(config).await?;
+        let client = connect(config, &self.trust).await?;
         ensure!(
             !in_recovery(&client).await?,
             "a replica answers where the primary is expected"
@@ -236,7 +253,7 @@ impl Postgres {
 
     /// Checks that the rows of the first use are on a replica.
     async fn read_replica(&self, address: LocalAddress, written: usize) -> Result<()> {
-        let client = connect(&self.config(address)).await?;
+        let client = connect(&self.config(address), &self.trust).await?;
         ensure!(
             in_recovery(&client).await?,
             "the primary answers where a replica is expected"
@@ -294,32 +311,54 @@ impl Postgres {
 
 impl Writer {
     pub async fn write(&mut self, id: u64) -> Result<Answer> {
-        let client = match self.client.take() {
-            Some(client) => client,
-            None => connect(&self.config).await?,
-        };
+        let client = self.client.take().await?;
         let id = i64::try_from(id)?;
         // The client is kept only after an answer: a connection that failed or hung is not used again.
         client
             .execute_typed(INSERT, &[(&self.lane, Type::TEXT), (&id, Type::INT8)])
             .await?;
-        self.client = Some(client);
+        self.client.keep(client);
         Ok(self.answer)
     }
 }
 
-/// Connects. The connection ends with its client.
-async fn connect(config: &Config) -> Result<Client> {
-    let connected = tokio::time::timeout(CONNECT, config.connect(NoTls)).await;
-    let Ok(connected) = connected else {
-        bail!("no connection within {} s", CONNECT.as_secs());
-    };
-    let (client, connection) = connected?;
-    tokio::spawn(async move {
-        // The client gets this error too, from the statement that failed.
-        let _ended = connection.await;
+impl Way for Door {
+    type Link = Client;
+
+    fn is_tls(&self) -> bool {
+        self.config.get_ssl_mode() != SslMode::Disable
+    }
+
+    fn described(&self, clients: Clients) -> Option<Self> {
+        let mut entries = clients.postgres.iter();
+        let entry = entries.find(|entry| entry.component == self.component)?;
+        let mut door = self.clone();
+        door.config.ssl_mode(way::mode(entry));
+        Some(door)
+    }
+
+    async fn open(self) -> Result<Client> {
+        connect(&self.config, &self.trust).await
+    }
+}
+
+/// Connects. The connection ends with its client, which also gets its error, from the statement that failed.
+async fn connect(config: &Config, trust: &Trust) -> Result<Client> {
+    let connected = tokio::time::timeout(CONNECT, async {
+        if config.get_ssl_mode() == SslMode::Disable {
+            let (client, connection) = config.connect(NoTls).await?;
+            tokio::spawn(connection);
+            return Ok(client);
+        }
+        let (client, connection) = config
+            .connect(MakeRustlsConnect::new(trust.config()?))
+            .await?;
+        tokio::spawn(connection);
+        Ok(client)
     });
-    Ok(client)
+    connected
+        .await
+        .map_err(|_| anyhow!("no connection within {} s", CONNECT.as_secs()))?
 }
 
 async fn select(client: &Client, lane: &str) -> Result<Vec<u64>> {

@@ -21,21 +21,23 @@ use redis::{AsyncConnectionConfig, AsyncTypedCommands as _, ConnectionInfo, Valu
 
 use self::view::{Node, SLOTS, parse_nodes, whole};
 use super::{Alarm, Cause, Offer, Step, Victim};
-use crate::cache::connection_info;
-use crate::contract::{self, AddressedMember};
+use crate::cache::{self, connection_info};
+use crate::contract::{self, AddressedMember, Clients};
 use crate::ledger::Answer;
 use crate::patience;
+use crate::tls::{Following, Trust, Way};
 
+#[derive(Clone)]
 pub struct RedisCluster {
     pub(super) entry: contract::RedisCluster,
     pub(super) password: String,
     pub(super) writer: String,
+    pub(super) trust: Trust,
 }
 
 /// A client that writes to one shard, with its own cluster client.
 pub struct Writer {
-    client: ClusterClient,
-    connection: Option<ClusterConnection>,
+    connection: Following<RedisCluster>,
     writer: String,
     tag: String,
 }
@@ -74,8 +76,7 @@ impl RedisCluster {
                 title: format!("{} slots {first}-{last}", self.entry.component),
                 door: None,
                 writer: super::Writer::RedisCluster(Writer {
-                    client: self.client()?,
-                    connection: None,
+                    connection: Following::new(self.clone(), &self.trust),
                     writer: self.writer.clone(),
                     tag: tag.clone(),
                 }),
@@ -244,16 +245,18 @@ impl RedisCluster {
         let members = self.entry.members.iter();
         let nodes = members.map(|member| self.connection_info(member));
         let nodes: Vec<ConnectionInfo> = nodes.collect::<Result<_>>()?;
-        let client = ClusterClient::builder(nodes)
+        let builder = ClusterClient::builder(nodes)
             .connection_timeout(CONNECT)
             .response_timeout(RESPONSE)
-            .overall_response_timeout(Some(OVERALL))
-            .build()?;
-        Ok(client)
+            .overall_response_timeout(Some(OVERALL));
+        Ok(match self.entry.tls {
+            true => builder.certs(cache::certificates(&self.trust)?).build()?,
+            false => builder.build()?,
+        })
     }
 
     async fn node(&self, member: &AddressedMember) -> Result<MultiplexedConnection> {
-        let client = redis::Client::open(self.connection_info(member)?)?;
+        let client = cache::client(self.connection_info(member)?, &self.trust)?;
         let config = AsyncConnectionConfig::new()
             .set_connection_timeout(Some(CONNECT))
             .set_response_timeout(Some(RESPONSE));
@@ -263,7 +266,12 @@ impl RedisCluster {
     }
 
     fn connection_info(&self, member: &AddressedMember) -> Result<ConnectionInfo> {
-        connection_info(member.address, self.entry.user.as_deref(), &self.password)
+        connection_info(
+            member.address,
+            self.entry.tls,
+            self.entry.user.as_deref(),
+            &self.password,
+        )
     }
 
     fn member_at(&self, address: SocketAddr) -> Option<&AddressedMember> {
@@ -272,14 +280,32 @@ impl RedisCluster {
     }
 }
 
+impl Way for RedisCluster {
+    type Link = ClusterConnection;
+
+    fn is_tls(&self) -> bool {
+        self.entry.tls
+    }
+
+    fn described(&self, clients: Clients) -> Option<Self> {
+        let mut entries = clients.redis_cluster.into_iter();
+        let entry = entries.find(|entry| entry.component == self.entry.component)?;
+        Some(Self {
+            entry,
+            ..self.clone()
+        })
+    }
+
+    async fn open(self) -> Result<ClusterConnection> {
+        Ok(self.client()?.get_async_connection().await?)
+    }
+}
+
 impl Writer {
     pub async fn write(&mut self, id: u64) -> Result<Answer> {
         // The connection is kept only after an answer. Otherwise the client would keep sending requests to a node that is gone
         // without closing its connections.
-        let mut connection = match self.connection.take() {
-            Some(connection) => connection,
-            None => self.client.get_async_connection().await?,
-        };
+        let mut connection = self.connection.take().await?;
         let key = key(&self.writer, &self.tag, id);
         let route = Route::with_key(&key, SlotAddr::Master);
         let mut pipeline = redis::pipe();
@@ -287,7 +313,7 @@ impl Writer {
         let values = connection
             .route_pipeline(pipeline, 0, 2, SingleNodeRoutingInfo::SpecificNode(route))
             .await?;
-        self.connection = Some(connection);
+        self.connection.keep(connection);
         match values.as_slice() {
             [Value::Okay, Value::Int(0)] => Ok(Answer::Unconfirmed),
             [Value::Okay, Value::Int(1..)] => Ok(Answer::Acknowledged),

@@ -49,14 +49,14 @@ impl Postgres {
             member.service
         );
         let busy = join_all((0..CROWD).map(async |_| {
-            let client = connect(&crowd).await?;
+            let client = connect(&crowd, &self.trust).await?;
             bounded(client.batch_execute(BUSY)).await
         }));
         let served = async {
             tokio::time::sleep(CROWDED).await;
             let what = "the other application gets an answer";
             patience::until(what, SERVED, INTERVAL, async || {
-                let client = connect(&other).await?;
+                let client = connect(&other, &self.trust).await?;
                 bounded(client.batch_execute("SELECT 1")).await
             })
             .await

@@ -7,6 +7,7 @@ use anyhow::{Result, ensure};
 use tokio_postgres::Config;
 
 use super::{TABLE, bounded, connect, in_recovery, show};
+use crate::tls::Trust;
 
 /// The lock that keeps migrations from running at the same time.
 const LOCK: &str = "SELECT pg_advisory_lock(20061)";
@@ -19,8 +20,8 @@ const TIMEOUT: &str = "19s";
 
 /// Takes a lock, sets a timeout, prepares a statement, creates the table, and checks that all of this still applies. In between,
 /// another session opens and closes a connection; a transaction pool would give it the migration's connection.
-pub(super) async fn migrate(config: &Config) -> Result<()> {
-    let client = connect(config).await?;
+pub(super) async fn migrate(config: &Config, trust: &Trust) -> Result<()> {
+    let client = connect(config, trust).await?;
     ensure!(
         !in_recovery(&client).await?,
         "a replica answers where the primary is expected"
@@ -31,7 +32,7 @@ pub(super) async fn migrate(config: &Config) -> Result<()> {
     let set = format!("SET statement_timeout = '{TIMEOUT}'");
     bounded(client.batch_execute(&set)).await?;
     bounded(client.batch_execute("PREPARE made AS SELECT 'made'::text")).await?;
-    let other = connect(config).await?;
+    let other = connect(config, trust).await?;
     bounded(other.batch_execute("SELECT 1")).await?;
     let theirs = show(&other, session).await?;
     ensure!(

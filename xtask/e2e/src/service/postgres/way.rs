@@ -7,7 +7,7 @@ use tokio_postgres::Config;
 use tokio_postgres::config::{Host, SslMode};
 
 use super::{CONNECT, Postgres};
-use crate::contract::{AddressedMember, LocalAddress};
+use crate::contract::{self, AddressedMember, LocalAddress};
 
 impl Postgres {
     /// How applications reach the primary: each member that they connect to, with the connection settings.
@@ -49,8 +49,16 @@ impl Postgres {
             .user(&self.entry.role)
             .password(&self.password)
             .dbname(&self.entry.database)
-            .ssl_mode(SslMode::Disable);
+            .ssl_mode(mode(&self.entry));
         toward(&config, address)
+    }
+}
+
+/// Whether clients of an entry speak TLS. This client verifies names in every mode.
+pub(super) fn mode(entry: &contract::Postgres) -> SslMode {
+    match entry.tls {
+        true => SslMode::Require,
+        false => SslMode::Disable,
     }
 }
 
