@@ -57,7 +57,12 @@ fn a_host_reports_what_was_changed_by_hand() {
     ]);
     let root = folder.path().display().to_string();
     let own = folder.path().join("test");
-    for path in ["system/etc", "provided/old", "provided/web"] {
+    for path in [
+        "system/etc",
+        "provided/old",
+        "provided/web",
+        "provided/tls.d/a-1",
+    ] {
         fs::create_dir_all(own.join(path)).expect("a folder");
     }
     let tells = host("system/etc/lurus-test/tell-differences");
@@ -70,6 +75,14 @@ fn a_host_reports_what_was_changed_by_hand() {
         (
             "test/provided/web/tls.crt",
             "notAfter=Jan  2 03:04:05 2030 GMT\n",
+        ),
+        (
+            "test/provided/tls.d/a-1/ca.crt",
+            "notAfter=Jan  2 03:04:07 2030 GMT\n",
+        ),
+        (
+            "test/provided/tls.d/a-1/tls.crt",
+            "notAfter=Jan  2 03:04:06 2030 GMT\n",
         ),
         ("tell", tells.as_str()),
     ] {
@@ -92,6 +105,8 @@ described_differences{what="the packet filter lacks `tcp dport 22 accept`"} 1
     // 2030-01-02 03:04:05 in UTC. What is no certificate hides no other one.
     let expected = r#"# TYPE certificate_expiry_timestamp_seconds gauge
 certificate_expiry_timestamp_seconds{certificate="web"} 1893553445
+certificate_expiry_timestamp_seconds{certificate="tls.d/a-1/ca.crt",of="authority"} 1893553447
+certificate_expiry_timestamp_seconds{certificate="tls.d/a-1/tls.crt",of="certificates"} 1893553446
 "#;
     assert_eq!(certificates, expected);
 }

@@ -398,7 +398,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "3d30cf315e09b7e2"
+      lurus.config: "f453ffa486bcda3d"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:
@@ -466,7 +466,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "89053b3d3660b50e"
+      lurus.config: "f7e8e8bdc24487f7"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:
@@ -534,7 +534,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "49111e9b6d362e72"
+      lurus.config: "0fe3a1960a5802cc"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:

@@ -315,6 +315,12 @@ impl<'a> Site<'a> {
         self.described.encryption_at(component)
     }
 
+    /// Whether any component serves TLS with certificates of the cluster's authority.
+    pub fn has_certificates(&self) -> bool {
+        let mut all = self.components().into_iter();
+        all.any(|component| self.encryption(name_of(component)).is_served())
+    }
+
     /// The component that keeps backups of this one.
     pub fn backed_up_by(&self, component: &Name) -> Option<&'a Name> {
         let here = self.components().into_iter();

@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::literal::Name;
-use crate::plan::{Member, Plan, Tls, Workload};
-use crate::targets::{SecretCopies, Target};
+use crate::plan::{Cost, Member, Plan, Tls, Workload};
+use crate::targets::{SecretCopies, Target, shell};
 
 /// The host names and addresses by which others reach each member.
 pub type Names<'p> = BTreeMap<&'p Name, Vec<String>>;
@@ -26,6 +26,26 @@ pub struct Holder<'p> {
     pub folder: String,
     /// The names in its certificate; empty if it only verifies others.
     pub names: BTreeSet<String>,
+}
+
+impl Holder<'_> {
+    /// The file in which those that [tell](Holder::tells) find when certificates end, as metrics.
+    pub const ENDS: &'static str = "ends.prom";
+
+    /// Whether its program passes on the metrics in its folder: its command names the folder.
+    pub fn tells(&self) -> bool {
+        let mut words = self.workload.command.iter();
+        words.any(|word| {
+            word.tokens()
+                .ends_with(&format!("directory={}", Tls::MOUNT))
+        })
+    }
+
+    /// The command in a member, word by word, if this cost is a reload.
+    pub fn reload(cost: &Cost) -> Option<Vec<String>> {
+        let Cost::Reload(how) = cost else { return None };
+        Some(shell::words(how))
+    }
 }
 
 /// Everybody who needs files for TLS on a target, in the order of the plan.

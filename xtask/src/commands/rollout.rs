@@ -7,7 +7,7 @@
 pub(super) mod carry_out;
 mod certificates;
 mod change;
-mod checks;
+pub(super) mod checks;
 mod compare;
 pub(super) mod encryption;
 mod kubernetes;

@@ -25,6 +25,7 @@ use lurus_spec::targets::local::Local;
 
 use self::keep::{Edited, update};
 use self::rotate::rotate;
+use self::tls::Phase;
 use crate::description::{self, Warnings, clusters};
 use crate::outcome::{Failure, Verdict};
 use crate::target::On;
@@ -42,6 +43,8 @@ Examples:
   cargo xtask secrets rotate minimal REDIS_PASSWORD    change one
   cargo xtask secrets rotate minimal --on hosts        on the cluster's hosts, by ssh
   cargo xtask secrets rotate minimal --on k3s          on Kubernetes, by kubectl
+  cargo xtask secrets rotate minimal --certificates    renew the certificates of all members
+  cargo xtask secrets rotate minimal --authority       replace their authority
 
 The values are kept in generated/minimal/.env, which git ignores. Each host gets a copy with the
 secrets that it needs, in generated/minimal/hosts/<host>/.env. The copy with all secrets is
@@ -64,7 +67,10 @@ never generated: the command lists the missing ones and where to get them, and t
 is 1. Write each value after the `=` of its line, unchanged and without quotes. All characters
 are allowed.
 
-You provide the certificates: put tls.crt and tls.key into generated/minimal/provided/<name>/,
+For TLS between members, each target has an authority in generated/minimal/provided/tls.d/. It
+lasts ten years, and the certificate of a member two. docs/certificates.md says how to use your own.
+
+You provide certificates for users: put tls.crt and tls.key into generated/minimal/provided/<name>/,
 and run the command again to copy them to the hosts' folders. If they are missing, development
 gets a self-signed certificate, in generated/minimal/local/provided/<name>/.")]
 pub(crate) struct Arguments {
@@ -75,6 +81,12 @@ pub(crate) struct Arguments {
     /// without this option
     #[arg(long)]
     allow_danger: bool,
+    /// With `rotate`: give every member a new key and certificate for TLS between members, and change no other secret
+    #[arg(long, conflicts_with = "authority")]
+    certificates: bool,
+    /// With `rotate`: replace the authority of these certificates, and all of them with it
+    #[arg(long)]
+    authority: bool,
     /// With `rotate`: where the cluster runs [default: local]
     #[arg(long, value_name = "TARGET", value_enum)]
     on: Option<On>,
@@ -87,9 +99,19 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let Arguments {
         words,
         allow_danger,
+        certificates,
+        authority,
         on,
         yes,
     } = arguments;
+    let tls = certificates.then_some(Phase::Renew);
+    let tls = tls.or(authority.then_some(Phase::TrustBoth));
+    if let Some(first) = tls.filter(|_| !matches!(&words[..], [word, _] if word == "rotate")) {
+        return Err(Failure::Usage(format!(
+            "run `cargo xtask secrets rotate CLUSTER --{}`, without names of secrets",
+            first.replaces()
+        )));
+    }
     match &words[..] {
         // A cluster may have any name.
         [cluster] => {
@@ -111,7 +133,14 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
                     "`--allow-danger` is for `cargo xtask secrets {cluster}`"
                 )));
             }
-            rotate(workspace, cluster, names, on.unwrap_or(On::Local), *yes)
+            rotate(
+                workspace,
+                cluster,
+                names,
+                tls,
+                on.unwrap_or(On::Local),
+                *yes,
+            )
         }
         [cluster, names @ ..] => {
             // `rotate` may be among them, in the wrong place.
@@ -146,6 +175,12 @@ fn create(workspace: &Workspace, cluster: &str, allow_danger: bool) -> Result<Ve
         print(&text)?;
         if let Some(missing) = kept.missing(workspace) {
             eprint(&format!("{ERROR}error:{ERROR:#} {missing}\n"));
+            verdict = Verdict::Findings;
+        }
+        for (what, command) in tls::unfinished(workspace, compiled)? {
+            eprint(&format!(
+                "{ERROR}error:{ERROR:#} the change of {what} has begun and not ended: run `{command}`, which goes on with it\n"
+            ));
             verdict = Verdict::Findings;
         }
     }

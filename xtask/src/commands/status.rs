@@ -162,6 +162,12 @@ fn compared(
         };
         let mut findings = unfinished(workspace, compiled)?;
         findings.extend(found);
+        let ending = secrets::tls::ending(workspace, arguments.on.target(), plan)?;
+        findings.extend(ending.map(|(says, command)| Finding {
+            kind: Kind::Differs,
+            says,
+            types: vec![command],
+        }));
         compared.push((compiled.name.to_string(), members, findings));
     }
     if compared.is_empty() {

@@ -164,6 +164,14 @@ ready() {
     done
 }
 
+# Keys stay only where a member needs them.
+finish() {
+    for kept in "$HOME"/minimal/provided/tls.d/*/*; do
+        [ -e "provided/${kept#"$HOME"/minimal/provided/}" ] || rm -f "$kept"
+    done
+    rm -rf ../before ../next ../renewed
+}
+
 word=${1:-}
 [ $# -eq 0 ] || shift
 case $word in
@@ -174,6 +182,6 @@ case $word in
     images) images "$@" ;;
     build) compose build --quiet "$@" ;;
     wait) ready "$@" ;;
-    done) rm -rf ../before ../next ../renewed ;;
+    done) finish ;;
     *) sed -n 's/^# \?//; 3,12p' "$(basename "$0")" >&2; exit 2 ;;
 esac

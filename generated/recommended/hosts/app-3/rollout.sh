@@ -194,6 +194,14 @@ ready() {
     done
 }
 
+# Keys stay only where a member needs them.
+finish() {
+    for kept in "$HOME"/recommended/provided/tls.d/*/*; do
+        [ -e "provided/${kept#"$HOME"/recommended/provided/}" ] || rm -f "$kept"
+    done
+    rm -rf ../before ../next ../renewed
+}
+
 word=${1:-}
 [ $# -eq 0 ] || shift
 case $word in
@@ -204,6 +212,6 @@ case $word in
     images) images "$@" ;;
     build) compose build --quiet "$@" ;;
     wait) ready "$@" ;;
-    done) rm -rf ../before ../next ../renewed ;;
+    done) finish ;;
     *) sed -n 's/^# \?//; 3,12p' "$(basename "$0")" >&2; exit 2 ;;
 esac

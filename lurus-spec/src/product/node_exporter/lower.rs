@@ -2,7 +2,9 @@
 
 use crate::component::{Lowering, is_since};
 use crate::literal::Duration;
-use crate::plan::{Health, HostDir, HostPath, Resources, Symbol, Text, Workload, checked};
+use crate::plan::{
+    Cost, Health, HostDir, HostPath, Resources, Symbol, Text, Tls, Workload, checked,
+};
 use crate::product::node_exporter::{MEMORY, METRICS, NodeExporter};
 use crate::product::probe;
 use crate::words::Words;
@@ -30,8 +32,13 @@ pub(super) fn lower(exporter: &NodeExporter, lowering: &Lowering<'_>) -> Vec<Wor
     let udev = is_since(&lowering.image(meta), &KNOWS_UDEV);
     let udev = udev.then(|| format!("--path.udev.data={HOST}/run/udev/data"));
     let told = lowering.told_by_tasks();
-    let told = told.map(|folder| format!("--collector.textfile.directory={HOST}{folder}"));
+    // A host that is set up reads its certificates itself. Elsewhere, their ends come with the files for TLS.
+    let tells = told.is_none() && lowering.site.has_certificates();
+    let told = told.map(|folder| format!("{HOST}{folder}"));
+    let told = told.or_else(|| tells.then(|| Tls::MOUNT.to_owned()));
+    let told = told.map(|folder| format!("--collector.textfile.directory={folder}"));
     vec![Workload {
+        tls: tells.then(|| Tls::client(Cost::Nothing)),
         command: flags
             .into_iter()
             .chain(udev)

@@ -49,7 +49,7 @@ impl Component for NodeExporter {
         Declaration {
             image: Some("node-exporter"),
             metrics: vec![observe::metrics(name)],
-            rule_groups: vec![observe::rules(name)],
+            rule_groups: vec![observe::rules(name, site.has_certificates())],
             dashboards: vec![observe::dashboard(name)],
             survival: vec![Survival::any(what, exporters.member_names())],
             groups: vec![exporters],

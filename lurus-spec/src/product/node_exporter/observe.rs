@@ -15,7 +15,7 @@ const DISK: &str =
     "$job,instance=\"a\",host=\"h\",device=\"/dev/vda\",fstype=\"ext4\",mountpoint=\"/\"";
 const HOST: &[(&str, &str)] = &[("job", "$name"), ("instance", "a"), ("host", "h")];
 
-pub(super) fn rules(name: &Name) -> RuleGroup {
+pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
     let disk = |metric: &str| format!("{metric}{{{DISK}}}");
     let free = disk("node_filesystem_avail_bytes");
     let size = disk("node_filesystem_size_bytes");
@@ -40,7 +40,7 @@ pub(super) fn rules(name: &Name) -> RuleGroup {
         format!("node_textfile_mtime_seconds{{$job,instance=\"a\",host=\"h\",file=\"{file}\"}}");
     let expiry = Content::EXPIRY;
     let expires = format!("{expiry}{{$job,instance=\"a\",host=\"h\",certificate=\"web\"}}");
-    RuleGroup::of(name).procedures(&[("HostDown", "exporter-fails"), ("HostDiffers", "differences"), ("HostNotCompared", "differences"), ("CertificateExpires", "certificate")])
+    let group = RuleGroup::of(name).procedures(&[("HostDown", "exporter-fails"), ("HostDiffers", "differences"), ("HostNotCompared", "differences"), ("CertificateExpires", "certificate")])
         .record(
             "job:node_cpu_busy:ratio5m",
             "1 - avg by (job) (rate(node_cpu_seconds_total{$job,mode=\"idle\"}[5m]))",
@@ -257,7 +257,28 @@ pub(super) fn rules(name: &Name) -> RuleGroup {
                 &[("job", "$name"), ("host", "h"), ("certificate", "web")],
             )
             .silent(&[(&expires, "1209600x90")]),
+        );
+    if !has_certificates {
+        return group;
+    }
+    let own =
+        format!("{expiry}{{$job,instance=\"a\",host=\"h\",certificate=\"c\",of=\"authority\"}}");
+    group.procedures(&[("ClusterCertificateExpires", "certificate")]).alert(
+        Alert::new(
+            "ClusterCertificateExpires",
+            Severity::Warning,
+            Duration::minutes(60),
+            format!("min by (job, of) ({expiry}{{$job,of!=\"\"}}) - time() < 2592000"),
         )
+        .says(
+            "the {{ $labels.of }} for TLS between members must be replaced within 30 days",
+            "After the end, members and their clients refuse each new connection. Run `cargo xtask secrets rotate` with \
+             `--{{ $labels.of }}`; `cargo xtask status` prints the whole command.",
+        )
+        .fires(&[(&own, "2505600x90")], &[("job", "$name"), ("of", "authority")])
+        .silent(&[(&own, "2678400x90")])
+        .silent(&[(&expires, "777600x90")]),
+    )
 }
 
 pub(super) fn dashboard(name: &Name) -> Dashboard {

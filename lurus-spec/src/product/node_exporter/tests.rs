@@ -1,8 +1,12 @@
 //! Tests of the node exporter.
 
 use crate::component::Cluster;
-use crate::fixture::{DATA, NODES, cluster, on_one_engine, started, with_images};
+use crate::fixture::{
+    DATA, NODES, cluster, in_pods, on_one_engine, plan, started, target, with_images,
+};
+use crate::prelude::{Encryption, Etcd};
 use crate::product::node_exporter::NodeExporter;
+use crate::targets::{Holder, holders};
 
 #[test]
 fn it_sees_its_host_and_can_change_nothing() {
@@ -30,4 +34,23 @@ fn it_reads_what_disks_are_where_it_can() {
     let flag = "--path.udev.data=/host/run/udev/data";
     assert!(flags("v1.4.0").contains(flag));
     assert!(!flags("v1.3.1").contains(flag));
+}
+
+#[test]
+fn it_tells_when_the_certificates_of_members_end_on_every_target() {
+    let described = |state| {
+        let mut cluster = in_pods(cluster()).encryption(state);
+        cluster.add(NodeExporter::new("hosts").on(NODES));
+        cluster.add(Etcd::new("etcd").on(NODES));
+        cluster
+    };
+    for (state, expected) in [(Encryption::Off, 0), (Encryption::Offered, 1)] {
+        let cluster = described(state);
+        let tells = ["local", "k3s", "hosts"].map(|on| {
+            let plan = plan(&cluster, on);
+            usize::from(holders(target(on), &plan).iter().any(Holder::tells))
+        });
+        // Hosts read the files themselves.
+        assert_eq!(tells, [expected, expected, 0]);
+    }
 }

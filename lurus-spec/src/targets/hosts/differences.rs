@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use crate::file_tree::{File, header};
 use crate::literal::{HostName, Name};
-use crate::plan::{Act, Comparison, Content, Cost, Index, Plan, Symbol, told_by_tasks};
+use crate::plan::{Act, Comparison, Content, Cost, Index, Plan, Symbol, Tls, told_by_tasks};
 use crate::targets::compose::{command, of_project};
 use crate::targets::hosts::{state, task};
 use crate::targets::{copied, shell};
@@ -221,8 +221,14 @@ printf '%s\n' "$differences"
         name=$(basename "$(dirname "$chain")")
         echo "{expiry}{{certificate=\"$name\"}} $(date -d "${{ends#*=}}" +%s)"
     done
+    for chain in "$(dirname "$file")"/provided/{tls}/*/*.crt; do
+        ends=$(openssl x509 -noout -enddate -in "$chain" 2> /dev/null) || continue
+        case $chain in */{chain}) of=certificates ;; *) of=authority ;; esac
+        echo "{expiry}{{certificate=\"${{chain##*/provided/}}\",of=\"$of\"}} $(date -d "${{ends#*=}}" +%s)"
+    done
 }} > "$told.new" && mv "$told.new" "$told"
 "#,
+        tls = Tls::FOLDER,
         unit = unit(plan),
         told = told(plan),
     )

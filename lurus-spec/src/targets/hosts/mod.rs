@@ -24,7 +24,7 @@ use crate::component::Rule;
 use crate::file_tree::FileTree;
 use crate::literal::{Cidr, HostName, Name};
 use crate::model::{Identity, Inventory, TargetFeature};
-use crate::plan::{Act, Index, Member, Plan, Platform, Symbol};
+use crate::plan::{Act, Index, Member, Plan, Platform, Symbol, Tls};
 use crate::targets::compose::{self, command};
 use crate::targets::tls::floating;
 use crate::targets::{BookStep, Kept, Names, SecretCopies, Target, each, shell};
@@ -227,6 +227,14 @@ impl Hosts {
     pub fn bring(plan: &Plan, host: &str) -> String {
         let (cluster, folder) = (&plan.cluster, &plan.folder);
         format!("rsync -a --delete \"generated/{folder}/hosts/{host}/\" \"{host}:{cluster}/\"")
+    }
+
+    /// The command that replaces only the files for TLS on a host, a key together with its certificate. Folders stay the same ones.
+    pub fn certify(plan: &Plan, host: &str) -> String {
+        let (cluster, folder, tls) = (&plan.cluster, &plan.folder, Tls::FOLDER);
+        format!(
+            "rsync -a --checksum --delay-updates \"generated/{folder}/hosts/{host}/provided/{tls}/\" \"{host}:{cluster}/provided/{tls}/\""
+        )
     }
 
     /// The command that starts the named members of a host, or recreates them if their files have changed. Other containers

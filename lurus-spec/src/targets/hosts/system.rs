@@ -105,7 +105,8 @@ pub(super) fn packages<'p>(plan: &'p Plan, host: &HostName) -> BTreeSet<&'p str>
     let mut workloads = plan.workloads.iter();
     let has_certificates = workloads.any(|workload| {
         let mut members = workload.members.iter();
-        !workload.provided.is_empty() && members.any(|member| &member.host == host)
+        (!workload.provided.is_empty() || workload.tls.is_some())
+            && members.any(|member| &member.host == host)
     });
     // It reads when they expire.
     let reads = has_certificates.then_some("openssl");

@@ -5,13 +5,14 @@
 
 use crate::component::{Check, Rule};
 use crate::literal::Name;
-use crate::plan::{Member, Plan, Platform as _, Symbol, Text, Workload};
+use crate::plan::{Edge, Member, Plan, Platform as _, Symbol, Text, Workload};
 use crate::report::{Origin, Report};
 use crate::targets::k3s::address::{PODS, SERVICES};
 use crate::targets::k3s::bootstrap::{IMAGE, Nodes, Release};
 use crate::targets::k3s::controller::parts;
 use crate::targets::k3s::fill::{Filler, of_files};
 use crate::targets::k3s::pod::identity;
+use crate::targets::k3s::tls::is_tls;
 use crate::targets::k3s::{K3s, edge, name, room, user};
 
 pub(super) const RULES: &[Rule] = &[
@@ -130,6 +131,10 @@ fn missing(filler: &Filler<'_>, workload: &Workload) -> Vec<(String, String)> {
         if !SAFE_SETTINGS.contains(&setting.key) {
             refused.push(format!("the kernel setting {}", setting.key));
         }
+    }
+    let mut routed = filler.plan.edges.iter().flat_map(Edge::groups);
+    if routed.any(|(group, port)| *group == workload.name && is_tls(workload, port)) {
+        refused.push("a route of the edge to a port that speaks only TLS".to_owned());
     }
     if identity(workload).is_some_and(|(user, _)| user == 0) {
         refused.push("root rights".to_owned());

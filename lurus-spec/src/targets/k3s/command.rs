@@ -7,7 +7,7 @@ use crate::targets::k3s::address::{namespace_of, pod};
 use crate::targets::k3s::controller::{Part, parts};
 use crate::targets::k3s::fill::Filler;
 use crate::targets::k3s::pod::{HOST_FIELD, MEMBER};
-use crate::targets::k3s::script;
+use crate::targets::k3s::{K3s, script};
 use crate::targets::shell;
 
 /// The command, or `None` if Kubernetes cannot do it.
@@ -139,6 +139,14 @@ pub(super) fn command(
         | (Act::Visit(_), Kind::Task { .. } | Kind::Scheduled(_))
         | (Act::Repeat, Kind::Service)
         | (Act::OnHost(_), _) => None,
+    }
+}
+
+impl K3s {
+    /// The command that succeeds if other members follow this one; `None` if its group has no such member.
+    pub fn leads(plan: &Plan, workload: &Workload, member: &Member) -> Option<String> {
+        let words = filled(plan, workload, member, workload.leads.as_ref()?);
+        command(plan, workload, member, &Act::Run(words))
     }
 }
 

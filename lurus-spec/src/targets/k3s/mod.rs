@@ -31,6 +31,7 @@ mod script;
 mod start;
 mod state;
 mod storage;
+mod tls;
 mod user;
 
 #[cfg(test)]

@@ -6,6 +6,7 @@
 use crate::plan::{About, Kind, Member, Plan, PortName, Scrape, Workload};
 use crate::targets::k3s::address::{namespace_of, of_member, pod};
 use crate::targets::k3s::group::{named_of_group, of_group, selector};
+use crate::targets::k3s::tls::{is_tls, verification};
 use crate::yaml::{Node, map, seq};
 
 /// The version of the collector's objects.
@@ -94,7 +95,10 @@ fn endpoints(plan: &Plan, workload: &Workload, scrape: &Scrape) -> Vec<Node> {
         let parameters = given.chain(target);
         let parameters = parameters.map(|(name, value)| (name, seq([value])));
         let job = map([("targetLabel", "job"), ("replacement", scrape.job.as_str())]);
+        let is_tls = is_tls(workload, &scrape.port);
         map([("port", scrape.port.as_ref())])
+            .with_some("scheme", is_tls.then_some("https"))
+            .with_some("tlsConfig", is_tls.then(|| verification(plan, workload)))
             .with("path", scrape.path)
             .with_filled("params", map(parameters))
             .with("relabelings", seq(std::iter::once(job).chain(labels)))

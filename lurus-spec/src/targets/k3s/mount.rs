@@ -4,12 +4,16 @@
 //! (`storage`). A member sees only its own files: if they differ, it mounts the folder with its name.
 
 use crate::literal::{AbsPath, Size};
-use crate::plan::{Member, Workload};
+use crate::plan::{Member, Tls, Workload, checked};
 use crate::targets::k3s::address::pod;
 use crate::targets::k3s::config::config_name;
 use crate::targets::k3s::fill::{OWN_HOST, OWN_NAME};
 use crate::targets::k3s::pod::{HOST_FIELD, Template, bytes, certificate};
+use crate::targets::k3s::tls::secret;
 use crate::yaml::{Node, map, seq};
+
+/// The volume with the files for TLS.
+const TLS: &str = "cluster-tls";
 
 impl Template<'_> {
     /// `volumeMounts` of the container.
@@ -36,6 +40,8 @@ impl Template<'_> {
         let shared = shared.map(|_| writable("shared-memory".to_owned(), "/dev/shm".to_owned()));
         let provided = workload.provided.iter();
         let provided = provided.map(|provided| read(certificate(&provided.name), &provided.mount));
+        let tls = workload.tls.iter();
+        let tls = tls.map(|_| read(TLS.to_owned(), &checked(Tls::MOUNT)));
         let of_host = workload.host_paths.iter().zip(0..).map(|(path, number)| {
             // Later mounts of the host appear in it too.
             read(format!("host-{number}"), &path.mount).with("mountPropagation", "HostToContainer")
@@ -46,6 +52,7 @@ impl Template<'_> {
             .chain(scratch)
             .chain(shared)
             .chain(provided)
+            .chain(tls)
             .chain(of_host))
     }
 
@@ -91,6 +98,11 @@ impl Template<'_> {
             let secret = map([("secretName", name.as_str())]);
             volume(name, "secret", secret)
         });
+        let tls = workload
+            .tls
+            .iter()
+            .map(|_| map([("secretName", secret(workload))]));
+        let tls = tls.map(|secret| volume(TLS.to_owned(), "secret", secret));
         let of_host = workload.host_paths.iter().zip(0..).map(|(path, number)| {
             let path = map([("path", path.path.to_string())]).with("type", "Directory");
             volume(format!("host-{number}"), "hostPath", path)
@@ -100,6 +112,7 @@ impl Template<'_> {
             .chain(scratch)
             .chain(shared)
             .chain(provided)
+            .chain(tls)
             .chain(of_host))
     }
 

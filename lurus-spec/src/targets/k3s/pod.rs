@@ -74,7 +74,10 @@ impl<'a> Template<'a> {
         let identity = self.filler.plan.identity();
         let marks = self.workload.election.iter();
         let marks = marks.flat_map(|election| election::marks(identity, election));
+        let serves = self.workload.tls.iter().any(|tls| tls.serves.is_some());
+        let state = self.filler.plan.encryption(&self.workload.component);
         let labels = labels(self.filler.plan, self.workload)
+            .with_some(identity.mark("encryption"), serves.then(|| state.as_str()))
             .with_some(identity.mark(PART), self.part.label())
             .with_some(identity.mark(MEMBER), self.named());
         let labels = marks.fold(labels, |labels, (key, mark)| labels.with(key, mark));

@@ -5,6 +5,7 @@
 use crate::literal::Duration;
 use crate::plan::{Ask, Health, Kind, Probe};
 use crate::targets::k3s::pod::{Template, int, whole_seconds};
+use crate::targets::k3s::tls::is_tls;
 use crate::yaml::{Node, map, seq};
 
 /// How long a member may fail to answer, for example while it waits for a slow disk. A restart would cost more.
@@ -25,7 +26,7 @@ impl Template<'_> {
                 // ready.
                 let better = health.iter().filter(|_| probe.asks == Ask::Tcp);
                 let better = better.filter_map(|health| self.inside(health)).next();
-                better.unwrap_or_else(|| asked(probe))
+                better.unwrap_or_else(|| self.asked(probe))
             }
             (None, Some(health)) => self
                 .inside(health)
@@ -33,7 +34,7 @@ impl Template<'_> {
             // Only the port of the program is known.
             (None, None) => {
                 let first = self.workload.members.first()?.ports.first()?;
-                asked(&Probe {
+                self.asked(&Probe {
                     port: first.name.clone(),
                     asks: Ask::Tcp,
                 })
@@ -45,13 +46,13 @@ impl Template<'_> {
     /// The liveness probe: whether a member has to be restarted. Clients switch to its peers long before that.
     pub(super) fn live(&self) -> Option<Node> {
         let probe = self.workload.live.as_ref()?;
-        Some(self.timed(asked(probe), LONGEST_PAUSE))
+        Some(self.timed(self.asked(probe), LONGEST_PAUSE))
     }
 
     /// The startup probe: until it succeeds once, the liveness probe does not run.
     pub(super) fn startup(&self) -> Option<Node> {
         let probe = self.workload.live.as_ref()?;
-        Some(self.timed(asked(probe), LONGEST_START))
+        Some(self.timed(self.asked(probe), LONGEST_START))
     }
 
     /// A probe with the times of the member's health, which fails for good after `allowed` at the earliest.
@@ -74,12 +75,17 @@ impl Template<'_> {
         let words: Option<Vec<String>> = words.collect();
         Some(map([("exec", map([("command", seq(words?))]))]))
     }
-}
 
-fn asked(probe: &Probe) -> Node {
-    let port = ("port", Node::str(probe.port.as_ref()));
-    match &probe.asks {
-        Ask::Http(path) => map([("httpGet", map([("path", Node::str(path.as_str())), port]))]),
-        Ask::Tcp => map([("tcpSocket", map([port]))]),
+    /// A probe over the network. Kubernetes verifies no certificate in it.
+    fn asked(&self, probe: &Probe) -> Node {
+        let port = ("port", Node::str(probe.port.as_ref()));
+        match &probe.asks {
+            Ask::Http(path) => {
+                let scheme = is_tls(self.workload, &probe.port).then_some("HTTPS");
+                let get = map([("path", Node::str(path.as_str())), port]);
+                map([("httpGet", get.with_some("scheme", scheme))])
+            }
+            Ask::Tcp => map([("tcpSocket", map([port]))]),
+        }
     }
 }

@@ -8,10 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::literal::{HostName, Name};
 use crate::model::Host;
 use crate::plan::{Kind, Plan, ProcedureKind, Schedule, UTC};
+use crate::targets::holders;
+use crate::targets::k3s::K3s;
 use crate::targets::k3s::address::{host_namespace, namespace};
 use crate::targets::k3s::bootstrap::{Nodes, Release, TOKEN};
 use crate::targets::k3s::pod::{SECRETS, certificate};
 use crate::targets::k3s::recipe::recipes;
+use crate::targets::k3s::tls::creation;
 use crate::targets::k3s::{edge, storage};
 use crate::targets::{BookStep, packet_filter, shell};
 
@@ -379,5 +382,7 @@ pub(super) fn creations(plan: &Plan, folder: &str) -> Vec<(String, String)> {
         let line = create(&["tls", &certificate(name), &from[0], &from[1]]);
         all.push((key, line));
     }
+    let holders = holders(&K3s, plan);
+    all.extend(holders.iter().map(|holder| creation(plan, holder, folder)));
     all
 }

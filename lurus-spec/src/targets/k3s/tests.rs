@@ -13,9 +13,9 @@ use crate::fixture::{NODES, SIX, Web, cluster, cluster_of_six, file, in_pods, pl
 use crate::literal::Name;
 use crate::plan::{
     Act, Body, Build, ConfigDir, ConfigFile, Cost, Election, KeyCost, Kind, Plan, Platform as _,
-    Runs, Symbol, Text, Workload,
+    Runs, Serves, Symbol, Text, Tls, Workload,
 };
-use crate::targets::{BookStep, Target as _};
+use crate::targets::{BookStep, Target as _, holders};
 use crate::template::check_against;
 
 /// Six web servers, two on each host.
@@ -465,4 +465,44 @@ fn a_token_is_made_once() {
     let makes = |step: &&BookStep| step.command.contains("openssl rand");
     let command = &steps.iter().find(makes).unwrap().command;
     assert!(command.starts_with("test -s token || (umask 077; openssl rand -hex 32 > token)\n"));
+}
+
+#[test]
+fn the_pods_of_a_group_share_a_secret_with_the_names_of_all() {
+    let plan = changed(|web| {
+        let serves = Serves {
+            renewal: Cost::Nothing,
+            fronts: Vec::new(),
+            names: Vec::new(),
+            ports: vec![web.members[0].ports[0].name.clone()],
+        };
+        let (trust, serves) = (Cost::Nothing, Some(serves));
+        web.tls = Some(Tls { trust, serves });
+    });
+    let [holder] = &holders(&K3s, &plan)[..] else {
+        panic!("one for the group");
+    };
+    for name in ["web-1.web", "web-6.web", "web-any"] {
+        let name = format!("{name}.lurus-test.svc.cluster.local");
+        assert!(holder.names.contains(&name), "{:?}", holder.names);
+    }
+    let tree = K3s.render(&plan);
+    let group = tree
+        .iter()
+        .find(|(path, _)| path.as_str() == "groups/web.yaml");
+    let text = &group.unwrap().1.text;
+    for line in [
+        "secretName: web.tls",
+        "mountPath: /etc/cluster-tls",
+        "scheme: HTTPS",
+        "lurus/encryption",
+    ] {
+        assert!(text.contains(line), "{line}: {text}");
+    }
+    let create = "generic web.tls --from-file=generated/test/provided/tls.d/k3s/secrets/web ";
+    assert!(
+        K3s.start(&plan)
+            .iter()
+            .any(|step| step.command.contains(create))
+    );
 }

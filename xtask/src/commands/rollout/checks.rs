@@ -12,7 +12,11 @@ use crate::shown::Shown;
 const WHOLE: [&str; 2] = ["300", "3600"];
 
 /// The lines that succeed once a component is whole. Steps without an expected output are for people.
-pub(super) fn checks(target: &dyn Target, plan: &Plan, component: &Name) -> Vec<String> {
+pub(in crate::commands) fn checks(
+    target: &dyn Target,
+    plan: &Plan,
+    component: &Name,
+) -> Vec<String> {
     let index = Index::of(plan);
     let shown = Shown::of(plan);
     let mut own = plan.workloads.iter();

@@ -5,6 +5,7 @@
 //! be repeated: each step may be done again, and with the two values exchanged, the same steps lead back. A secret reaches the copies
 //! of the target when its turn comes, and the other targets keep the old value.
 
+mod certificates;
 mod change;
 mod engine;
 mod finished;
@@ -29,6 +30,7 @@ use super::file::{parent, put, read};
 use super::keep::{copy, declared, in_urls, others, target_of};
 use super::stepwise_change;
 use super::store::{Old, begun, ended, olds, parse};
+use super::tls::Phase;
 use super::value::judge;
 use crate::commands::rollout::carry_out::{FUNCTIONS, Secrets, Shell};
 use crate::commands::rollout::steps::{self as rollout, Stage};
@@ -52,11 +54,12 @@ impl On {
     }
 }
 
-/// Gives these secrets of a cluster new values, or all if none is named.
+/// Gives these secrets of a cluster new values, or all if none is named. With `tls`, it replaces certificates instead.
 pub(super) fn rotate(
     workspace: &Workspace,
     cluster: &str,
     names: &[String],
+    tls: Option<Phase>,
     on: On,
     is_sure: bool,
 ) -> Result<Verdict, Failure> {
@@ -96,7 +99,14 @@ pub(super) fn rotate(
             shell: &shell,
         };
         let agree = |text: &str| if is_sure { Ok(true) } else { is_agreed(text) };
-        Rotation { workspace, engine }.run(names, &agree)?;
+        let rotation = Rotation { workspace, engine };
+        match tls {
+            None => rotation.run(names, &agree)?,
+            Some(first) => {
+                let _lock = rotation.alone()?;
+                rotation.certificates(first, &agree)?;
+            }
+        }
     }
     Ok(Verdict::Fine)
 }

@@ -5,6 +5,7 @@
 
 mod authority;
 mod openssl;
+mod rotation;
 mod store;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,9 +14,9 @@ use std::io;
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 use lurus_spec::Compiled;
-use lurus_spec::plan::{Content, Platform as _, Tls};
-use lurus_spec::targets::TARGETS;
+use lurus_spec::plan::{Content, Plan, Platform as _, Tls};
 use lurus_spec::targets::hosts::Hosts;
+use lurus_spec::targets::{TARGETS, Target};
 
 use self::authority::{Authority, CERTIFICATE};
 use super::certificate::now;
@@ -24,6 +25,7 @@ use crate::outcome::Failure;
 use crate::terminal::{WARNING, eprint};
 use crate::workspace::Workspace;
 
+pub(super) use self::rotation::Phase;
 pub(super) use self::store::Store;
 
 /// Creates what is missing on every target, and updates the copies; returns the folders in which something changed.
@@ -36,8 +38,9 @@ pub(super) fn provide(
         wanted.extend(store.holders.iter().map(|holder| store.copy_of(holder)));
         if !store.holders.is_empty() {
             written.extend(store.provide(now())?);
-            for why in store.warnings(now())? {
-                eprint(&format!("{WARNING}warning:{WARNING:#} {why}\n"));
+            if let Some((why, what)) = store.ending(now())? {
+                let advice = store.advice(what);
+                eprint(&format!("{WARNING}warning:{WARNING:#} {why}: {advice}\n"));
             }
         }
     }
@@ -69,11 +72,23 @@ pub(super) fn unfinished(
     let mut all = BTreeMap::new();
     for store in stores(workspace, compiled).filter(|store| !store.holders.is_empty()) {
         if let Some((phase, _)) = store.progress()? {
-            let what = format!("the {} on {}", phase.replaces(), store.target);
+            let what = format!("TLS on {}", store.target);
             all.insert(what, store.rotate(phase.replaces()));
         }
     }
     Ok(all)
+}
+
+/// What has ended on a target, or ends within the month, and the command that replaces it.
+pub(crate) fn ending(
+    workspace: &Workspace,
+    target: &dyn Target,
+    plan: &Plan,
+) -> Result<Option<(String, String)>, Failure> {
+    let store = Store::of(workspace, target, plan);
+    Ok(store
+        .ending(now())?
+        .map(|(why, what)| (why, store.rotate(what))))
 }
 
 /// Fills an empty folder with files as a member has them, of an authority that is only for this.

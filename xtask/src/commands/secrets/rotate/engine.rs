@@ -60,7 +60,7 @@ impl Engine<'_> {
     }
 
     /// The host with the engine of a member; `None` for the engine of this machine.
-    fn host<'m>(&self, member: &'m Member) -> Option<&'m str> {
+    pub(super) fn host<'m>(&self, member: &'m Member) -> Option<&'m str> {
         (self.on == On::Hosts).then_some(member.host.as_str())
     }
 

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `current/` | the [`Authority`] with its certificates |
 //! | `next/` | the one that will replace it |
+//! | `former/` | the one that it has replaced; nothing reads it |
 //! | `rotation.txt` | the [`Phase`] of a rotation that has not ended, and the members that are through with it |
 //! | `ca.crt` | what members trust at the moment, for clients outside the cluster |
 //!
@@ -18,62 +19,28 @@ use lurus_spec::targets::local::Local;
 use lurus_spec::targets::{Holder, Target, holders};
 
 use super::super::certificate::{DAY, SOON, Time};
-use super::super::file::{parent, read};
+use super::super::file::parent;
 use super::super::provided::{FOLDER, make_private, put_readable};
 use super::super::stepwise_change;
 use super::authority::{Authority, CERTIFICATE, KEY, too_early};
+use super::rotation::{AUTHORITY, CERTIFICATES, Phase};
 use super::{entries, fill};
 use crate::outcome::Failure;
 use crate::remote::each;
 use crate::workspace::Workspace;
 
-const CURRENT: &str = "current";
-const NEXT: &str = "next";
-const ROTATION: &str = "rotation.txt";
-
-/// A part of a rotation. Every member is through with one before the next begins.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Phase {
-    /// Members get new certificates of the same authority.
-    Renew,
-    /// Members trust the next authority too.
-    TrustBoth,
-    /// Members get certificates of the next authority.
-    Switch,
-    /// Members trust only the next authority.
-    TrustNext,
-}
-
-impl Phase {
-    const ALL: [Self; 4] = [Self::Renew, Self::TrustBoth, Self::Switch, Self::TrustNext];
-
-    fn as_str(self) -> &'static str {
-        match self {
-            Self::Renew => "renew",
-            Self::TrustBoth => "trust-both",
-            Self::Switch => "switch",
-            Self::TrustNext => "trust-next",
-        }
-    }
-
-    /// What its rotation replaces, as the option of `rotate` has it.
-    pub(crate) fn replaces(self) -> &'static str {
-        match self {
-            Self::Renew => "certificates",
-            Self::TrustBoth | Self::Switch | Self::TrustNext => "authority",
-        }
-    }
-}
+pub(super) const CURRENT: &str = "current";
+pub(super) const NEXT: &str = "next";
 
 /// The certificates of one target.
 pub(crate) struct Store<'a> {
-    workspace: &'a Workspace,
-    plan: &'a Plan,
+    pub(super) workspace: &'a Workspace,
+    pub(super) plan: &'a Plan,
     pub(crate) target: &'static str,
     pub(crate) holders: Vec<Holder<'a>>,
     /// The folder of the cluster.
     cluster: Utf8PathBuf,
-    folder: Utf8PathBuf,
+    pub(super) folder: Utf8PathBuf,
 }
 
 impl<'a> Store<'a> {
@@ -123,6 +90,19 @@ impl<'a> Store<'a> {
             if holder.tls.serves.is_some() {
                 files.extend(shown.files(holder.name.as_str())?);
             }
+            if holder.tells() {
+                let series = Content::EXPIRY;
+                let ends = self.ends(&shown, now)?.map(|(of, ends)| {
+                    format!(
+                        "{series}{{certificate=\"{}/{of}\",of=\"{of}\"}} {ends}\n",
+                        Tls::FOLDER
+                    )
+                });
+                files.push((
+                    Holder::ENDS,
+                    format!("# TYPE {series} gauge\n{}", ends.concat()),
+                ));
+            }
             let copy = self.copy_of(holder);
             if fill(&copy, &files, self.target != Local.name())? {
                 written.insert(parent(&copy).to_owned());
@@ -132,7 +112,12 @@ impl<'a> Store<'a> {
     }
 
     /// The authority in one of the two folders, which is created if that is empty and it `may_be_new`.
-    fn authority(&self, name: &str, may_be_new: bool, now: i64) -> Result<Authority, Failure> {
+    pub(super) fn authority(
+        &self,
+        name: &str,
+        may_be_new: bool,
+        now: i64,
+    ) -> Result<Authority, Failure> {
         let folder = self.folder.join(name);
         make_private(&self.cluster.join(FOLDER), &self.folder)?;
         if may_be_new && entries(&folder)?.is_empty() {
@@ -151,7 +136,12 @@ impl<'a> Store<'a> {
     }
 
     /// Sees to it that each member that serves has a certificate with its names; a new one in any case if it `renews`.
-    fn complete(&self, authority: &Authority, renews: bool, now: i64) -> Result<(), Failure> {
+    pub(super) fn complete(
+        &self,
+        authority: &Authority,
+        renews: bool,
+        now: i64,
+    ) -> Result<(), Failure> {
         let (mut due, mut wrong) = (Vec::new(), Vec::new());
         let found = each(&self.servers(), |holder| {
             authority.signed(holder.name.as_str(), now)
@@ -187,7 +177,7 @@ impl<'a> Store<'a> {
             let then = match authority.signs {
                 true => format!(
                     "delete the folder of such a member, and it gets a new certificate\nif you have exchanged the authority while members use the former one, put that back and yours into {next}, and run `{}`",
-                    self.rotate("authority")
+                    self.rotate(AUTHORITY)
                 ),
                 false => format!(
                     "put {} and {}, for servers and for clients, into a folder with the name of each; or put {KEY} beside {CERTIFICATE}, and Lurus makes them",
@@ -224,32 +214,36 @@ impl<'a> Store<'a> {
     }
 
     /// Refuses an authority that has ended, or ends within the month.
-    fn must_last(&self, authority: &Authority, now: i64) -> Result<(), Failure> {
+    pub(super) fn must_last(&self, authority: &Authority, now: i64) -> Result<(), Failure> {
         if authority.valid[1] >= now + SOON * DAY {
             return Ok(());
         }
         let is_in_use =
             authority.folder.ends_with(CURRENT) && self.folder.join(CERTIFICATE).exists();
         let then = match is_in_use {
-            true => self.advice("authority"),
+            true => self.advice(AUTHORITY),
             false => "put one there that lasts longer".to_owned(),
         };
         let why = format!("the authority {}: {then}", end(authority.valid[1], now));
         Err(self.refusal(&authority.folder, &why))
     }
 
-    /// What has ended, or ends within the month, with what to type.
-    pub(crate) fn warnings(&self, now: i64) -> Result<Vec<String>, Failure> {
-        let Some((what, ends)) = self.first_end(now)? else {
-            return Ok(Vec::new());
-        };
-        let whose = match what {
-            "authority" => "the authority",
-            _ => "a member's certificate",
-        };
-        let (target, when) = (self.target, end(ends, now));
-        let why = format!("{whose} on {target} {when}: {}", self.advice(what));
-        Ok(Vec::from_iter((ends < now + SOON * DAY).then_some(why)))
+    /// What has ended, or ends within the month: in a sentence, and as the option of `rotate`.
+    pub(super) fn ending(&self, now: i64) -> Result<Option<(String, &'static str)>, Failure> {
+        let first = self
+            .first_end(now)?
+            .filter(|(_, ends)| *ends < now + SOON * DAY);
+        Ok(first.map(|(what, ends)| {
+            let whose = if what == AUTHORITY {
+                "the authority"
+            } else {
+                "a member's certificate"
+            };
+            (
+                format!("{whose} on {} {}", self.target, end(ends, now)),
+                what,
+            )
+        }))
     }
 
     /// What has to be replaced next, and when it ends; `None` if nothing can be read.
@@ -261,23 +255,27 @@ impl<'a> Store<'a> {
         let Ok(authority) = Authority::read(&folder, now)? else {
             return Ok(None);
         };
-        let mut first = ("authority", authority.valid[1]);
+        let [own, members] = self.ends(&authority, now)?;
         // New certificates of an authority that ends soon would not help.
-        for holder in self
-            .servers()
-            .iter()
-            .filter(|_| authority.valid[1] >= now + SOON * DAY)
-        {
-            if let Ok(Some(own)) = authority.signed(holder.name.as_str(), now)?
-                && own.valid[1] < first.1
-            {
-                first = ("certificates", own.valid[1]);
-            }
-        }
-        Ok(Some(first))
+        Ok(Some(if own.1 < now + SOON * DAY {
+            own
+        } else {
+            members
+        }))
     }
 
-    fn advice(&self, what: &str) -> String {
+    /// When an authority ends, and when the first certificate of a member does.
+    fn ends(&self, authority: &Authority, now: i64) -> Result<[(&'static str, i64); 2], Failure> {
+        let mut first = authority.valid[1];
+        for holder in self.servers() {
+            if let Ok(Some(own)) = authority.signed(holder.name.as_str(), now)? {
+                first = first.min(own.valid[1]);
+            }
+        }
+        Ok([(AUTHORITY, authority.valid[1]), (CERTIFICATES, first)])
+    }
+
+    pub(super) fn advice(&self, what: &str) -> String {
         format!(
             "run `{}`; if {} does not run there, delete {} instead",
             self.rotate(what),
@@ -286,32 +284,12 @@ impl<'a> Store<'a> {
         )
     }
 
-    /// The phase of a rotation that has begun, and the members that are through with it.
-    pub(crate) fn progress(&self) -> Result<Option<(Phase, BTreeSet<String>)>, Failure> {
-        let path = self.folder.join(ROTATION);
-        let Some(text) = read(&path)? else {
-            return Ok(None);
-        };
-        let mut lines = text.lines();
-        let first = lines.next();
-        let mut phases = Phase::ALL.into_iter();
-        let phase = phases.find(|phase| Some(phase.as_str()) == first);
-        let phase = phase.ok_or_else(|| {
-            let all = Phase::ALL.map(Phase::as_str).join(", ");
-            self.refusal(
-                &path,
-                &format!("its first line must be one of {all}: undo the edit"),
-            )
-        })?;
-        Ok(Some((phase, lines.map(str::to_owned).collect())))
-    }
-
     fn servers(&self) -> Vec<&Holder<'a>> {
         let all = self.holders.iter();
         all.filter(|holder| holder.tls.serves.is_some()).collect()
     }
 
-    fn refusal(&self, path: &Utf8Path, why: &str) -> Failure {
+    pub(super) fn refusal(&self, path: &Utf8Path, why: &str) -> Failure {
         Failure::Machine(format!("{}: {why}", self.workspace.shown(path)))
     }
 }

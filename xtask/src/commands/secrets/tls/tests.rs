@@ -148,9 +148,9 @@ fn members_show_the_intermediate_authority_of_a_team_and_trust_its_root() {
         &format!("{STRICT} tls.crt >&2; cat ca.crt"),
     );
     assert_eq!(said, place.read(&format!("{CURRENT}/root.crt")));
-    assert!(store.warnings(now() + 60 * DAY).unwrap().is_empty());
-    let warned = store.warnings(now() + 80 * DAY).unwrap().concat();
-    assert!(warned.contains("rotate shop --authority`"), "{warned}");
+    assert!(store.ending(now() + 60 * DAY).unwrap().is_none());
+    let (_, what) = store.ending(now() + 80 * DAY).unwrap().unwrap();
+    assert_eq!(what, "authority");
 }
 
 #[test]

@@ -63,7 +63,7 @@ set -- max_logical_replication_workers=0 max_worker_processes=0 archive_cleanup_
 [ "$(cat "$data/PG_VERSION")" -lt 17 ] || set -- "$@" event_triggers=off
 # Nobody can read before the log is replayed: rows would be missing without any error. A server that lets nobody read also takes the log of
 # one that has got higher limits since the backup; any other waits for them forever.
-set -- "$@" port=5432 listen_addresses= unix_socket_directories="$side" hba_file="$side/hba" ident_file="$side/ident" \
+set -- "$@" port=5432 listen_addresses= ssl=off unix_socket_directories="$side" hba_file="$side/hba" ident_file="$side/ident" \
   shared_buffers=128MB synchronous_standby_names= logging_collector=off shared_preload_libraries="$libraries" \
   hot_standby=off log_startup_progress_interval=1s
 pg_ctl -D "$data" -l "$side/server.log" -s -w -t 86400 start -o "$(printf ' -c %s' "$@")" >/dev/null 2>&1 || fail "$side/server.log"
