@@ -33,6 +33,7 @@ mod clickhouse;
 mod collected;
 mod consul;
 pub(crate) mod edge;
+mod encryption;
 mod etcd;
 mod grafana;
 mod haproxy;
@@ -175,6 +176,9 @@ const CASES: &[(&str, Case)] = &[
     ("L0701", Case::Planned(patroni::l0701)),
     ("L0702", Case::Described(private::l0702)),
     ("L0703", Case::Described(private::l0703)),
+    ("L0704", Case::Described(encryption::l0704)),
+    ("L0705", Case::Described(encryption::l0705)),
+    ("L0706", Case::Described(encryption::l0706)),
     ("L0801", Case::Described(patroni::l0801)),
     ("L0802", Case::Described(redis_cluster::l0802)),
     ("L0803", Case::Described(version::l0803)),

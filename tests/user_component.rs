@@ -21,11 +21,14 @@ mod manual;
 mod memcached;
 #[path = "user_component/object_store.rs"]
 mod object_store;
+#[path = "user_component/secure_cache.rs"]
+mod secure_cache;
 #[path = "user_component/worker.rs"]
 mod worker;
 
 use memcached::Memcached;
 use object_store::{Configuration, ObjectStore, TEMPLATE};
+use secure_cache::SecureCache;
 use worker::Worker;
 
 const HOSTS: [HostRef; 5] = [
@@ -402,4 +405,34 @@ fn the_smallest_one_runs() {
     let text = file(&compiled, "store/hosts/node-2/docker-compose.yml");
     assert!(text.contains("\"--listen=10.0.1.12\""), "{text}");
     assert!(text.contains("--port=11212"), "{text}");
+}
+
+#[test]
+fn it_serves_tls_and_its_clients_follow() {
+    let mut cluster = cluster(&HOSTS[..4]);
+    let cache = cluster.add(SecureCache::new("cache").on([HOSTS[3], HOSTS[4]]));
+    cluster.encryption_of(&cache, Encryption::Accepted);
+    let servers = Value::from(EndpointRef::new(&cache, "client"));
+    let [.., legacy] = [
+        ("worker", servers.clone()),
+        ("keeper", servers.authority()),
+        ("legacy", servers),
+    ]
+    .map(|(name, value)| {
+        let worker = Worker::new(name, value).on([HOSTS[4], HOSTS[3]]);
+        cluster.add(worker.image(ImageRef::new("memcached")))
+    });
+    cluster.without_tls(&legacy);
+    let compiled =
+        compile(&cluster).unwrap_or_else(|report| panic!("{}", titles(&report).join("\n")));
+    let compose = yaml(file(&compiled, "store/hosts/node-5/docker-compose.yml"));
+    let told = |name: &str| compose["services"][name]["environment"]["QUEUE"].clone();
+    assert_eq!(told("worker-1"), "10.0.1.14:11212,10.0.1.15:11212");
+    assert_eq!(told("keeper-1"), Tls::AUTHORITY);
+    assert_eq!(told("legacy-1"), "10.0.1.14:11211,10.0.1.15:11211");
+    let has_files = |name: &str| format!("{:?}", compose["services"][name]).contains(Tls::FOLDER);
+    assert_eq!(
+        ["cache-2", "worker-1", "legacy-1"].map(has_files),
+        [true, true, false]
+    );
 }

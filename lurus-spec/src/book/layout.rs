@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::book::blocks::{head, heading, names, sentence};
 use crate::book::phrases::Phrases;
 use crate::book::place::Sheet;
-use crate::book::{Facts, recovery};
+use crate::book::{Facts, encryption, recovery};
 use crate::check::loss::{ServesWith, SurvivalRow};
 use crate::literal::Name;
 use crate::markdown::{Block, Markdown};
@@ -18,6 +18,7 @@ pub(super) fn page(sheet: &Sheet<'_>) -> Vec<Block> {
     let mut blocks = sheet.head(phrases.layout);
     blocks.extend(hosts(facts, phrases));
     blocks.extend(flows(facts, phrases));
+    blocks.extend(encryption::encryption(facts, phrases));
     blocks.extend(survival(facts, phrases));
     blocks.extend(recovery::recovery(facts, phrases));
     blocks

@@ -11,6 +11,7 @@
 
 mod blocks;
 mod component;
+mod encryption;
 mod entrance;
 mod front;
 mod layout;

@@ -89,6 +89,16 @@ pub(super) struct Phrases {
     /// Host, zone, size, members; addresses stand between size and members.
     pub(super) hosts_head: [&'static str; 4],
 
+    pub(super) encryption: &'static str,
+    pub(super) encryption_head: [&'static str; 3],
+    /// What each state means, from the lowest.
+    pub(super) encryption_means: [&'static str; 4],
+    pub(super) nothing_plain: &'static str,
+    pub(super) plain_says: &'static str,
+    pub(super) plain_head: [&'static str; 4],
+    /// With passwords, without, among peers, metrics.
+    pub(super) plain_kinds: [&'static str; 4],
+
     pub(super) flows: &'static str,
     pub(super) flows_says: &'static str,
     pub(super) flows_head: [&'static str; 2],

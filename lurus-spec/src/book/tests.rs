@@ -420,3 +420,22 @@ fn a_book_in_one_language_leads_to_no_other() {
         );
     }
 }
+
+#[test]
+fn the_book_names_the_state_of_each_store_and_what_stays_plain() {
+    use crate::model::Encryption;
+    use crate::product::consul::Consul;
+
+    let book = |state| {
+        let mut cluster = cluster().encryption(state);
+        cluster.add(Consul::new("consul").on(NODES));
+        cluster.add(Prometheus::new("prometheus").on([NODES[0], NODES[1]]));
+        fixture::book(&cluster)
+    };
+    assert!(!book(Encryption::Off).contains("# Encryption"));
+    let peers = "| data | consul | consul | traffic between peers |";
+    assert!(book(Encryption::Offered).contains(peers));
+    let required = book(Encryption::Required);
+    assert!(required.contains("| consul | `required` |") && !required.contains(peers));
+    assert!(required.contains("| data | prometheus | prometheus | metrics |"));
+}

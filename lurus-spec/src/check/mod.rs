@@ -27,6 +27,7 @@
 //! | a volume has one writer, and no mount hides another | the plan's `L1005` |
 //! | both sides of a connection share a network | the plan's `L1004`; firewalls are computed from the same flows |
 //! | data and ports that outsiders could read or reach are reported | `L0702`, `L0703`; admin pages: firewalls and access lists are computed from the flows |
+//! | clients and stores agree about TLS, and no exception from it does nothing | `L0704`–`L0706` |
 //! | images are pinned and exist | [`Image`] has a tag that is not `latest`; `L0404`; builds: the plan's `L1008` |
 //! | releases support the settings in their files, and have no known bug that affects the cluster | `L0803`–`L0805`, with the table of [`crate::versions`] |
 //! | images are fetched only through the site's mirror | [`Inventory::image`] returns no other name; `L0415` |
@@ -63,6 +64,7 @@
 
 mod accepted;
 mod capacity;
+mod encryption;
 mod mirror;
 mod monitoring;
 mod names;
@@ -78,6 +80,8 @@ mod version;
 mod written;
 
 pub mod loss;
+
+pub(crate) mod plain;
 
 pub mod plan;
 
@@ -137,6 +141,9 @@ pub const RULES: &[Rule] = &[
     capacity::SHARED_DISK,
     private::IN_CLEAR,
     private::PUBLIC,
+    encryption::REFUSED,
+    encryption::SERVES,
+    encryption::WITHOUT,
     platform::ANSWERED,
     platform::KEPT,
     platform::LED,

@@ -1,23 +1,25 @@
 //! Checks of networks that outsiders could reach: unencrypted traffic on them, and members that listen on internet addresses.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use crate::check::{SHOWN, endpoint_in, range_with};
-use crate::component::{
-    Check, EndpointRef, Group, Reach, Rule, Transport, View, at_each, name_of, ticked,
-};
+use crate::check::plain::{Kind, Plain, plain};
+use crate::check::{SHOWN, range_with};
+use crate::component::{Check, Rule, View, at_each, name_of, ticked};
 use crate::literal::{Cidr, Ip, Name};
-use crate::model::{HostRef, Network, NetworkRef};
+use crate::model::{Network, NetworkRef};
 use crate::plan::Outside;
 use crate::report::{Origin, Report};
+use crate::words::listed;
 
 pub(super) const IN_CLEAR: Rule = Rule {
     code: "L0702",
     ensures: "Warn of unencrypted traffic between hosts, over a network that is not declared private.",
-    explain: r"Most traffic inside a cluster is unencrypted: a DSN with `sslmode=disable`, requests to Redis, NATS and etcd, requests
-that a balancer forwards after it has ended TLS, and the passwords with which members log in. On a single host, other
-machines cannot read it. Between hosts, everyone on the same network or on the way can: a neighbour in a shared cloud
-network, a switch, a tunnel that is not encrypted.
+    explain: r"Between hosts, everyone on the same network or on the way can read plain traffic, passwords included: a neighbour in
+a shared cloud network, a switch, a tunnel that is not encrypted. On a single host, other machines cannot.
+
+`.encryption(Encryption::Required)` on the cluster encrypts the traffic to every store and between its members, and
+`cargo xtask rollout` turns it on while clients write. Some traffic stays plain: requests from the edge to services and
+between services, most metrics, alerts, the gossip of Alertmanager, and that of components `without_tls`.
 
 If only the hosts of this cluster and the people who run them are on the network, and the links between its parts are
 encrypted or your own, declare it: `cluster.trusts(networks::DATA)`. Otherwise put the members on a private network
@@ -41,33 +43,20 @@ as Nginx, may listen on internet addresses.",
     check: Check::Described(public),
 };
 
-/// An unencrypted connection from one host to another.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Said<'a> {
-    /// Passwords come first.
-    kind: Kind,
-    from: &'a Name,
-    to: &'a Name,
-    origin: &'a Origin,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Kind {
-    /// A client logs in with a password.
-    LogsIn,
-    /// A client sends requests without a password.
-    Asks,
-    /// Members of one group talk to each other.
-    Agrees,
-}
-
 fn in_clear(view: &View<'_>, report: &mut Report) {
     // A platform uses its own network, not the networks of the description.
     if view.site.platform.is_some() {
         return;
     }
-    for (network, said) in crossing(view) {
-        let Some(network) = view.site.inventory.network(network) else {
+    let declared = view.by_name();
+    let has_begun = declared
+        .keys()
+        .any(|name| view.site.encryption(name).is_used());
+    for (network, said) in plain(&declared, &view.site) {
+        // Metrics alone are worth a warning only to those who have asked for encryption.
+        let matters = has_begun || said.iter().any(|said| said.kind != Kind::Scrapes);
+        let open = view.site.inventory.network(network);
+        let Some(network) = open.filter(|_| matters && !view.trusts(network)) else {
             continue;
         };
         let handle = network.name.as_str().replace('-', "_").to_ascii_uppercase();
@@ -85,6 +74,7 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
                 Kind::LogsIn => format!("`{from}` logs in to `{to}` on another host"),
                 Kind::Asks => format!("`{from}` connects to `{to}` on another host"),
                 Kind::Agrees => format!("members of `{from}` connect to each other"),
+                Kind::Scrapes => format!("`{from}` reads the metrics of `{to}`"),
             };
             (said.origin, format!("{what} without encryption"))
         });
@@ -92,83 +82,26 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
         if let Some(more @ 1..) = said.len().checked_sub(SHOWN) {
             finding = finding.note(format!("{more} more connections over it are unencrypted"));
         }
-        report.push(finding.help(format!(
+        let stays = said.iter().filter(|said| !said.avoidable);
+        let mut stays: Vec<String> = stays
+            .map(|Plain { kind, from, to, .. }| match kind {
+                Kind::LogsIn | Kind::Asks => format!("`{from}` to `{to}`"),
+                Kind::Agrees => format!("`{from}` among its members"),
+                Kind::Scrapes => format!("the metrics that `{from}` reads"),
+            })
+            .collect();
+        stays.dedup();
+        if !stays.is_empty() {
+            finding = finding.note(format!("these cannot be encrypted: {}", listed(stays)));
+        }
+        let trusts = format!(
             "add `cluster.trusts(networks::{handle})` if only hosts of this cluster are on it"
-        )));
+        );
+        report.push(finding.help(match said.iter().any(|said| said.avoidable) {
+            true => format!("encrypt the stores with `.encryption(Encryption::Required)`, which `cargo xtask rollout` turns on while clients write; or {trusts}"),
+            false => trusts,
+        }));
     }
-}
-
-/// Unencrypted connections between hosts, by the network of the listening side. Trusted networks are left out.
-fn crossing<'v>(view: &'v View<'_>) -> BTreeMap<NetworkRef, BTreeSet<Said<'v>>> {
-    let declared = view.by_name();
-    let groups: BTreeMap<&Name, (&Group, BTreeSet<HostRef>)> = view
-        .groups()
-        .map(|(_, group)| (&group.name, (group, group.hosts())))
-        .collect();
-    let mut fronts: BTreeMap<&EndpointRef, &Name> = BTreeMap::new();
-    for declaration in declared.values() {
-        for front in &declaration.fronts {
-            fronts.entry(&front.endpoint).or_insert(&front.group);
-        }
-    }
-    let mut crossing: BTreeMap<NetworkRef, BTreeSet<Said<'v>>> = BTreeMap::new();
-    let mut say = |to: &Group, said: Said<'v>| {
-        let networks = to.members.iter().filter_map(|member| member.network);
-        let networks: BTreeSet<NetworkRef> = networks.collect();
-        for network in networks {
-            if !view.trusts(network) {
-                crossing.entry(network).or_default().insert(said.clone());
-            }
-        }
-    };
-    for (group, hosts) in groups.values() {
-        let first = group.members.first();
-        let talking = first.filter(|_| !group.peer_ports.is_empty() && hosts.len() > 1);
-        if let Some(first) = talking {
-            let said = Said {
-                kind: Kind::Agrees,
-                from: &group.name,
-                to: &group.name,
-                origin: &first.origin,
-            };
-            say(group, said);
-        }
-    }
-    for need in declared.values().flat_map(|declaration| &declaration.needs) {
-        let Some(endpoint) = endpoint_in(&declared, &need.endpoint) else {
-            continue;
-        };
-        let listens = match fronts.get(&need.endpoint) {
-            Some(front) => Some(*front),
-            None => endpoint.group().map(|(group, _)| group),
-        };
-        let to = listens.and_then(|listens| groups.get(listens));
-        let (Some((_, from)), Some((to, at))) = (groups.get(&need.group), to) else {
-            continue;
-        };
-        let crosses = match endpoint.reach {
-            // Clients prefer a member or a balancer on their own host.
-            Reach::Any | Reach::Role => !from.is_subset(at),
-            Reach::Each => from.union(at).count() > 1,
-        };
-        let plain = match endpoint.transport {
-            Transport::Plain => true,
-            Transport::Encrypted | Transport::Verified { .. } => false,
-        };
-        if crosses && plain {
-            let said = Said {
-                kind: match endpoint.login {
-                    Some(_) => Kind::LogsIn,
-                    None => Kind::Asks,
-                },
-                from: &need.group,
-                to: &to.name,
-                origin: &need.origin,
-            };
-            say(to, said);
-        }
-    }
-    crossing
 }
 
 fn public(view: &View<'_>, report: &mut Report) {
@@ -234,8 +167,9 @@ mod tests {
     use crate::component::Cluster;
     use crate::fixture::{APP, DATA, NODES, Web, cluster, codes, inventory};
     use crate::literal::Size;
-    use crate::model::{Host, ImageRef, Inventory};
+    use crate::model::{Encryption, Host, HostRef, ImageRef, Inventory};
     use crate::plan::checked;
+    use crate::product::consul::Consul;
     use crate::product::redis::Redis;
     use crate::product::service::Service;
 
@@ -268,6 +202,20 @@ mod tests {
         // The pages of the own host are asked, and the store of another.
         assert_eq!(trusting(&[], asked(&NODES)), ["warning L0702"]);
         assert!(trusting(&[DATA], asked(&NODES)).is_empty());
+    }
+
+    #[test]
+    fn encrypted_connections_need_no_private_network() {
+        let found = |state| {
+            let mut cluster = cluster().encryption(state);
+            cluster.add(
+                Consul::new("consul")
+                    .on([NODES[0]])
+                    .agents([NODES[1], NODES[2]]),
+            );
+            trusting(&[], cluster).contains(&"warning L0702".to_owned())
+        };
+        assert_eq!(Encryption::ALL.map(found), [true, true, false, false]);
     }
 
     #[test]

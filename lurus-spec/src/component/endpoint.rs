@@ -241,6 +241,13 @@ impl EndpointRef {
     pub fn optional(self) -> Value {
         Value::from(self).optional()
     }
+
+    /// The path of the file with the authority that verifies the endpoint:
+    /// `.env("REDIS_CA_FILE", redis.addresses().authority())`. See [`Value::authority`].
+    #[must_use]
+    pub fn authority(self) -> Value {
+        Value::from(self).authority()
+    }
 }
 
 impl std::fmt::Display for EndpointRef {

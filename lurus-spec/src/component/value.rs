@@ -64,6 +64,15 @@ pub enum Part {
         /// The text before the path of the file with the certificate authorities, if there is such a file.
         authorities: &'static str,
     },
+    /// A text only for those who speak TLS to the endpoint.
+    WithTls {
+        /// The endpoint.
+        endpoint: EndpointRef,
+        /// The text.
+        text: &'static str,
+    },
+    /// The file with the authorities that verify the endpoint; empty if there is none.
+    Authority(EndpointRef),
     /// `scheme://user:password@address:port` for each of the [`Part::Addresses`], joined by commas. User and password
     /// are left out if the endpoint has no login.
     Urls {
@@ -158,6 +167,13 @@ impl Value {
         self
     }
 
+    /// The path of the file with the authority that verifies the store in this value, for clients whose URL cannot carry it:
+    /// `.env("REDIS_CA_FILE", cache.url().authority())`. It is empty while the reader speaks plain.
+    #[must_use]
+    pub fn authority(&self) -> Self {
+        Self::new(self.endpoints().next().cloned().map(Part::Authority))
+    }
+
     /// Adds texts that the author wrote and that a type rejected.
     #[must_use]
     pub fn refusing(mut self, refused: impl IntoIterator<Item = Refused>) -> Self {
@@ -184,6 +200,8 @@ impl Value {
             | Part::Urls { .. }
             | Part::Secret(_)
             | Part::Transport { .. }
+            | Part::WithTls { .. }
+            | Part::Authority(_)
             | Part::Inside { .. } => Vec::new(),
         })
     }
@@ -203,6 +221,8 @@ impl Value {
             | Part::UserNamed { endpoint, .. }
             | Part::PasswordOf { endpoint, .. }
             | Part::Transport { endpoint, .. }
+            | Part::WithTls { endpoint, .. }
+            | Part::Authority(endpoint)
             | Part::Urls { endpoint, .. }
             | Part::Inside { endpoint, .. } => Some(endpoint),
         })
@@ -218,6 +238,8 @@ impl Value {
             | Part::UserNamed { .. }
             | Part::PasswordOf { .. }
             | Part::Transport { .. }
+            | Part::WithTls { .. }
+            | Part::Authority(_)
             | Part::Secret(_)
             | Part::Own(_)
             | Part::Inside { .. } => None,
@@ -293,6 +315,20 @@ impl Value {
                         },
                     )]
                 }
+                Part::WithTls { endpoint, text } => match lowering.transport(consumer, endpoint) {
+                    Transport::Plain => Vec::new(),
+                    Transport::Encrypted | Transport::Verified { .. } => {
+                        vec![Piece::Literal((*text).to_owned())]
+                    }
+                },
+                Part::Authority(endpoint) => match lowering.transport(consumer, endpoint) {
+                    Transport::Verified {
+                        authorities: Some(file),
+                    } => vec![Piece::Literal(file.to_string())],
+                    Transport::Plain | Transport::Encrypted | Transport::Verified { .. } => {
+                        Vec::new()
+                    }
+                },
                 Part::User(endpoint) => login(endpoint).map_or_else(Vec::new, |it| named(&it.user)),
                 Part::Password(endpoint) => login(endpoint)
                     .map(|login| Piece::Hole(Symbol::Secret(login.password.clone())))
@@ -374,7 +410,8 @@ impl fmt::Display for Part {
             }
             Self::Urls { endpoint, .. } => write!(f, "{{URLs of {endpoint}}}"),
             // It depends on the endpoint, not on the author, so it is not shown.
-            Self::Transport { .. } => Ok(()),
+            Self::Transport { .. } | Self::WithTls { .. } => Ok(()),
+            Self::Authority(endpoint) => write!(f, "{{authority of {endpoint}}}"),
             Self::Secret(secret) => write!(f, "{{secret {secret}}}"),
             Self::Own(own) => write!(f, "{{own {own}}}"),
         }

@@ -31,8 +31,9 @@ pub use crate::former::product::*;
 use std::any::Any;
 
 use crate::component::{Cluster, Component, Rule};
+use crate::literal::Port;
 use crate::model::{Described, Manual, Upgrade, VersionStep};
-use crate::plan::{Ask, Probe};
+use crate::plan::{Ask, Member, Order, Probe};
 
 /// A built-in kind of component, as the manual and `explain` show it.
 #[derive(Clone, Copy, Debug)]
@@ -93,6 +94,18 @@ fn probe(port: &'static str, path: &str) -> Probe {
         port: port.into(),
         asks: Ask::Http(path.to_owned()),
     }
+}
+
+/// Asks each member who is connected to these of its ports, for programs that serve TLS at others.
+fn connected_to(members: &[Member], ports: &[Port]) -> Vec<Order> {
+    let ask = |member: &Member| {
+        let script = ["sh", "-c", include_str!("connected.sh"), "connected.sh"].map(str::to_owned);
+        Order::new(
+            &member.name,
+            script.into_iter().chain(ports.iter().map(Port::to_string)),
+        )
+    };
+    members.iter().map(ask).collect()
 }
 
 /// Servers whose earlier releases do not read the data of later ones.

@@ -64,6 +64,19 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
     hosts: "主机",
     hosts_head: ["主机", "可用区", "规格", "成员"],
 
+    encryption: "加密",
+    encryption_head: ["存储", "状态", "含义"],
+    encryption_means: [
+        "全部为明文",
+        "提供 TLS，但其成员和客户端仍使用明文",
+        "其成员和客户端使用 TLS；仍接受明文连接",
+        "拒绝明文连接",
+    ],
+    nothing_plain: "主机之间没有明文连接。",
+    plain_says: "主机之间的下列连接为明文，同一网络中的任何人都能读取。",
+    plain_head: ["网络", "来源", "目标", "内容"],
+    plain_kinds: ["密码和数据", "请求", "同组成员之间的通信", "指标"],
+
     flows: "允许的连接",
     flows_says: "集群内部只有下列连接，防火墙规则根据此表生成。",
     flows_head: ["来源", "目标"],

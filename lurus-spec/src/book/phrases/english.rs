@@ -70,6 +70,24 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
     hosts: "Hosts",
     hosts_head: ["host", "zone", "size", "members"],
 
+    encryption: "Encryption",
+    encryption_head: ["store", "state", "meaning"],
+    encryption_means: [
+        "everything is plain",
+        "it serves TLS, but its members and clients still speak plain",
+        "its members and clients speak TLS; it still serves plain connections",
+        "it refuses plain connections",
+    ],
+    nothing_plain: "No connection between the hosts is plain.",
+    plain_says: "These connections between hosts are plain. Everyone on their network can read them.",
+    plain_head: ["network", "from", "to", "carries"],
+    plain_kinds: [
+        "passwords and data",
+        "requests",
+        "traffic between peers",
+        "metrics",
+    ],
+
     flows: "Allowed connections",
     flows_says: "These are all connections inside the cluster. The packet filters are generated from this table.",
     flows_head: ["from", "to"],

@@ -5,8 +5,8 @@
 With a pattern, such as `events`, the tables and views of that name are restored if they are missing or empty. Nothing else changes,
 but a view takes the restored rows of a table that has no partitions (`Log`, `Memory`) once more.
 
-Reads CLICKHOUSE_SERVER (HOST:PORT of HTTP), CLICKHOUSE_USER, CLICKHOUSE_PASSWORD and CLICKHOUSE_DATABASE. Each table is of one
-moment, but tables are copied one after another.
+Reads CLICKHOUSE_SERVER (HOST:PORT of HTTP), CLICKHOUSE_USER, CLICKHOUSE_PASSWORD and CLICKHOUSE_DATABASE; for TLS also
+CLICKHOUSE_AUTHORITY, a file. Each table is of one moment, but tables are copied one after another.
 """
 
 import contextlib
@@ -17,6 +17,7 @@ import os
 import re
 import shutil
 import socket
+import ssl
 import sys
 import time
 import urllib.parse
@@ -37,7 +38,11 @@ class Refused(Exception):
 
 def ask(query, body=None, **settings):
     """The answer to a query, to be read."""
-    link = http.client.HTTPConnection(os.environ["CLICKHOUSE_SERVER"], timeout=600)
+    server = os.environ["CLICKHOUSE_SERVER"]
+    if authority := os.environ.get("CLICKHOUSE_AUTHORITY"):
+        link = http.client.HTTPSConnection(server, timeout=600, context=ssl.create_default_context(cafile=authority))
+    else:
+        link = http.client.HTTPConnection(server, timeout=600)
     link.connect()
     # A server may be silent for long while it works. One whose host is lost answers no probe either.
     for option, value in ((socket.TCP_KEEPIDLE, 10), (socket.TCP_KEEPINTVL, 5), (socket.TCP_KEEPCNT, 4)):
@@ -49,7 +54,7 @@ def ask(query, body=None, **settings):
     }
     if body:
         headers["Content-Length"] = os.path.getsize(body.name)
-    with contextlib.suppress(BrokenPipeError):  # The answer says why the server reads no more.
+    with contextlib.suppress(BrokenPipeError, ssl.SSLEOFError):  # The answer says why the server reads no more.
         link.request("POST", "/?" + urllib.parse.urlencode({"query": query, **settings}), body, headers)
     answer = link.getresponse()
     if answer.status != 200:

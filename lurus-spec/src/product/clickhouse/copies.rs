@@ -5,7 +5,7 @@ use crate::component::{
 };
 use crate::model::Described as _;
 use crate::plan::checked;
-use crate::product::clickhouse::{ClickHouse, DATABASE, HTTP};
+use crate::product::clickhouse::{ClickHouse, DATABASE, HTTP, HTTPS};
 
 /// The endpoint for copies, and the name of its user.
 const ADMIN: &str = "admin";
@@ -21,12 +21,13 @@ pub(super) fn endpoint(clickhouse: &ClickHouse, site: &Site<'_>) -> Option<Endpo
             password: meta.secret("admin-password"),
         }),
         ..Endpoint::new(ADMIN, "http", name.clone(), HTTP, Reach::Any)
+            .with_tls_port(site.encryption(name), HTTPS)
     })
 }
 
-pub(super) fn data(clickhouse: &ClickHouse) -> Data {
+pub(super) fn data(clickhouse: &ClickHouse, site: &Site<'_>) -> Data {
     let server = EndpointRef::new(&clickhouse.reference(), ADMIN);
-    let copier = Copier {
+    let mut copier = Copier {
         file: "copies.py",
         text: include_str!("copies.py").to_owned(),
         env: vec![
@@ -37,11 +38,16 @@ pub(super) fn data(clickhouse: &ClickHouse) -> Data {
             ),
             (
                 checked("CLICKHOUSE_PASSWORD"),
-                Value::new([Part::Password(server)]),
+                Value::new([Part::Password(server.clone())]),
             ),
             (checked("CLICKHOUSE_DATABASE"), DATABASE.into()),
         ],
     };
+    if site.encryption(&clickhouse.meta.name.value).is_used() {
+        copier
+            .env
+            .push((checked("CLICKHOUSE_AUTHORITY"), server.authority()));
+    }
     Data::Copied(Copied {
         size: clickhouse.disk_or_default().value,
         means: Means::Program(copier),

@@ -6,12 +6,14 @@ use serde::Serialize;
 
 use crate::component::Lowering;
 use crate::literal::{Duration, EnvName, Size};
+use crate::model::Encryption;
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Cost, Health, Kind, Resources, Stop, Symbol, Text,
-    Volume, Workload, checked,
+    Tls, Volume, Workload, checked, sorted,
 };
 use crate::product::clickhouse::{
-    CLIENT_MEMORY, ClickHouse, DATABASE, HTTP, MEMORY, METRICS, NATIVE, READER, WRITER,
+    CLIENT_MEMORY, ClickHouse, DATABASE, HTTP, HTTPS, MEMORY, METRICS, NATIVE, NATIVE_TLS, READER,
+    WRITER, used,
 };
 use crate::product::probe;
 use crate::template;
@@ -22,13 +24,21 @@ use crate::yaml::{Node, map};
 #[derive(Debug, Serialize)]
 pub(super) struct Configuration {
     bind: String,
-    http_port: String,
-    native_port: String,
+    plain: Option<Ports>,
+    secure: Option<Ports>,
+    chain: &'static str,
+    key: &'static str,
     metrics_port: String,
     path: String,
     /// In bytes, like all sizes here.
     server_memory: u64,
     mark_cache: u64,
+}
+
+#[derive(Debug, Serialize)]
+struct Ports {
+    http: String,
+    native: String,
 }
 
 /// The values of `users.xml.hbs`.
@@ -55,6 +65,8 @@ struct User {
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Schema {
     address: String,
+    /// The file that verifies the server; empty without TLS.
+    authority: &'static str,
     database: &'static str,
     days: u64,
 }
@@ -73,7 +85,9 @@ pub(super) fn lower(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Vec<Wor
 /// The access data for programs outside the cluster: the HTTP address, the users, and the columns for a log line and its time.
 pub(super) fn client_access(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Vec<ClientAccess> {
     let meta = &clickhouse.meta;
-    let contract = lowering.client_access(meta, "clickhouse", &meta.name.value, &HTTP.into());
+    let state = lowering.site.encryption(&meta.name.value);
+    let contract =
+        lowering.client_access(meta, "clickhouse", &meta.name.value, &used(state).0.into());
     let user = |name, suffix| {
         let password = Symbol::Secret(meta.secret(suffix));
         map([
@@ -88,7 +102,8 @@ pub(super) fn client_access(clickhouse: &ClickHouse, lowering: &Lowering<'_>) ->
             .with("reader", user(READER, "reader-password"))
             .with("table", format!("{DATABASE}.events"))
             .with("time", "time")
-            .with("text", "message"),
+            .with("text", "message")
+            .with_some("tls", state.is_used().then_some(true)),
         ..contract
     }]
 }
@@ -96,25 +111,27 @@ pub(super) fn client_access(clickhouse: &ClickHouse, lowering: &Lowering<'_>) ->
 fn server(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
     let meta = &clickhouse.meta;
     let name = &meta.name.value;
-    let mut networks = lowering.sources(name, NATIVE);
-    if lowering.site.backed_up_by(name).is_some() {
-        networks.extend(lowering.sources(name, HTTP));
-        networks.sort();
-        networks.dedup();
-    }
+    let state = lowering.site.encryption(name);
+    let (http, _) = used(state);
+    let copied = lowering.site.backed_up_by(name).map(|_| http);
+    let ports = [NATIVE, NATIVE_TLS].into_iter().chain(copied);
+    let networks = sorted(ports.flat_map(|port| lowering.sources(name, port)));
     let networks: Vec<String> = networks.iter().map(ToString::to_string).collect();
     let config = template::render(
         "config.xml",
         include_str!("config.xml.hbs"),
-        &configuration(clickhouse),
+        &configuration(clickhouse, state),
     );
     let users = template::render(
         "users.xml",
         include_str!("users.xml.hbs"),
         &users(clickhouse, &networks),
     );
-    let (address, port) = (Symbol::OwnAddress, Symbol::OwnPort(HTTP.into()));
-    let ping = format!("http://{address}:{port}/ping");
+    let (address, port) = (Symbol::OwnAddress, Symbol::OwnPort(http.into()));
+    let ping = format!("{http}://{address}:{port}/ping");
+    // The `wget` of the image has no option for an authority. It asks its own server, and sends no secret.
+    let unverified = state.is_used().then_some("--no-check-certificate");
+    let wget = ["wget", "-q", "-O", "/dev/null", "-T", "3"].into_iter();
     let disk = clickhouse.disk_or_default().value;
     let secret = |variable: &str, suffix| {
         let value = Symbol::Secret(meta.secret(suffix));
@@ -148,10 +165,10 @@ fn server(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
             size: disk.saturating_add(Size::of_bytes(disk.bytes() / 4)),
         }],
         health: Some(Health::command(
-            ["wget", "-q", "-O", "/dev/null", "-T", "3", &ping],
+            wget.chain(unverified).chain([ping.as_str()]),
             Duration::secs(60),
         )),
-        live: Some(probe(HTTP, "/ping")),
+        live: Some(probe(http, "/ping")),
         stop: Stop {
             signal: None,
             grace: Duration::secs(60),
@@ -160,7 +177,11 @@ fn server(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
         },
         // The image declares a volume in the first folder, and each container would leave one behind.
         scratch: vec![checked("/var/lib/clickhouse"), checked("/tmp")],
-        published: vec![HTTP.into()],
+        // Early clients look for the server's IP address in its certificate, even if they were given its name.
+        stable_address: state.is_served(),
+        published: vec![http.into()],
+        // The server watches its certificate and its key, and verifies nobody.
+        tls: lowering.certified(name, Cost::Nothing, Cost::Nothing),
         ..lowering.workload(
             meta,
             name,
@@ -179,11 +200,17 @@ fn share(clickhouse: &ClickHouse, percent: u64) -> u64 {
     clickhouse.meta.memory_or(MEMORY).bytes() / 100 * percent
 }
 
-pub(super) fn configuration(clickhouse: &ClickHouse) -> Configuration {
+pub(super) fn configuration(clickhouse: &ClickHouse, state: Encryption) -> Configuration {
+    let ports = |http: &'static str, native: &'static str| Ports {
+        http: Symbol::OwnPort(http.into()).token(),
+        native: Symbol::OwnPort(native.into()).token(),
+    };
     Configuration {
         bind: Symbol::OwnBind.token(),
-        http_port: Symbol::OwnPort(HTTP.into()).token(),
-        native_port: Symbol::OwnPort(NATIVE.into()).token(),
+        plain: state.allows_plain().then(|| ports(HTTP, NATIVE)),
+        secure: state.is_served().then(|| ports(HTTPS, NATIVE_TLS)),
+        chain: Tls::CHAIN,
+        key: Tls::KEY,
         metrics_port: Symbol::OwnPort(METRICS.into()).token(),
         path: format!("{VOLUME}/clickhouse"),
         server_memory: share(clickhouse, 80),
@@ -218,8 +245,10 @@ pub(super) fn users(clickhouse: &ClickHouse, networks: &[String]) -> Users {
 fn schema(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
     let meta = &clickhouse.meta;
     let server = &meta.name.value;
+    let state = lowering.site.encryption(server);
     let schema = Schema {
-        address: Symbol::Beside(server.clone(), NATIVE.into()).token(),
+        address: Symbol::Beside(server.clone(), used(state).1.into()).token(),
+        authority: if state.is_used() { Tls::AUTHORITY } else { "" },
         database: DATABASE,
         days: clickhouse.retention_days(),
     };

@@ -16,12 +16,12 @@ mod tests;
 
 use crate::component::{
     Component, Data, Declaration, Endpoint, EndpointRef, Group, Login, Lowering, More, Need, Part,
-    Reach, SecretDeclaration, Site, Survival, Value, place, place_task,
+    Reach, SecretDeclaration, Site, Speaks, Survival, Value, place, place_task,
 };
 use crate::literal::{Duration, Name, Port, Size};
-use crate::model::{Described, Meta, Setting, Upgrade};
-use crate::plan::{ClientAccess, Procedure, Rotation, Workload};
-use crate::product::{never_back, probe};
+use crate::model::{Described, Encryption, Meta, Setting, Upgrade};
+use crate::plan::{ClientAccess, Encrypted, Procedure, Rotation, Workload};
+use crate::product::{connected_to, never_back, probe};
 use crate::words::Words;
 
 pub use check::RULES;
@@ -43,6 +43,12 @@ pub struct ClickHouse {
     /// Port of the native protocol, which drivers use.
     #[option(default_value = "9000", cost = "recreate")]
     native_port: Option<Setting<Port>>,
+    /// Port of the HTTP interface with TLS, if ClickHouse is encrypted.
+    #[option(default_value = "8443", cost = "recreate")]
+    https_port: Option<Setting<Port>>,
+    /// Port of the native protocol with TLS, if ClickHouse is encrypted.
+    #[option(default_value = "9440", cost = "recreate")]
+    native_tls_port: Option<Setting<Port>>,
     /// Port of the metrics.
     #[option(default_value = "9363", cost = "recreate")]
     metrics_port: Option<Setting<Port>>,
@@ -50,6 +56,8 @@ pub struct ClickHouse {
 
 const HTTP: &str = "http";
 const NATIVE: &str = "native";
+const HTTPS: &str = "https";
+const NATIVE_TLS: &str = "native-tls";
 const METRICS: &str = "metrics";
 const WRITER: &str = "writer";
 const READER: &str = "reader";
@@ -65,6 +73,14 @@ const CLIENT_MEMORY: Size = Size::mib(512);
 
 const DAY: u64 = 24 * 60 * 60;
 
+/// The ports that clients use: that of HTTP, and that of the native protocol.
+fn used(state: Encryption) -> (&'static str, &'static str) {
+    match state.is_used() {
+        true => (HTTPS, NATIVE_TLS),
+        false => (HTTP, NATIVE),
+    }
+}
+
 impl ClickHouseRef {
     /// The server, for programs that write logs.
     pub fn writer(&self) -> EndpointRef {
@@ -77,7 +93,7 @@ impl ClickHouseRef {
     }
 
     /// The connection string of the user that writes: `clickhouse://writer:password@address/logs`. This user may only insert into
-    /// the table and read it.
+    /// the table and read it. With TLS, it ends in `?secure=true`, and [`Value::authority`] names the file that the driver needs.
     pub fn dsn(&self) -> Value {
         dsn(&self.writer())
     }
@@ -97,6 +113,10 @@ fn dsn(endpoint: &EndpointRef) -> Value {
         Part::Text("@".to_owned()),
         Part::Addresses(endpoint.clone()),
         Part::Text(format!("/{DATABASE}")),
+        Part::WithTls {
+            endpoint: endpoint.clone(),
+            text: "?secure=true",
+        },
     ])
 }
 
@@ -118,14 +138,27 @@ impl Component for ClickHouse {
     fn declare(&self, site: &Site<'_>) -> Declaration {
         let meta = &self.meta;
         let name = &meta.name.value;
-        let ports = [
-            (HTTP, self.http_port_or_default()),
-            (NATIVE, self.native_port_or_default()),
-            (METRICS, self.metrics_port_or_default()),
+        let state = site.encryption(name);
+        let ports: Vec<_> = [
+            (HTTP, self.http_port_or_default(), state.allows_plain()),
+            (NATIVE, self.native_port_or_default(), state.allows_plain()),
+            (HTTPS, self.https_port_or_default(), state.is_served()),
+            (
+                NATIVE_TLS,
+                self.native_tls_port_or_default(),
+                state.is_served(),
+            ),
+            (METRICS, self.metrics_port_or_default(), true),
         ]
-        .map(|(name, port)| (name.into(), port.value, port.origin));
+        .into_iter()
+        .filter_map(|(name, port, is_open)| is_open.then(|| (name.into(), port.value, port.origin)))
+        .collect();
+        let secure = state
+            .is_served()
+            .then(|| vec![HTTPS.into(), NATIVE_TLS.into()]);
         let server = Group {
-            ready: Some(probe(HTTP, "/ping")),
+            ready: Some(probe(used(state).0, "/ping")),
+            tls_ports: secure.unwrap_or_default(),
             more: More::Never,
             ..Group::new(name.clone(), place(meta, site, MEMORY, &ports))
         };
@@ -148,6 +181,7 @@ impl Component for ClickHouse {
                 password: meta.secret(suffix),
             }),
             ..Endpoint::new(user, "clickhouse", name.clone(), NATIVE, Reach::Any)
+                .with_tls_port(state, NATIVE_TLS)
         };
         let secret = |suffix, english: &'static str, chinese: &'static str| {
             SecretDeclaration::new(meta, suffix, Words::new(english, chinese))
@@ -192,12 +226,26 @@ impl Component for ClickHouse {
         }
     }
 
+    fn speaks(&self) -> Speaks {
+        Speaks::Tls
+    }
+
+    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
+        // The members of this plan do not have these ports any more.
+        let ports = [self.http_port_or_default(), self.native_port_or_default()];
+        let servers = lowering.members(&self.meta.name.value);
+        Encrypted {
+            plain_clients: connected_to(servers, &ports.map(|port| port.value)),
+            ..Encrypted::default()
+        }
+    }
+
     fn upgrades(&self) -> &'static [Upgrade] {
         const { &[never_back("clickhouse")] }
     }
 
-    fn data(&self, _site: &Site<'_>) -> Option<Data> {
-        Some(copies::data(self))
+    fn data(&self, site: &Site<'_>) -> Option<Data> {
+        Some(copies::data(self, site))
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {

@@ -4,16 +4,18 @@ use serde_json::json;
 
 use crate::component::Lowering;
 use crate::plan::{Procedure, runbook};
-use crate::product::clickhouse::{ClickHouse, HTTP};
+use crate::product::clickhouse::{ClickHouse, used};
 
 pub(super) fn operations(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Vec<Procedure> {
     let name = &clickhouse.meta.name.value;
-    let peers = lowering.peers(name, HTTP);
+    let state = lowering.site.encryption(name);
+    let peers = lowering.peers(name, used(state).0);
     let Some(server) = peers.first() else {
         return Vec::new();
     };
     let data = json!({
         "server": server,
+        "tls": state.is_used(),
         "task": clickhouse.task(),
         "days": clickhouse.retention_days(),
         "backed_up": lowering.site.backed_up_by(name).is_some(),

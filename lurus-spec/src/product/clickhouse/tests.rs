@@ -3,7 +3,7 @@
 use crate::component::{Cluster, View};
 use crate::fixture::{NODES, cluster, codes, file, plan};
 use crate::literal::Name;
-use crate::model::{Described as _, ImageRef, Loss};
+use crate::model::{Described as _, Encryption, ImageRef, Loss};
 use crate::plan::{ProcedureKind, checked};
 use crate::product::backups::Backups;
 use crate::product::clickhouse::ClickHouse;
@@ -24,7 +24,10 @@ fn logs() -> ClickHouse {
 
 #[test]
 fn the_templates_read_what_they_are_given() {
-    let (config, users) = (configuration(&logs()), users(&logs(), &[String::new()]));
+    let (config, users) = (
+        configuration(&logs(), Encryption::Accepted),
+        users(&logs(), &[String::new()]),
+    );
     let mut mistakes = check_against(include_str!("config.xml.hbs"), &config);
     mistakes.extend(check_against(include_str!("users.xml.hbs"), &users));
     mistakes.extend(check_against(
@@ -154,4 +157,33 @@ fn logs_are_kept_for_whole_days() {
     assert_eq!(kept("1d"), [""; 0]);
     assert_eq!(kept("23h"), ["error L0610"]);
     assert_eq!(kept("25h"), ["error L0610"]);
+}
+
+#[test]
+fn clients_move_to_tls_while_both_kinds_of_ports_are_open() {
+    let found = Encryption::ALL.map(|state| {
+        let mut cluster = with(logs()).encryption(state);
+        let dsn = logs().reference().dsn();
+        let web = Service::new("web", ImageRef::new("app"))
+            .on([NODES[0]])
+            .port("http", 18100);
+        cluster.add(web.env("LOGS_CA", dsn.authority()).env("LOGS", dsn));
+        let read = |path: &str| file(&cluster, &format!("local/{path}"));
+        let (config, told) = (
+            read("config/logs-1/clickhouse/config.xml"),
+            read("connections/web.yml"),
+        );
+        let task = read("config/logs-schema/clickhouse/schema.sh");
+        let dials = [
+            told.contains("logs-1:9440/logs?secure=true"),
+            told.contains("authority: /etc/cluster-tls/ca.crt"),
+            task.contains("--secure") && task.contains("logs-1:9440"),
+        ];
+        assert_eq!(dials, [state.is_used(); 3], "{state}: {told}");
+        ["<tcp_port>", "<tcp_port_secure>"].map(|port| config.contains(port))
+    });
+    assert_eq!(
+        found,
+        [[true, false], [true, true], [true, true], [false, true]]
+    );
 }

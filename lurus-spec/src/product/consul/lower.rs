@@ -8,7 +8,7 @@ use crate::plan::{
     Ask, Body, ClientAccess, ConfigDir, ConfigFile, Cost, Health, Member, PortName, Probe,
     Resources, Steps, Stop, Symbol, Tls, Volume, Workload, checked,
 };
-use crate::product::consul::{AGENT_MEMORY, Consul, GOSSIP, HTTP, MEMORY, operations};
+use crate::product::consul::{AGENT_MEMORY, Consul, GOSSIP, HTTP, MEMORY, api, operations};
 use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
@@ -26,6 +26,10 @@ const ANSWER_WITHIN: &str = "3s";
 enum Role {
     Server,
     Client,
+}
+
+fn reload() -> Cost {
+    Cost::Reload("consul reload".to_owned())
 }
 
 pub(super) fn lower(consul: &Consul, lowering: &Lowering<'_>) -> Vec<Workload> {
@@ -75,7 +79,7 @@ fn agents(
             files: vec![ConfigFile::new(
                 "services.json",
                 Body::json(map([("services", seq(services))])),
-                Cost::Reload("consul reload".to_owned()),
+                reload(),
             )],
         };
         (host.clone(), vec![registered])
@@ -83,11 +87,30 @@ fn agents(
     let settings = Body::json(agent(consul, lowering, role));
     let start = Body::Lines(include_str!("start.sh").into());
     let key = Symbol::Secret(meta.secret("gossip-key"));
-    let (address, http) = (Symbol::OwnAddress, Symbol::OwnPort(HTTP.into()));
+    let state = lowering.site.encryption(&meta.name.value);
+    let http = Symbol::OwnPort(HTTP.into());
     let own = format!("127.0.0.1:{http}");
     let soft_limit = format!("{}B", limits.memory.bytes() / 10 * 9);
-    let leader = format!("wget -q -T 3 -O - http://{address}:{http}/v1/status/leader | grep -q :");
-    let tls = lowering.observing(Cost::Restart);
+    let at = match state.is_served() {
+        true => own.clone(),
+        false => format!("{}:{http}", Symbol::OwnAddress),
+    };
+    let leader = format!("wget -q -T 3 -O - http://{at}/v1/status/leader | grep -q :");
+    // Checks read their authority only once.
+    let mut tls = lowering.certified(&group, reload(), Cost::Restart);
+    if let (
+        Role::Server,
+        Some(Tls {
+            serves: Some(serves),
+            ..
+        }),
+    ) = (role, &mut tls)
+    {
+        // By this name, agents tell a server from any other member with a certificate.
+        let datacenter = consul.datacenter_or_default().value;
+        serves.names.push(format!("server.{datacenter}.consul"));
+    }
+    let tls = tls.or_else(|| lowering.observing(Cost::Restart));
     // For checks. With `ca_file` instead, a server would tell the others that it serves TLS itself.
     let authority = tls
         .as_ref()
@@ -140,7 +163,7 @@ fn agents(
         stable_address: true,
         remembered: (role == Role::Server && members.len() > 1).then(operations::remembered),
         published: match role {
-            Role::Server => vec![HTTP.into()],
+            Role::Server => vec![api(state).into()],
             Role::Client => Vec::new(),
         },
         ..lowering.workload(
@@ -159,14 +182,17 @@ fn agents(
 fn agent(consul: &Consul, lowering: &Lowering<'_>, role: Role) -> Node {
     let joins = lowering.peers(&consul.meta.name.value, GOSSIP);
     let [http, dns, gossip, server, _] = consul.ports().map(|(_, port, _)| port.get());
+    let state = lowering.site.encryption(&consul.meta.name.value);
+    let https = consul.https_port_or_default().value.get();
     let ports = map([("http", http), ("dns", dns)])
+        .with_some("https", state.is_served().then_some(https))
         .with("serf_lan", gossip)
         .with("server", server)
         // Port for other data centres, which this cluster does not have.
         .with("serf_wan", -1);
     let telemetry = map([("prometheus_retention_time", "5m")]).with("disable_hostname", true);
     let writers = map([("allow_write_http_from", ["127.0.0.0/8"])]);
-    let common = map([("node_name", Symbol::OwnName.token())])
+    let mut common = map([("node_name", Symbol::OwnName.token())])
         .with("datacenter", consul.datacenter_or_default().value.as_str())
         .with("data_dir", "/consul/data")
         .with("node_meta", map([("host", Symbol::OwnHost.token())]))
@@ -180,6 +206,19 @@ fn agent(consul: &Consul, lowering: &Lowering<'_>, role: Role) -> Node {
         .with("http_config", writers)
         .with("disable_update_check", true)
         .with("telemetry", telemetry);
+    if state.is_served() {
+        common = common
+            .with("ca_file", Tls::AUTHORITY)
+            .with("cert_file", Tls::CHAIN)
+            .with("key_file", Tls::KEY)
+            .with("verify_outgoing", state.is_used())
+            .with("verify_server_hostname", state.is_used());
+    }
+    if !state.allows_plain() {
+        common = common
+            .with("verify_incoming_rpc", true)
+            .with("addresses", map([("http", "127.0.0.1")]));
+    }
     let servers = i64::try_from(joins.len()).unwrap_or(i64::MAX);
     match role {
         Role::Server => common
@@ -205,11 +244,15 @@ pub(super) fn client_access(consul: &Consul, lowering: &Lowering<'_>) -> Vec<Cli
         members.push(member.name.to_string());
     }
     let name = &consul.meta.name.value;
-    let mut contract = lowering.client_access(&consul.meta, "consul", name, &HTTP.into());
+    let state = lowering.site.encryption(name);
+    let mut contract = lowering.client_access(&consul.meta, "consul", name, &api(state).into());
     let listed = listed
         .into_iter()
         .map(|(name, members)| (name, seq(members)));
-    contract.entry = contract.entry.with("services", map(listed));
+    contract.entry = contract
+        .entry
+        .with("services", map(listed))
+        .with_some("tls", state.is_used().then_some(true));
     vec![contract]
 }
 

@@ -6,6 +6,9 @@
 //!
 //! Consul has no access tokens here. The HTTP interface accepts changes only from the agent's own host. No other component needs
 //! Consul, so you can leave it out by removing one line.
+//!
+//! Agents speak TLS to the servers at the same port as plain. HTTPS has a port of its own; if encryption is required, plain HTTP
+//! stays on the loopback address, for the commands of operators.
 
 mod check;
 mod lower;
@@ -19,12 +22,14 @@ mod tests;
 use crate::component::observe::{Observed, Observer};
 use crate::component::{
     Component, Data, Declaration, Endpoint, EndpointRef, Group, GroupMember, Lowering, Need,
-    Quorum, Reach, SecretDeclaration, Site, Survival, place, place_by_host,
+    Quorum, Reach, SecretDeclaration, Site, Speaks, Survival, Transport, place, place_by_host,
 };
 use crate::literal::{Name, Port, Size};
-use crate::model::{Described, HostRef, Meta, Setting, Upgrade, VersionStep};
-use crate::plan::{ClientAccess, PlatformService, PortName, Procedure, Rotation, Workload};
-use crate::product::{never_back, probe};
+use crate::model::{Described, Encryption, HostRef, Meta, Setting, Upgrade, VersionStep};
+use crate::plan::{
+    ClientAccess, Encrypted, PlatformService, PortName, Procedure, Rotation, Workload,
+};
+use crate::product::{connected_to, never_back, probe};
 use crate::report::Origin;
 use crate::words::Words;
 
@@ -50,6 +55,9 @@ pub struct Consul {
     /// Port of the HTTP interface.
     #[option(default_value = "8500", cost = "recreate")]
     http_port: Option<Setting<Port>>,
+    /// Port of the HTTP interface with TLS, if Consul is encrypted.
+    #[option(default_value = "8501", cost = "recreate")]
+    https_port: Option<Setting<Port>>,
     /// Port for DNS queries, such as `redis.service.consul`.
     #[option(default_value = "8600", cost = "recreate")]
     dns_port: Option<Setting<Port>>,
@@ -62,6 +70,7 @@ pub struct Consul {
 }
 
 const HTTP: &str = "http";
+const HTTPS: &str = "https";
 const DNS: &str = "dns";
 const SERVER: &str = "server";
 const GOSSIP: &str = "gossip";
@@ -75,6 +84,11 @@ const MEMORY: Size = Size::mib(512);
 
 /// Memory limit of a client agent.
 const AGENT_MEMORY: Size = Size::mib(192);
+
+/// The port at which others use the HTTP interface.
+fn api(state: Encryption) -> &'static str {
+    if state.is_used() { HTTPS } else { HTTP }
+}
 
 impl ConsulRef {
     /// The HTTP interface of an agent: the one on the client's own host, or any other if that host has none.
@@ -135,15 +149,32 @@ impl Component for Consul {
     fn declare(&self, site: &Site<'_>) -> Declaration {
         let meta = &self.meta;
         let name = &meta.name.value;
-        let of_servers = self.ports();
-        let of_all = &of_servers[..3];
-        let ready = Some(probe(HTTP, "/v1/status/leader"));
+        let state = site.encryption(name);
+        let (https, origin) = self.https_port_or_default().into_parts();
+        let secure = Vec::from_iter(state.is_served().then(|| (HTTPS.into(), https, origin)));
+        let tls_ports: Vec<PortName> = secure
+            .iter()
+            .map(|(name, ..)| PortName::clone(name))
+            .collect();
+        let of_servers = [&self.ports()[..], &secure].concat();
+        let of_all = &[&of_servers[..3], &secure].concat();
+        // Gossip has a key of its own in every state.
+        let gossip = |name, group: &Name| Endpoint {
+            transport: if state.is_used() {
+                Transport::Encrypted
+            } else {
+                Transport::Plain
+            },
+            ..Endpoint::new(name, "serf", group.clone(), GOSSIP, Reach::Each)
+        };
+        let ready = Some(probe(api(state), "/v1/status/leader"));
         let servers = Group {
             quorum: Some(Quorum {
                 of: "the Consul catalogue",
             }),
             peer_ports: vec![SERVER.into(), GOSSIP.into()],
             datagrams: vec![GOSSIP.into(), DNS.into()],
+            tls_ports: tls_ports.clone(),
             flushes: true,
             ready: ready.clone(),
             ..Group::new(name.clone(), place(meta, site, MEMORY, &of_servers))
@@ -156,9 +187,13 @@ impl Component for Consul {
         let (mut groups, mut endpoints, mut needs) = (
             vec![servers],
             vec![
-                Endpoint::new(HTTP, "http", name.clone(), HTTP, Reach::Any),
-                Endpoint::new(SERVER, "consul", name.clone(), SERVER, Reach::Each),
-                Endpoint::new(GOSSIP, "serf", name.clone(), GOSSIP, Reach::Each),
+                Endpoint::new(HTTP, "http", name.clone(), HTTP, Reach::Any)
+                    .with_tls_port(state, HTTPS),
+                Endpoint {
+                    transport: Transport::of(state),
+                    ..Endpoint::new(SERVER, "consul", name.clone(), SERVER, Reach::Each)
+                },
+                gossip(GOSSIP, name),
             ],
             Vec::new(),
         );
@@ -167,16 +202,11 @@ impl Component for Consul {
             groups.push(Group {
                 peer_ports: vec![GOSSIP.into()],
                 datagrams: vec![GOSSIP.into(), DNS.into()],
+                tls_ports,
                 ready,
                 ..Group::new(agents.clone(), self.agent_members(site, of_all))
             });
-            endpoints.push(Endpoint::new(
-                "agents-gossip",
-                "serf",
-                agents.clone(),
-                GOSSIP,
-                Reach::Each,
-            ));
+            endpoints.push(gossip("agents-gossip", &agents));
             let need = |group: &Name, endpoint| Need {
                 group: group.clone(),
                 endpoint: EndpointRef::new(&self.reference(), endpoint),
@@ -198,7 +228,7 @@ impl Component for Consul {
                     sees: Observed::Readiness,
                 })
                 .collect(),
-            metrics: observe::metrics(&groups),
+            metrics: observe::metrics(&groups, api(state)),
             rule_groups: rules,
             dashboards: vec![observe::dashboard(name)],
             groups,
@@ -214,6 +244,21 @@ impl Component for Consul {
             )],
             survival: vec![survival],
             ..Declaration::default()
+        }
+    }
+
+    fn speaks(&self) -> Speaks {
+        Speaks::Tls
+    }
+
+    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
+        let agents = (!self.agents.is_empty()).then(|| self.agents_name());
+        let groups = [&self.meta.name.value].into_iter().chain(&agents);
+        let ports = [self.http_port_or_default().value];
+        let asked = groups.flat_map(|group| connected_to(lowering.members(group), &ports));
+        Encrypted {
+            plain_clients: asked.collect(),
+            ..Encrypted::default()
         }
     }
 

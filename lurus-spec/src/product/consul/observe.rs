@@ -3,17 +3,16 @@
 use crate::component::Group;
 use crate::component::observe::{Alert, Dashboard, Metrics, Panel, RuleGroup, Severity, Unit};
 use crate::literal::{Duration, Name};
-use crate::product::consul::HTTP;
 
 /// Every agent has its own metrics.
-pub(super) fn metrics(groups: &[Group]) -> Vec<Metrics> {
+pub(super) fn metrics(groups: &[Group], port: &'static str) -> Vec<Metrics> {
     let of = |group: &Group| Metrics {
         path: "/v1/agent/metrics",
         parameters: vec![("format", "prometheus".to_owned())],
         ..Metrics::new(
             &group.name,
             &group.name,
-            HTTP,
+            port,
             "consul 1.23",
             include_str!("metrics.tsv"),
         )

@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::component::Cluster;
 use crate::fixture::{NODES, SIX, cluster, cluster_of_six, codes, file, moved, plan};
 use crate::literal::SecretName;
-use crate::model::Loss;
+use crate::model::{Encryption, Loss};
 use crate::plan::{RotationStep, checked};
 use crate::product::consul::Consul;
 use crate::product::nats::Nats;
@@ -140,4 +140,52 @@ fn a_member_may_listen_on_a_low_port() {
     assert!(allowed(|consul| consul).is_empty());
     let lowest = allowed(|consul| consul.dns_port(53).http_port(80));
     assert_eq!(lowest, ["net.ipv4.ip_unprivileged_port_start = 53"]);
+}
+
+#[test]
+fn agents_verify_one_step_after_all_serve_and_refuse_one_step_later() {
+    let steps = Encryption::ALL.map(|state| {
+        let agent = json(
+            &six(3).encryption(state),
+            "local/config/consul-1/agent/agent.json",
+        );
+        [
+            "cert_file",
+            "verify_server_hostname",
+            "verify_incoming_rpc",
+            "addresses",
+        ]
+        .iter()
+        .filter(|key| !matches!(agent[key], Value::Null | Value::Bool(false)))
+        .count()
+    });
+    assert_eq!(steps, [0, 1, 2, 4]);
+    let plan = plan(&six(3).encryption(Encryption::Required), "hosts");
+    let names = ["consul", "consul-agents"].map(|group| {
+        let tls = plan.workload(&checked(group)).unwrap().tls.clone();
+        tls.unwrap().serves.unwrap().names
+    });
+    assert_eq!(names, [vec!["server.dc1.consul"], vec![]]);
+}
+
+#[test]
+fn a_consul_that_stays_plain_verifies_what_it_checks() {
+    let mut cluster = cluster().encryption(Encryption::Accepted);
+    let consul = cluster.add(Consul::new("consul").on(NODES));
+    cluster.encryption_of(&consul, Encryption::Off);
+    cluster.add(crate::product::clickhouse::ClickHouse::new("logs").on([NODES[0]]));
+    let config = "local/config/consul-1";
+    assert!(
+        file(&cluster, &format!("{config}/on-node-1/services.json"))
+            .contains("https://logs-1:8443/ping")
+    );
+    assert!(!file(&cluster, &format!("{config}/agent/agent.json")).contains("ca_file"));
+    let plan = plan(&cluster, "local");
+    let agents = plan.workload(&checked("consul")).unwrap();
+    assert!(
+        agents.tls.is_some()
+            && agents
+                .env
+                .contains_key(&checked::<crate::literal::EnvName>("SSL_CERT_FILE"))
+    );
 }

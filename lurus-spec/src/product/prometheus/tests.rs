@@ -240,3 +240,19 @@ fn an_expression_is_judged_for_the_server_that_is_pinned() {
     assert!(judged("histogram_avg(up)"));
     assert!(judged("up > 5m"));
 }
+
+#[test]
+fn servers_have_the_authority_one_step_before_they_scrape_with_it() {
+    let found = crate::model::Encryption::ALL.map(|state| {
+        let mut cluster = watched(|prometheus| prometheus).encryption(state);
+        cluster.add(crate::product::consul::Consul::new("consul").on(NODES));
+        let jobs = file(
+            &cluster,
+            "local/config/prometheus-1/prometheus/prometheus.yml",
+        );
+        let plan = crate::fixture::plan(&cluster, "local");
+        let servers = plan.workload(&crate::plan::checked("prometheus")).unwrap();
+        (servers.tls.is_some(), jobs.matches("scheme: https").count())
+    });
+    assert_eq!(found, [(false, 0), (true, 0), (true, 1), (true, 1)]);
+}

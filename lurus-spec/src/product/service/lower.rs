@@ -134,6 +134,7 @@ fn subject(service: &Service, value: &Value, lowering: &Lowering<'_>) -> Option<
     let inside = |part: &Part| matches!(part, Part::Inside { .. });
     let key = match value.parts() {
         [Part::Addresses(_)] => "addresses".to_owned(),
+        [Part::Authority(_)] => "authority".to_owned(),
         [Part::User(_)] => "user".to_owned(),
         [Part::Password(_)] => "password".to_owned(),
         parts if parts.iter().any(inside) && goes_past(service, endpoint, lowering) => {

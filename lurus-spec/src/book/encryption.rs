@@ -1,0 +1,64 @@
+//! How far each store is encrypted, and what stays plain.
+//!
+//! In: facts and phrases. Out: blocks; none for a cluster without encryption.
+
+use std::collections::BTreeMap;
+
+use crate::book::Facts;
+use crate::book::blocks::{head, heading, names, sentence};
+use crate::book::phrases::Phrases;
+use crate::check::plain::{Kind, plain};
+use crate::literal::Name;
+use crate::markdown::{Block, Markdown};
+
+pub(super) fn encryption(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
+    let stores = &facts.plan().encrypted;
+    if !stores.values().any(|store| store.state.is_served()) {
+        return Vec::new();
+    }
+    let states = stores.iter().map(|(name, store)| {
+        let means = phrases.encryption_means[store.state as usize];
+        vec![
+            Markdown::text(name),
+            Markdown::code(store.state.as_str()),
+            Markdown::text(means),
+        ]
+    });
+    let mut blocks = vec![
+        heading(2, phrases.encryption),
+        Block::Table(head(phrases.encryption_head), states.collect()),
+    ];
+    let declared = facts.checked.declarations.iter();
+    let declared = declared.map(|(name, own)| (name, &**own)).collect();
+    let mut rows: BTreeMap<_, Vec<&Name>> = BTreeMap::new();
+    for (network, connections) in plain(&declared, &facts.checked.site) {
+        for said in connections {
+            let servers = rows.entry((network, said.kind, said.from)).or_default();
+            servers.push(said.to);
+            servers.dedup();
+        }
+    }
+    let rows = rows.iter().map(|((network, kind, from), to)| {
+        let [passwords, requests, peers, metrics] = phrases.plain_kinds;
+        let what = match kind {
+            Kind::LogsIn => passwords,
+            Kind::Asks => requests,
+            Kind::Agrees => peers,
+            Kind::Scrapes => metrics,
+        };
+        vec![
+            Markdown::text(network.name()),
+            Markdown::text(from),
+            names(phrases, to),
+            Markdown::text(what),
+        ]
+    });
+    match rows.len() {
+        0 => blocks.push(sentence(phrases.nothing_plain)),
+        _ => blocks.extend([
+            sentence(phrases.plain_says),
+            Block::Table(head(phrases.plain_head), rows.collect()),
+        ]),
+    }
+    blocks
+}

@@ -1,0 +1,133 @@
+//! Checks of the exceptions from encryption: stores with a state of their own, and programs that cannot speak TLS.
+
+use std::collections::BTreeSet;
+
+use crate::component::{Check, Component, Rule, Speaks, View, name_of};
+use crate::literal::Name;
+use crate::model::Described as _;
+use crate::product::BUILT_IN;
+use crate::product::service::Service;
+use crate::report::{Diagnostic, Origin, Report};
+
+pub(super) const REFUSED: Rule = Rule {
+    code: "L0704",
+    ensures: "Ensure a program that cannot speak TLS needs no store that requires it.",
+    explain: r"A store with `Encryption::Required` refuses plain connections, so such a program would never reach it.
+
+Let this one store serve both kinds: `cluster.encryption_of(&store, Encryption::Accepted)`. All other clients still speak
+TLS to it. When the program has learnt TLS, remove both lines.",
+    source: "PostgreSQL 16, pg_hba.conf: hostssl; Redis, TLS: port 0",
+    check: Check::Described(refused),
+};
+
+pub(super) const SERVES: Rule = Rule {
+    code: "L0705",
+    ensures: "Ensure `encryption_of` names a component of the cluster that can serve TLS.",
+    explain: r"`encryption_of` gives one store another state than the cluster. For any other component it would do nothing, while the
+description says that its traffic is encrypted.
+
+Name the store itself, not its clients or a balancer in front of it. A component of your own serves TLS if its `speaks`
+returns `Speaks::Tls`.",
+    source: "docs/own-component.md",
+    check: Check::Described(serves),
+};
+
+pub(super) const WITHOUT: Rule = Rule {
+    code: "L0706",
+    ensures: "Ensure `without_tls` names a program of your own that would otherwise speak TLS.",
+    explain: r"`without_tls` gives a service or a component of your own the plain addresses of stores. Built-in products all speak TLS,
+and their files follow the state of each store: with plain addresses they would connect to the wrong ports.
+
+To keep a store plain, write `cluster.encryption_of(&store, Encryption::Off)`. If the program uses no store that can serve
+TLS, remove the line.",
+    source: "docs/own-component.md",
+    check: Check::Described(without),
+};
+
+fn refused(view: &View<'_>, report: &mut Report) {
+    let clients = view.declared.iter();
+    for (client, declaration) in clients.filter(|(_, own)| own.speaks == Speaks::Plain) {
+        let name = &client.meta().name;
+        let mut said = view.cluster.without_tls.iter();
+        let said = said.find(|said| said.value == name.value).unwrap_or(name);
+        let mut seen = BTreeSet::new();
+        for need in &declaration.needs {
+            let (name, store) = (&name.value, &need.endpoint.component);
+            let state = view.cluster.encryption_said(store);
+            if let Some(state) =
+                state.filter(|state| !state.value.allows_plain() && seen.insert(store))
+            {
+                let handle = store.as_str().replace('-', "_");
+                report.push(
+                    REFUSED
+                        .error(format!("`{name}` cannot speak TLS, but `{store}` requires it"))
+                        .primary(said.origin.clone(), format!("`{name}` speaks plain"))
+                        .secondary(need.origin.clone(), format!("it needs `{store}`"))
+                        .secondary(state.origin.clone(), format!("`{store}` refuses plain connections"))
+                        .help(format!("let it serve both kinds: `cluster.encryption_of(&{handle}, Encryption::Accepted)`")),
+                );
+            }
+        }
+    }
+}
+
+fn serves(view: &View<'_>, report: &mut Report) {
+    for (name, state) in &view.cluster.encryption_of {
+        match described(view, name) {
+            None => report.push(missing(&SERVES, name, &state.origin)),
+            Some(store) if view.cluster.speaks(store) != Speaks::Tls => report.push(
+                SERVES
+                    .error(format!("`{name}` cannot serve TLS"))
+                    .primary(state.origin.clone(), "this would change nothing")
+                    .help("name the store that it connects to, or remove the line"),
+            ),
+            Some(_) => {}
+        }
+    }
+}
+
+fn without(view: &View<'_>, report: &mut Report) {
+    // A platform takes the place of some stores.
+    if view.site.platform.is_some() {
+        return;
+    }
+    let declared = view.by_name();
+    for said in &view.cluster.without_tls {
+        let (name, origin) = (&said.value, &said.origin);
+        let Some(component) = described(view, name) else {
+            report.push(missing(&WITHOUT, name, origin));
+            continue;
+        };
+        let kind = component.kind();
+        let can_serve = |name| described(view, name).is_some_and(|own| own.speaks() == Speaks::Tls);
+        let mut needs = declared[name].needs.iter();
+        let would_speak = can_serve(name) || needs.any(|need| can_serve(&need.endpoint.component));
+        if kind != Service::KIND && BUILT_IN.iter().any(|own| own.manual.kind == kind) {
+            report.push(
+                WITHOUT
+                    .error(format!("`{name}` is built in, and speaks TLS wherever a store does"))
+                    .primary(origin.clone(), "this is for programs of your own")
+                    .help("remove the line; to keep a store plain, write `cluster.encryption_of(&store, Encryption::Off)`"),
+            );
+        } else if !would_speak || component.speaks() == Speaks::Plain {
+            report.push(
+                WITHOUT
+                    .warning(format!("`{name}` speaks no TLS to a store anyway"))
+                    .primary(origin.clone(), "this changes nothing")
+                    .help("remove the line"),
+            );
+        }
+    }
+}
+
+/// A component of the description, also if a platform takes its place.
+fn described<'a>(view: &View<'a>, name: &Name) -> Option<&'a dyn Component> {
+    let mut all = view.cluster.components.iter().map(AsRef::as_ref);
+    all.find(|component| name_of(*component) == name)
+}
+
+fn missing(rule: &Rule, name: &Name, origin: &Origin) -> Diagnostic {
+    rule.error(format!("`{name}` is not in this cluster"))
+        .primary(origin.clone(), "it is named here")
+        .help("add it with `cluster.add(…)`, or remove the line")
+}
