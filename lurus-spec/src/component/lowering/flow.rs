@@ -139,6 +139,21 @@ pub(crate) fn flows_of(declarations: &Declarations) -> Vec<Flow> {
             }));
         }
     }
+    let groups = declarations.values().flat_map(|own| &own.groups);
+    for (group, twins) in groups.filter_map(|group| Some((group, group.twin_ports.as_ref()?))) {
+        let arriving = flows
+            .iter()
+            .filter(|flow| flow.to == group.name && twins.contains(&flow.port));
+        let both: Vec<Flow> = arriving
+            .flat_map(|flow| {
+                twins.clone().map(|port| Flow {
+                    port,
+                    ..flow.clone()
+                })
+            })
+            .collect();
+        flows.extend(both);
+    }
     flows.into_iter().collect()
 }
 

@@ -1,18 +1,20 @@
-//! How to see whether a cluster still is as described.
+//! How to see whether a cluster still is as described, and how it takes a step of encryption.
 
 use std::collections::BTreeMap;
 
 use crate::component::Lowering;
-use crate::plan::Comparison;
+use crate::model::Encryption;
+use crate::plan::{Comparison, Encrypted, Order};
 use crate::product::redis::cluster::{RedisCluster, layout};
-use crate::product::redis::common::{CLIENT, changes::compared};
+use crate::product::redis::common::{changes::compared, tls};
 use crate::words::Words;
 
 pub(super) fn comparison(redis: &RedisCluster, lowering: &Lowering<'_>) -> Comparison {
     let name = &redis.meta.name.value;
     let mut shards: BTreeMap<u32, Vec<String>> = BTreeMap::new();
     let copies = layout(redis.wish(), &lowering.site);
-    for (copy, peer) in copies.iter().zip(lowering.peers(name, CLIENT)) {
+    let port = tls::port(lowering.site.encryption(name));
+    for (copy, peer) in copies.iter().zip(lowering.peers(name, port)) {
         let shard = shards.entry(copy.shard).or_default();
         shard.push(format!("{}={peer}", peer.name));
     }
@@ -28,4 +30,27 @@ pub(super) fn comparison(redis: &RedisCluster, lowering: &Lowering<'_>) -> Compa
         "Redis 的槽、角色、用户与设置",
     );
     compared(what, name, lowering, shards)
+}
+
+/// The bus has one port, for one kind. So all members change it while they run, before the first of them starts anew.
+pub(super) fn encrypted(redis: &RedisCluster, lowering: &Lowering<'_>) -> Encrypted {
+    let name = &redis.meta.name.value;
+    let turn = |at: Encryption, to: &str| {
+        if lowering.site.encryption(name) != at {
+            return Vec::new();
+        }
+        let peers = lowering.peers(name, tls::TLS);
+        let script = tls::script(Encryption::Accepted, include_str!("turn.sh"));
+        let words = ["sh", "-c", &script, "turn.sh", to].map(str::to_owned);
+        let words = words
+            .into_iter()
+            .chain(peers.iter().map(ToString::to_string));
+        Vec::from_iter(peers.first().map(|first| Order::new(&first.name, words)))
+    };
+    Encrypted {
+        rising: turn(Encryption::Accepted, "yes"),
+        falling: turn(Encryption::Offered, "no"),
+        plain_clients: tls::plain_clients(name, lowering),
+        ..Encrypted::default()
+    }
 }

@@ -7,7 +7,7 @@ use crate::literal::Duration;
 use crate::model::{HostRef, Setting};
 use crate::product::redis::cluster::RedisCluster;
 use crate::product::redis::cluster::placement::MOST_NODES;
-use crate::product::redis::common::{BUFFERS, server};
+use crate::product::redis::common::{BUFFERS, server, tls};
 use crate::report::{Diagnostic, Origin, Report};
 
 /// The rules of this product, by code.
@@ -85,12 +85,13 @@ Write `.node_timeout("5s")`, or leave it out."#,
 
 const RELEASE_IS_KNOWN: Rule = Rule {
     code: "L0802",
-    ensures: "Ensure a Redis Cluster runs Redis 7 or later.",
+    ensures: "Ensure a Redis Cluster runs Redis 7 or later, and 7.2 or later if it is encrypted.",
     explain: "\
 The cluster is formed with commands and configured with options that older releases do not know: `cluster-port`, \
 `CLUSTER ADDSLOTSRANGE`, `ACL DRYRUN`. Before 7.0, a member stops at the first unknown option in its configuration \
-file. Pin an image of Redis 7 or later in `spec/images.toml`. An image whose tag is not a version is not checked.",
-    source: "Redis 7.0 release notes",
+file. Before 7.2, members whose bus is plain send clients with TLS to their plain ports, so encryption cannot change \
+while clients work. Pin an image of Redis 7 or later in `spec/images.toml`. An image whose tag is not a version is not checked.",
+    source: "Redis 7.0 release notes; cluster.c of Redis 7.0 and 7.2",
     check: Check::Described(release_is_known),
 };
 
@@ -381,14 +382,18 @@ fn buses_have_ports(view: &View<'_>, report: &mut Report) {
             Some((member, port, port.port.as_ref().err()?))
         });
         if let Some((member, port, why)) = refused {
-            let highest = 55_535_usize.saturating_sub(members.len()).saturating_add(1);
+            let (option, last) = match port.name == tls::TLS {
+                true => ("tls_port", 65_535_usize),
+                false => ("port", 55_535),
+            };
+            let highest = last.saturating_sub(members.len()).saturating_add(1);
             report.push(
                 BUSES_HAVE_PORTS
                     .error(format!("`{}` has no valid {} port", member.name, port.name))
                     .primary(port.origin.clone(), why.clone())
                     .note("the bus port of a member is its client port plus 10000")
                     .help(format!(
-                        "write `.port({highest})` or less: the {} members use consecutive ports",
+                        "write `.{option}({highest})` or less: the {} members use consecutive ports",
                         members.len()
                     )),
             );
@@ -472,14 +477,20 @@ fn release_is_known(view: &View<'_>, report: &mut Report) {
         let Some(pin) = name.and_then(|name| view.site.inventory.image(name)) else {
             continue;
         };
-        if pin.image.version().first().is_some_and(|major| *major < 7) {
+        let (least, called) = match view.site.encryption(&redis.meta.name.value).is_served() {
+            true => ([7, 2], "7.2, which encryption needs"),
+            false => ([7, 0], "7"),
+        };
+        // The tag `7` stands for the newest release of 7.
+        let version = pin.image.version();
+        if version.iter().lt(least.iter().take(version.len())) {
             let at = redis.meta.blame(redis.meta.image.as_ref());
             report.push(
                 RELEASE_IS_KNOWN
-                    .error(format!("{} is older than Redis 7", pin.image))
+                    .error(format!("{} is older than Redis {called}", pin.image))
                     .primary(pin.origin.clone(), "the image is pinned here")
                     .secondary(at, format!("`{}` uses this image", redis.meta.name.value))
-                    .help("pin an image of Redis 7 or later, such as `redis:7.2.17-alpine`"),
+                    .help("pin a later image, such as `redis:7.2.17-alpine`"),
             );
         }
     }

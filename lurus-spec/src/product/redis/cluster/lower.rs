@@ -6,12 +6,13 @@ use serde::Serialize;
 
 use crate::component::{Lowering, TASK_MEMORY};
 use crate::literal::Duration;
+use crate::model::Encryption;
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Cost, Health, Kind, Resources, Steps, Stop, Symbol,
     Text, Workload, checked,
 };
 use crate::product::redis::cluster::{BUS, RedisCluster, growth, layout};
-use crate::product::redis::common::{AppendSync, CLIENT, CLIENTS, Eviction, server};
+use crate::product::redis::common::{AppendSync, CLIENTS, Eviction, server, tls};
 use crate::template;
 use crate::words::Words;
 
@@ -21,7 +22,7 @@ pub(super) struct Configuration {
     /// The addresses to listen on, separated by spaces.
     bind: String,
     ip: String,
-    client_port: String,
+    listening: tls::Listening,
     bus_port: String,
     clients: u32,
     /// In milliseconds.
@@ -60,26 +61,29 @@ pub(super) fn lower(redis: &RedisCluster, lowering: &Lowering<'_>) -> Vec<Worklo
 }
 
 fn members(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
+    let state = lowering.site.encryption(&redis.meta.name.value);
     let configuration = template::render(
         "redis.conf",
         include_str!("redis.conf.hbs"),
-        &configuration(redis, bind(lowering)),
+        &configuration(redis, bind(lowering), state),
     );
     // Redis reads its configuration file only when it starts.
     let restart = Words::new(
         "restart one member of a shard at a time, and never a master: run CLUSTER FAILOVER on its replica before, and on the member itself afterwards",
         "每个分片一次一个成员，成员为主节点时不得变更：变更前在其从节点上执行 CLUSTER FAILOVER，变更后在其自身执行",
     );
-    let port = Symbol::OwnPort(CLIENT.into()).token();
+    let port = Symbol::OwnPort(tls::port(state).into()).token();
+    let client = tls::client(state);
+    let ping = client.iter().copied().chain(["-e", "-p", &port, "ping"]);
     Workload {
         health: Some(Health {
             timeout: Duration::secs(3),
-            ..Health::command(["redis-cli", "-e", "-p", &port, "ping"], Duration::secs(60))
+            ..Health::command(ping, Duration::secs(60))
         }),
         leads: Some(vec![
             "sh".into(),
             "-c".into(),
-            format!("redis-cli -p {port} role | grep -q ^master").into(),
+            format!("{} -p {port} role | grep -q ^master", client.join(" ")).into(),
         ]),
         stop: Stop {
             signal: None,
@@ -97,7 +101,10 @@ fn members(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
             Words::new("member of a Redis Cluster", "Redis Cluster 成员"),
             &redis.max_memory_or_default(),
             redis.memory_limit(),
-            [configuration.into(), include_str!("start.sh").into()],
+            [
+                configuration.into(),
+                tls::script(state, include_str!("start.sh")).into(),
+            ],
             Cost::Steps(Steps::renewed(restart)),
         )
     }
@@ -113,11 +120,15 @@ fn bind(lowering: &Lowering<'_>) -> String {
     }
 }
 
-pub(super) fn configuration(redis: &RedisCluster, bind: String) -> Configuration {
+pub(super) fn configuration(
+    redis: &RedisCluster,
+    bind: String,
+    state: Encryption,
+) -> Configuration {
     Configuration {
         bind,
         ip: Symbol::OwnIp.token(),
-        client_port: Symbol::OwnPort(CLIENT.into()).token(),
+        listening: tls::Listening::of(state),
         bus_port: Symbol::OwnPort(BUS.into()).token(),
         clients: CLIENTS,
         node_timeout: redis.node_timeout_or_default().value.as_millis(),
@@ -138,6 +149,8 @@ fn form(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
         patience: 120,
         shards: shards(redis, lowering),
     };
+    let script = template::render("form.sh", include_str!("form.sh.hbs"), &task);
+    let script = tls::script(lowering.site.encryption(&meta.name.value), &script);
     Workload {
         kind: Kind::Task {
             after: vec![meta.name.value.clone()],
@@ -152,7 +165,7 @@ fn form(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
             mount: checked("/etc/redis"),
             files: vec![ConfigFile::new(
                 "form.sh",
-                Body::Lines(template::render("form.sh", include_str!("form.sh.hbs"), &task).into()),
+                Body::Lines(script.into()),
                 growth::cost_of_forming(redis),
             )],
         }],
@@ -174,7 +187,8 @@ fn form(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
 /// Shards in order. The slots are divided equally between those that are not emptied, as `redis-cli --cluster create` does.
 fn shards(redis: &RedisCluster, lowering: &Lowering<'_>) -> Vec<Shard> {
     let mut members: BTreeMap<u32, Vec<String>> = BTreeMap::new();
-    let peers = lowering.peers(&redis.meta.name.value, CLIENT);
+    let name = &redis.meta.name.value;
+    let peers = lowering.peers(name, tls::port(lowering.site.encryption(name)));
     for (copy, peer) in layout(redis.wish(), &lowering.site).iter().zip(&peers) {
         members
             .entry(copy.shard)
@@ -200,11 +214,16 @@ fn shards(redis: &RedisCluster, lowering: &Lowering<'_>) -> Vec<Shard> {
 pub(super) fn client_access(redis: &RedisCluster, lowering: &Lowering<'_>) -> Vec<ClientAccess> {
     let meta = &redis.meta;
     let name = &meta.name.value;
-    let mut contract = lowering.client_access(meta, "redis_cluster", name, &CLIENT.into());
+    let state = lowering.site.encryption(name);
+    let mut contract =
+        lowering.client_access(meta, "redis_cluster", name, &tls::port(state).into());
     let password = Symbol::Secret(meta.secret("password"));
     contract.entry = contract
         .entry
         .with("replicas", redis.wish().replicas)
         .with("password_env", password.token());
+    if state.is_used() {
+        contract.entry = contract.entry.with("tls", true);
+    }
     vec![contract]
 }

@@ -21,13 +21,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::component::observe::exporters;
 use crate::component::{
     Component, Data, Declaration, Endpoint, EndpointRef, Group, GroupMember, GroupPort, Login,
-    Lowering, Need, Part, Reach, SecretDeclaration, Site, Survival, Value, place_task,
+    Lowering, Need, Part, Reach, SecretDeclaration, Site, Speaks, Survival, Value, place_task,
 };
 use crate::literal::{Duration, Name, Port, Size};
-use crate::model::{ChangeCosts, Described, HostRef, Meta, Setting, Upgrade};
-use crate::plan::{Ask, ClientAccess, Comparison, Probe, Procedure, Rotation, Workload};
+use crate::model::{ChangeCosts, Described, Encryption, HostRef, Meta, Setting, Upgrade};
+use crate::plan::{Ask, ClientAccess, Comparison, Encrypted, Probe, Procedure, Rotation, Workload};
 use crate::product::redis::common::{
-    AppendSync, BUFFERS, CLIENT, CLIENTS, Eviction, KEPT, changes as shared, copies, server,
+    AppendSync, BUFFERS, CLIENT, CLIENTS, Eviction, KEPT, changes as shared, copies, server, tls,
 };
 use crate::report::Origin;
 use crate::words::Words;
@@ -90,6 +90,9 @@ pub struct RedisCluster {
     /// is 10000 above its client port.
     #[option(default_value = "7001", cost = "procedure")]
     port: Option<Setting<Port>>,
+    /// Port of the first member for clients that speak TLS, if the cluster is encrypted. Each further member uses the next port.
+    #[option(default_value = "7501", cost = "procedure")]
+    tls_port: Option<Setting<Port>>,
     /// Port of the metrics exporters. If the cluster collects metrics, one runs on each host, for all members on that
     /// host.
     #[option(default_value = "9121", cost = "recreate")]
@@ -105,6 +108,15 @@ impl RedisClusterRef {
     /// The addresses of all nodes. Clients need every node, because nodes redirect them to each other.
     pub fn addresses(&self) -> EndpointRef {
         EndpointRef::new(self, CLIENT)
+    }
+
+    /// The URLs of all nodes, joined by commas: `redis://default:password@address:port,…`. They begin with `rediss://` where the
+    /// client is to speak TLS.
+    pub fn urls(&self) -> Value {
+        Value::new([Part::Urls {
+            scheme: "redis",
+            endpoint: self.addresses(),
+        }])
     }
 
     /// The password of every node. Log in as user `default` or without a user name.
@@ -178,32 +190,37 @@ impl RedisCluster {
     }
 
     /// Ports of the member with this index. Indices start at 1.
-    fn ports(&self, index: u32) -> Vec<GroupPort> {
-        let (first, origin) = self.port_or_default().into_parts();
-        let wanted = u64::from(first.get()) + u64::from(index - 1);
-        let client = u16::try_from(wanted)
-            .ok()
-            .and_then(|number| Port::new(number).ok())
-            .ok_or_else(|| format!("port {wanted} is above 65535"));
-        let bus = client.clone().and_then(|client| {
-            client
-                .offset(BUS_OFFSET)
-                .map_err(|_| format!("its bus port would be {}", wanted + u64::from(BUS_OFFSET)))
-        });
-        [(CLIENT, client), (BUS, bus)]
+    fn ports(&self, index: u32, state: Encryption) -> Vec<GroupPort> {
+        let ports = [
+            (CLIENT, self.port_or_default(), 0),
+            (BUS, self.port_or_default(), BUS_OFFSET),
+            (tls::TLS, self.tls_port_or_default(), 0),
+        ];
+        let open = ports
             .into_iter()
-            .map(|(name, port)| GroupPort {
+            .filter(|(name, ..)| tls::listens(state, name));
+        open.map(|(name, first, above)| {
+            let wanted = u64::from(first.value.get()) + u64::from(index - 1) + u64::from(above);
+            let port = u16::try_from(wanted)
+                .ok()
+                .and_then(|number| Port::new(number).ok());
+            GroupPort {
                 name: name.into(),
-                port,
-                origin: origin.clone(),
-            })
-            .collect()
+                port: port.ok_or_else(|| match name {
+                    BUS => format!("its bus port would be {wanted}"),
+                    _ => format!("port {wanted} is above 65535"),
+                }),
+                origin: first.origin,
+            }
+        })
+        .collect()
     }
 
     fn members(&self, site: &Site<'_>) -> Vec<GroupMember> {
         let meta = &self.meta;
         let placed = meta.on.as_ref().map_or(&meta.name.origin, |on| &on.origin);
-        let memory = self.memory_limit();
+        let state = site.encryption(&meta.name.value);
+        let memory = tls::with_room(state, meta, self.memory_limit());
         let copies: Vec<(u32, Copy)> = (1..).zip(layout(self.wish(), site)).collect();
         let masters = copies.iter().filter(|(_, copy)| copy.number == 0);
         let masters: BTreeMap<u32, u32> =
@@ -215,7 +232,7 @@ impl RedisCluster {
                 index,
                 host: copy.host,
                 network: site.network_of(meta),
-                ports: self.ports(index),
+                ports: self.ports(index, state),
                 memory: memory.value,
                 memory_origin: memory.origin.clone(),
                 copy_of: masters
@@ -233,9 +250,14 @@ impl Component for RedisCluster {
         Some(Words::new("keys", "键"))
     }
 
+    fn speaks(&self) -> Speaks {
+        Speaks::Tls
+    }
+
     fn declare(&self, site: &Site<'_>) -> Declaration {
         let meta = &self.meta;
         let name = &meta.name.value;
+        let state = site.encryption(name);
         let members = self.members(site);
         let masters = members.iter().filter(|member| member.copy_of.is_none());
         // Without slots, a master has no vote, and nothing is lost with it.
@@ -274,35 +296,39 @@ impl Component for RedisCluster {
             let exporter = meta.derive("exporter");
             exporters(meta, site, &exporter, "redis-exporter", hosts, port)
         });
-        let groups = vec![
-            Group {
-                ready: Some(Probe {
-                    port: CLIENT.into(),
-                    asks: Ask::Tcp,
-                }),
-                // A replica copies from its master's client port.
-                peer_ports: vec![BUS.into(), CLIENT.into()],
-                flushes: AppendSync::flushes(self.append_sync.as_ref()),
-                ..Group::new(name.clone(), members)
-            },
-            task,
-        ];
+        let servers = Group {
+            ready: Some(Probe {
+                port: tls::port(state).into(),
+                asks: Ask::Tcp,
+            }),
+            // A replica copies from its master's client port.
+            peer_ports: vec![BUS.into(), tls::port(state).into()],
+            flushes: AppendSync::flushes(self.append_sync.as_ref()),
+            ..Group::new(name.clone(), members)
+        };
+        let groups = [tls::group(state, Some(BUS), servers), task];
         Declaration {
             image: Some("redis"),
-            endpoints: vec![Endpoint {
-                login: Some(Login {
-                    user: "default".to_owned(),
-                    password: meta.secret("password"),
-                }),
-                connections: Some(CLIENTS.saturating_sub(links.saturating_add(KEPT))),
-                ..Endpoint::new(CLIENT, "redis-cluster", name.clone(), CLIENT, Reach::Each)
-            }],
+            endpoints: vec![
+                Endpoint {
+                    login: Some(Login {
+                        user: "default".to_owned(),
+                        password: meta.secret("password"),
+                    }),
+                    connections: Some(CLIENTS.saturating_sub(links.saturating_add(KEPT))),
+                    ..Endpoint::new(CLIENT, "redis-cluster", name.clone(), CLIENT, Reach::Each)
+                }
+                .with_tls_port(state, tls::TLS),
+            ],
             needs: vec![Need {
                 group: self.task(),
                 endpoint: EndpointRef::new(&self.reference(), CLIENT),
                 origin: meta.name.origin.clone(),
             }],
-            metrics: watched.iter().map(|_| server::metrics(meta)).collect(),
+            metrics: watched
+                .iter()
+                .map(|_| server::metrics(meta, state))
+                .collect(),
             rule_groups: watched
                 .iter()
                 .map(|_| observe::rules(name, count))
@@ -333,10 +359,14 @@ impl Component for RedisCluster {
         }
     }
 
-    fn data(&self, _site: &Site<'_>) -> Option<Data> {
+    fn data(&self, site: &Site<'_>) -> Option<Data> {
         let shards = u64::from(self.all_shards());
         let size = self.max_memory_or_default().value.saturating_mul(shards);
-        Some(copies::data(size, self.reference().addresses()))
+        Some(copies::data(
+            size,
+            self.reference().addresses(),
+            site.encryption(&self.meta.name.value),
+        ))
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
@@ -353,6 +383,10 @@ impl Component for RedisCluster {
 
     fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<Comparison> {
         vec![changes::comparison(self, lowering)]
+    }
+
+    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
+        changes::encrypted(self, lowering)
     }
 
     fn rotations(&self, lowering: &Lowering<'_>) -> Vec<Rotation> {

@@ -5,11 +5,12 @@ use serde_json::{Value, json};
 use crate::component::Lowering;
 use crate::plan::{Procedure, runbook};
 use crate::product::redis::cluster::{RedisCluster, layout};
-use crate::product::redis::common::CLIENT;
+use crate::product::redis::common::tls;
 
 pub(super) fn operations(redis: &RedisCluster, lowering: &Lowering<'_>) -> Vec<Procedure> {
     let name = &redis.meta.name.value;
-    let peers = lowering.peers(name, CLIENT);
+    let state = lowering.site.encryption(name);
+    let peers = lowering.peers(name, tls::port(state));
     let tasks = lowering.members(&redis.task());
     let (Some(first), Some(task)) = (peers.first(), tasks.first()) else {
         return Vec::new();
@@ -37,6 +38,7 @@ pub(super) fn operations(redis: &RedisCluster, lowering: &Lowering<'_>) -> Vec<P
     let masters: Vec<Value> = masters.collect();
     let timeout = redis.node_timeout_or_default().value;
     let data = json!({
+        "cli": tls::client(state).join(" "),
         "first": first,
         "replica": replicas().next().map_or(first, |(_, _, peer, _)| peer),
         "count": masters.len(),

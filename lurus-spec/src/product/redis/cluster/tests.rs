@@ -9,7 +9,7 @@ use crate::fixture::{
     DATA, NODES, SIX, cluster_of_six, codes, errors, file, on_one_engine, plan, six, with_images,
 };
 use crate::literal::{Name, Size};
-use crate::model::{HostRef, Inventory};
+use crate::model::{Encryption, HostRef, Inventory};
 use crate::plan::{RotationStep, checked};
 use crate::product::redis::cluster::RedisCluster;
 use crate::product::redis::cluster::lower::{Shard, Task, configuration};
@@ -153,7 +153,7 @@ proptest! {
 
 #[test]
 fn the_templates_read_what_they_are_given() {
-    let example = configuration(&three(), String::new());
+    let example = configuration(&three(), String::new(), Encryption::Accepted);
     let mut mistakes = check_against(include_str!("redis.conf.hbs"), &example);
     let shard = Shard {
         members: vec![String::new()],
@@ -265,14 +265,86 @@ fn each_rule_refuses_its_bad_cluster_alone() {
 
 #[test]
 fn an_old_release_is_refused() {
-    let on = |image: &str| {
+    let on = |image: &str, state| {
         let inventory = with_images(&[("redis", image)]);
         let mut cluster = on_one_engine(Cluster::new("test", inventory).network(DATA).trusts(DATA));
         cluster.add(three());
-        errors(&cluster)
+        errors(&cluster.encryption(state))
     };
-    assert_eq!(on("redis:6.2.14-alpine"), ["error L0802"]);
-    assert_eq!(on("redis:7.0.15-alpine"), [""; 0]);
+    assert_eq!(on("redis:6.2.14-alpine", Encryption::Off), ["error L0802"]);
+    assert_eq!(on("redis:7.0.15-alpine", Encryption::Off), [""; 0]);
+    assert_eq!(
+        on("redis:7.0.15-alpine", Encryption::Offered),
+        ["error L0802"]
+    );
+    assert_eq!(on("redis:7.2.5-alpine", Encryption::Required), [""; 0]);
+}
+
+#[test]
+fn ports_and_links_follow_the_state_of_encryption() {
+    for (state, lines, ports, turns) in [
+        (Encryption::Off, "port 7001", "client", [None, None]),
+        (
+            Encryption::Offered,
+            "port 7001,tls-port 7501",
+            "client tls",
+            [None, Some("no")],
+        ),
+        (
+            Encryption::Accepted,
+            "port 7001,tls-port 7501,tls-cluster yes",
+            "client tls",
+            [Some("yes"), None],
+        ),
+        (
+            Encryption::Required,
+            "port 0,tls-port 7501,tls-cluster yes",
+            "tls",
+            [None, None],
+        ),
+    ] {
+        let cluster = with(three()).encryption(state);
+        let own = |name: &str| {
+            file(
+                &cluster,
+                &format!("hosts/node-1/config/redis-1/redis/{name}"),
+            )
+        };
+        let configuration = own("redis.conf");
+        let said = configuration.lines().filter(|line| {
+            ["port ", "tls-port ", "tls-cluster "]
+                .iter()
+                .any(|key| line.starts_with(key))
+        });
+        assert_eq!(said.collect::<Vec<_>>().join(","), lines);
+        for script in ["start.sh", "password.sh"].map(own) {
+            let dials =
+                ["redis-cli --tls --cacert", "s/^tls-port //p"].map(|text| script.contains(text));
+            assert_eq!(dials, [state.is_used(); 2], "{state}");
+        }
+        assert_eq!(own("compare.sh").contains("tls-port"), state.is_served());
+        // Clients of the neighbouring state pass the packet filter too.
+        let plan = plan(&cluster, "hosts");
+        let flows = plan
+            .flows
+            .iter()
+            .filter(|flow| flow.from.as_str() == "redis-form");
+        assert_eq!(
+            flows
+                .map(|flow| flow.port.to_string())
+                .collect::<Vec<_>>()
+                .join(" "),
+            ports
+        );
+        let steps = &plan.encrypted[&checked::<Name>("redis")];
+        let to =
+            [&steps.rising, &steps.falling].map(|orders| Some(orders.first()?.command[4].as_str()));
+        assert_eq!(to, turns);
+        assert_eq!(
+            steps.plain_clients.len(),
+            if state.allows_plain() { 0 } else { 6 }
+        );
+    }
 }
 
 #[test]

@@ -2,11 +2,18 @@
 
 use crate::component::{Copied, Copier, Data, EndpointRef, Means, Part, Value};
 use crate::literal::Size;
+use crate::model::Encryption;
 use crate::plan::checked;
 
 /// The data of these servers, which hold at most so much together.
-pub(in crate::product) fn data(size: Size, servers: EndpointRef) -> Data {
-    let copier = Copier {
+pub(in crate::product) fn data(size: Size, servers: EndpointRef, state: Encryption) -> Data {
+    let authority = state.is_used().then(|| {
+        (
+            checked("REDIS_AUTHORITY"),
+            Value::authority(servers.clone()),
+        )
+    });
+    let mut copier = Copier {
         file: "copies.py",
         text: include_str!("copies.py").to_owned(),
         env: vec![
@@ -17,6 +24,7 @@ pub(in crate::product) fn data(size: Size, servers: EndpointRef) -> Data {
             ),
         ],
     };
+    copier.env.extend(authority);
     Data::Copied(Copied {
         size,
         means: Means::Program(copier),

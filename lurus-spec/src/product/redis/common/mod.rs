@@ -3,6 +3,7 @@
 pub(super) mod changes;
 pub(super) mod copies;
 pub(super) mod server;
+pub(super) mod tls;
 mod values;
 
 use crate::literal::Size;

@@ -11,11 +11,11 @@ use crate::component::observe::{
 };
 use crate::component::{Lowering, Rule};
 use crate::literal::{Duration, Name, Size};
-use crate::model::{ChangeCost, Meta, OptionDoc, Setting, Upgrade, VersionStep};
+use crate::model::{ChangeCost, Encryption, Meta, OptionDoc, Setting, Upgrade, VersionStep};
 use crate::plan::{
-    Body, ConfigDir, ConfigFile, Cost, Resources, Symbol, Text, Volume, Workload, checked,
+    Body, ConfigDir, ConfigFile, Cost, Resources, Symbol, Text, Tls, Volume, Workload, checked,
 };
-use crate::product::redis::common::{BUFFERS, CLIENT, CLIENTS};
+use crate::product::redis::common::{BUFFERS, CLIENT, CLIENTS, tls};
 use crate::report::Diagnostic;
 use crate::words::Words;
 
@@ -89,7 +89,6 @@ pub(in crate::product) fn memory_limit(
 pub(in crate::product) struct Replication {
     /// The address that its replicas and clients are told.
     pub(in crate::product) ip: String,
-    pub(in crate::product) port: String,
     /// In bytes, like all sizes here.
     backlog: u64,
     buffers: u64,
@@ -104,7 +103,6 @@ impl Replication {
         let room = Size::of_bytes(beside / 2).max(BUFFERS);
         Self {
             ip: Symbol::OwnIp.token(),
-            port: Symbol::OwnPort(CLIENT.into()).token(),
             backlog: BACKLOG.bytes(),
             buffers: room.min(buffers(data)).bytes(),
             min_replicas,
@@ -146,9 +144,23 @@ pub(in crate::product) fn workload(
     [configuration, start]: [Text; 2],
     cost: Cost,
 ) -> Workload {
+    let name = &meta.name.value;
+    let state = lowering.site.encryption(name);
+    let limit = tls::with_room(state, meta, limit);
+    let reload = Cost::Reload(tls::reload());
+    let mut files = lowering.certified(name, reload.clone(), reload);
+    if let Some(serves) = files.as_mut().and_then(|files| files.serves.as_mut()) {
+        // A proxy in front verifies this name: it cannot verify addresses.
+        serves.names.push(name.to_string());
+    }
+    let ports = [CLIENT, tls::TLS].into_iter();
     // Operators' commands read these scripts anew each time.
     let script = |name: &'static str, text: &str| {
-        ConfigFile::new(name, Body::Lines(text.into()), Cost::Nothing)
+        ConfigFile::new(
+            name,
+            Body::Lines(tls::script(state, text).into()),
+            Cost::Nothing,
+        )
     };
     let password = Symbol::Secret(meta.secret("password"));
     Workload {
@@ -174,10 +186,14 @@ pub(in crate::product) fn workload(
             // Room for the append-only file, and for the new one during a rewrite.
             size: data.value.saturating_mul(3),
         }],
-        published: vec![CLIENT.into()],
+        published: ports
+            .filter(|port| tls::listens(state, port))
+            .map(Into::into)
+            .collect(),
+        tls: files,
         ..lowering.workload(
             meta,
-            &meta.name.value,
+            name,
             summary,
             Resources {
                 // Redis reserves 32 files for itself.
@@ -189,14 +205,18 @@ pub(in crate::product) fn workload(
 }
 
 /// The metrics of the servers, from the exporters of [`exporter`].
-pub(in crate::product) fn metrics(meta: &Meta) -> Metrics {
+pub(in crate::product) fn metrics(meta: &Meta, state: Encryption) -> Metrics {
     let name = &meta.name.value;
     Metrics {
         path: "/scrape",
         asks: Some(Asked {
             group: name.clone(),
-            port: CLIENT.into(),
-            scheme: "redis://",
+            port: tls::port(state).into(),
+            scheme: if state.is_used() {
+                "rediss://"
+            } else {
+                "redis://"
+            },
         }),
         ..Metrics::new(
             name,
@@ -350,8 +370,13 @@ pub(in crate::product) fn panels() -> [Panel; 4] {
 /// One exporter on each host, if the cluster collects metrics. The collector tells it which server to query.
 pub(in crate::product) fn exporter(meta: &Meta, lowering: &Lowering<'_>) -> Option<Workload> {
     let (bind, port) = (Symbol::OwnBind, Symbol::OwnPort(EXPORTED.into()));
+    // It knows the authority before the collector asks for TLS.
+    let verifies = lowering.site.encryption(&meta.name.value).is_served();
+    let authority = verifies.then(|| format!("--tls-ca-cert-file={}", Tls::AUTHORITY));
+    let words = [format!("--web.listen-address={bind}:{port}")].into_iter();
     lowering.site.monitored.then(|| Workload {
-        command: vec![format!("--web.listen-address={bind}:{port}").into()],
+        command: words.chain(authority).map(Text::from).collect(),
+        tls: verifies.then(|| Tls::client(Cost::Restart)),
         env: BTreeMap::from([(
             checked("REDIS_PASSWORD"),
             Symbol::Secret(meta.secret("password")).into(),

@@ -4,9 +4,9 @@ use serde::Serialize;
 
 use crate::component::Lowering;
 use crate::literal::Duration;
-use crate::model::Described as _;
+use crate::model::{Described as _, Encryption};
 use crate::plan::{ClientAccess, Cost, Health, Member, Stop, Symbol, Workload};
-use crate::product::redis::common::{AppendSync, CLIENT, CLIENTS, Eviction, server};
+use crate::product::redis::common::{AppendSync, CLIENTS, Eviction, server, tls};
 use crate::product::redis::single::{Redis, replicas};
 use crate::template;
 use crate::words::Words;
@@ -16,7 +16,7 @@ use crate::yaml::map;
 #[derive(Debug, Serialize)]
 pub(super) struct Configuration {
     bind: String,
-    port: String,
+    listening: tls::Listening,
     clients: u32,
     /// In bytes.
     max_memory: u64,
@@ -26,13 +26,14 @@ pub(super) struct Configuration {
 }
 
 pub(super) fn lower(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Workload> {
+    let state = lowering.site.encryption(&redis.meta.name.value);
     let configuration = template::render(
         "redis.conf",
         include_str!("redis.conf.hbs"),
-        &configuration(redis),
+        &configuration(redis, state),
     );
     let address = Symbol::OwnAddress.token();
-    let port = Symbol::OwnPort(CLIENT.into()).token();
+    let port = Symbol::OwnPort(tls::port(state).into()).token();
     let replicas = redis.has_replicas();
     let (start, summary) = match replicas {
         true => (
@@ -47,10 +48,12 @@ pub(super) fn lower(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Workload> {
             Words::new("a single Redis", "单机 Redis"),
         ),
     };
-    let server = Workload {
+    let mut server = Workload {
         // While Redis loads its append-only file, `ping` returns an error.
         health: Some(Health::command(
-            ["redis-cli", "-e", "-h", &address, "-p", &port, "ping"],
+            tls::client(state)
+                .into_iter()
+                .chain(["-e", "-h", &address, "-p", &port, "ping"]),
             Duration::secs(60),
         )),
         stop: Stop {
@@ -72,14 +75,17 @@ pub(super) fn lower(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Workload> {
             Cost::Restart,
         )
     };
+    if replicas && state.is_served() {
+        replicas::encrypt(&mut server, state);
+    }
     let exporter = server::exporter(&redis.meta, lowering);
     [server].into_iter().chain(exporter).collect()
 }
 
-pub(super) fn configuration(redis: &Redis) -> Configuration {
+pub(super) fn configuration(redis: &Redis, state: Encryption) -> Configuration {
     Configuration {
         bind: Symbol::OwnBind.token(),
-        port: Symbol::OwnPort(CLIENT.into()).token(),
+        listening: tls::Listening::of(state),
         clients: CLIENTS,
         max_memory: redis.max_memory_or_default().value.bytes(),
         policy: server::said(redis.policy.as_ref(), Eviction::NoEviction),
@@ -102,12 +108,18 @@ pub(super) fn client_access(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Clien
         return Vec::new();
     };
     let address = |member: &Member| Symbol::Outside(member.name.clone(), port.clone());
-    let contract = |member: &Member| ClientAccess {
-        component: name.clone(),
-        protocol: "redis",
-        entry: map([("component", name.as_str())])
+    let contract = |member: &Member| {
+        let entry = map([("component", name.as_str())])
             .with("address", address(member).token())
-            .with("password_env", password.token()),
+            .with("password_env", password.token());
+        ClientAccess {
+            component: name.clone(),
+            protocol: "redis",
+            entry: match lowering.site.encryption(name).is_used() {
+                true => entry.with("tls", true),
+                false => entry,
+            },
+        }
     };
     let first = lowering.members(group).first();
     first.map(contract).into_iter().collect()

@@ -19,13 +19,13 @@ mod tests;
 use crate::component::observe::exporters;
 use crate::component::{
     Component, Data, Declaration, Endpoint, EndpointRef, Group, Login, Lowering, More, Part, Reach,
-    SecretDeclaration, Site, Survival, Value, place,
+    SecretDeclaration, Site, Speaks, Survival, Transport, Value, place,
 };
 use crate::literal::{Port, Size};
-use crate::model::{ChangeCosts, Described as _, Meta, Setting, Upgrade};
-use crate::plan::{Ask, ClientAccess, Comparison, Probe, Procedure, Rotation, Workload};
+use crate::model::{ChangeCosts, Described as _, Encryption, Meta, Setting, Upgrade};
+use crate::plan::{Ask, ClientAccess, Comparison, Encrypted, Probe, Procedure, Rotation, Workload};
 use crate::product::redis::common::{
-    AppendSync, BUFFERS, CLIENT, CLIENTS, Eviction, KEPT, changes, copies, server,
+    AppendSync, BUFFERS, CLIENT, CLIENTS, Eviction, KEPT, changes, copies, server, tls,
 };
 use crate::words::Words;
 
@@ -56,6 +56,9 @@ pub struct Redis {
     /// Port for clients.
     #[option(default_value = "6379", cost = "recreate")]
     port: Option<Setting<Port>>,
+    /// Port for clients that speak TLS, if the server is encrypted. The port of `HaProxy` in front of it takes both kinds.
+    #[option(default_value = "6389", cost = "recreate")]
+    tls_port: Option<Setting<Port>>,
     /// Port on which the sentinels of several servers reach each other.
     #[option(default_value = "26379", cost = "recreate")]
     sentinel_port: Option<Setting<Port>>,
@@ -79,7 +82,7 @@ impl RedisRef {
         EndpointRef::new(self, SERVERS)
     }
 
-    /// `redis://default:password@address:port/0`
+    /// `redis://default:password@address:port/0`, or `rediss://…` where the client is to speak TLS.
     pub fn url(&self) -> Value {
         let server = Part::Urls {
             scheme: "redis",
@@ -134,25 +137,34 @@ impl Component for Redis {
         Some(Words::new("keys", "键"))
     }
 
+    fn speaks(&self) -> Speaks {
+        Speaks::Tls
+    }
+
     fn declare(&self, site: &Site<'_>) -> Declaration {
         let meta = &self.meta;
         let name = &meta.name.value;
-        let memory = self.memory_limit();
+        let state = site.encryption(name);
+        let memory = tls::with_room(state, meta, self.memory_limit());
         let sentinel = self
             .has_replicas()
             .then(|| (SENTINEL, self.sentinel_port_or_default()));
-        let ports: Vec<_> = [(CLIENT, self.port_or_default())]
-            .into_iter()
-            .chain(sentinel)
-            .map(|(name, port)| (name.into(), port.value, port.origin))
-            .collect();
+        let ports: Vec<_> = [
+            (CLIENT, self.port_or_default()),
+            (tls::TLS, self.tls_port_or_default()),
+        ]
+        .into_iter()
+        .chain(sentinel)
+        .filter(|(name, _)| tls::listens(state, name))
+        .map(|(name, port)| (name.into(), port.value, port.origin))
+        .collect();
         let mut members = place(meta, site, memory.value, &ports);
         for member in &mut members {
             member.memory_origin = memory.origin.clone();
         }
         let group = Group {
             ready: Some(Probe {
-                port: CLIENT.into(),
+                port: tls::port(state).into(),
                 asks: Ask::Tcp,
             }),
             flushes: AppendSync::flushes(self.append_sync.as_ref()),
@@ -160,11 +172,12 @@ impl Component for Redis {
                 "name three hosts in its `.on([…])`, and put `HaProxy` in front of it",
             ),
             peer_ports: match self.has_replicas() {
-                true => vec![CLIENT.into(), SENTINEL.into()],
+                true => vec![tls::port(state).into(), SENTINEL.into()],
                 false => Vec::new(),
             },
             ..Group::new(name.clone(), members)
         };
+        let group = tls::group(state, self.has_replicas().then_some(SENTINEL), group);
         let hosts = group.members.iter().map(|member| member.host);
         let watched = site.monitored.then(|| {
             // One above the default port of a cluster's exporter, so that both fit on one host.
@@ -172,28 +185,36 @@ impl Component for Redis {
             let exporter = meta.derive("exporter");
             exporters(meta, site, &exporter, "redis-exporter", hosts, port)
         });
-        let endpoint = |called: &'static str, reach| Endpoint {
+        let endpoint = |called: &'static str, port: &'static str, reach| Endpoint {
             login: Some(Login {
                 user: "default".to_owned(),
                 password: meta.secret("password"),
             }),
             connections: Some(CLIENTS - KEPT),
-            ..Endpoint::new(called, "redis", name.clone(), CLIENT, reach)
+            ..Endpoint::new(called, "redis", name.clone(), port, reach)
         };
-        let reach = match self.has_replicas() {
-            true => Reach::Role,
-            false => Reach::Each,
+        let each = |called| endpoint(called, CLIENT, Reach::Each).with_tls_port(state, tls::TLS);
+        let client = match self.has_replicas() {
+            // The proxy in front has one port for both kinds.
+            true => Endpoint {
+                transport: Transport::of(state),
+                ..endpoint(CLIENT, tls::port(state), Reach::Role)
+            },
+            false => each(CLIENT),
         };
         let replicas = self.has_replicas();
         Declaration {
             image: Some("redis"),
-            metrics: watched.iter().map(|_| server::metrics(meta)).collect(),
+            metrics: watched
+                .iter()
+                .map(|_| server::metrics(meta, state))
+                .collect(),
             rule_groups: watched
                 .iter()
                 .map(|_| observe::rules(name, replicas))
                 .collect(),
             dashboards: watched.iter().map(|_| observe::dashboard(name)).collect(),
-            endpoints: vec![endpoint(CLIENT, reach), endpoint(SERVERS, Reach::Each)],
+            endpoints: vec![client, each(SERVERS)],
             secrets: vec![SecretDeclaration::new(
                 meta,
                 "password",
@@ -213,9 +234,13 @@ impl Component for Redis {
         |option, before, after| server::less_room(Self::OPTIONS, option, before, after)
     }
 
-    fn data(&self, _site: &Site<'_>) -> Option<Data> {
+    fn data(&self, site: &Site<'_>) -> Option<Data> {
         let size = self.max_memory_or_default().value;
-        Some(copies::data(size, self.reference().servers()))
+        Some(copies::data(
+            size,
+            self.reference().servers(),
+            site.encryption(&self.meta.name.value),
+        ))
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
@@ -232,10 +257,20 @@ impl Component for Redis {
 
     fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<Comparison> {
         let name = &self.meta.name.value;
-        let servers = lowering.peers(name, CLIENT).into_iter();
+        let port = tls::port(lowering.site.encryption(name));
+        let servers = lowering.peers(name, port).into_iter();
         let servers = servers.map(|peer| format!("{}={peer}", peer.name));
         let what = Words::new("users and settings of Redis", "Redis 的用户与设置");
         vec![changes::compared(what, name, lowering, servers)]
+    }
+
+    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
+        Encrypted {
+            rising: replicas::turn(self, lowering, Encryption::Accepted),
+            falling: replicas::turn(self, lowering, Encryption::Offered),
+            plain_clients: tls::plain_clients(&self.meta.name.value, lowering),
+            ..Encrypted::default()
+        }
     }
 
     fn rotations(&self, lowering: &Lowering<'_>) -> Vec<Rotation> {

@@ -4,16 +4,18 @@ use serde_json::json;
 
 use crate::component::Lowering;
 use crate::plan::{Procedure, runbook};
-use crate::product::redis::common::CLIENT;
+use crate::product::redis::common::tls;
 use crate::product::redis::single::Redis;
 
 pub(super) fn operations(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Procedure> {
     let name = &redis.meta.name.value;
-    let servers = lowering.peers(name, CLIENT);
+    let state = lowering.site.encryption(name);
+    let servers = lowering.peers(name, tls::port(state));
     let Some(first) = servers.first() else {
         return Vec::new();
     };
     let data = json!({
+        "cli": tls::client(state).join(" "),
         "name": name,
         "servers": servers,
         "first": first,

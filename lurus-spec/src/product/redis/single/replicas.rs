@@ -3,8 +3,9 @@
 use serde::Serialize;
 
 use crate::component::Lowering;
-use crate::plan::Symbol;
-use crate::product::redis::common::CLIENT;
+use crate::model::Encryption;
+use crate::plan::{Body, ConfigFile, Cost, Order, Symbol, Tls, Workload};
+use crate::product::redis::common::{CLIENT, tls};
 use crate::product::redis::single::{Redis, SENTINEL};
 use crate::template;
 
@@ -23,22 +24,92 @@ pub(super) struct Start {
     pub(super) majority: usize,
     /// `address:port` of each server.
     pub(super) servers: Vec<String>,
+    /// Whether there is `tls.sh`.
+    pub(super) tls: bool,
 }
 
 pub(super) fn start(redis: &Redis, lowering: &Lowering<'_>) -> String {
     let name = &redis.meta.name.value;
+    let state = lowering.site.encryption(name);
+    let port = tls::port(state);
     let servers = lowering.members(name).iter();
-    let servers = servers.map(|member| Symbol::Lasting(member.name.clone(), CLIENT.into()).token());
+    let servers = servers.map(|member| Symbol::Lasting(member.name.clone(), port.into()).token());
     let servers: Vec<String> = servers.collect();
     let values = Start {
         name: name.to_string(),
         address: Symbol::OwnAddress.token(),
         ip: Symbol::OwnIp.token(),
-        port: Symbol::OwnPort(CLIENT.into()).token(),
+        port: Symbol::OwnPort(port.into()).token(),
         sentinel_port: Symbol::OwnPort(SENTINEL.into()).token(),
         bind: Symbol::OwnBind.token(),
         majority: servers.len() / 2 + 1,
         servers,
+        tls: state.is_served(),
     };
     template::render("start.sh", include_str!("replicas.sh.hbs"), &values)
+}
+
+/// The values for `tls.sh.hbs`.
+#[derive(Debug, Serialize)]
+pub(super) struct Link {
+    state: &'static str,
+    /// Whether members speak TLS among themselves in this state: `yes` or `no`.
+    usual: &'static str,
+    address: String,
+    /// `0` if it is closed.
+    plain_port: String,
+    tls_port: String,
+    sentinel_port: String,
+    chain: &'static str,
+    key: &'static str,
+    authority: &'static str,
+}
+
+impl Link {
+    pub(super) fn of(state: Encryption) -> Self {
+        let own = |port: &'static str| match tls::listens(state, port) {
+            true => Symbol::OwnPort(port.into()).token(),
+            false => "0".to_owned(),
+        };
+        Self {
+            state: state.as_str(),
+            usual: if state.is_used() { "yes" } else { "no" },
+            address: Symbol::OwnAddress.token(),
+            plain_port: own(CLIENT),
+            tls_port: own(tls::TLS),
+            sentinel_port: own(SENTINEL),
+            chain: Tls::CHAIN,
+            key: Tls::KEY,
+            authority: Tls::AUTHORITY,
+        }
+    }
+}
+
+/// Gives servers that have certificates the script for the links among them. A sentinel reads its certificate only when it starts.
+pub(super) fn encrypt(servers: &mut Workload, state: Encryption) {
+    let text = template::render("tls.sh", include_str!("tls.sh.hbs"), &Link::of(state));
+    let file = ConfigFile::new("tls.sh", Body::Lines(text.into()), Cost::Restart);
+    servers.config[0].files.push(file);
+    let reload = Cost::Reload(format!("{} && sh /etc/redis/tls.sh renew", tls::reload()));
+    if let Some(Tls {
+        trust,
+        serves: Some(serves),
+    }) = &mut servers.tls
+    {
+        (*trust, serves.renewal) = (reload.clone(), reload);
+    }
+}
+
+/// What makes all running members speak among themselves as they do in the state `at`, if that is the state of this plan.
+pub(super) fn turn(redis: &Redis, lowering: &Lowering<'_>, at: Encryption) -> Vec<Order> {
+    let name = &redis.meta.name.value;
+    if !redis.has_replicas() || lowering.site.encryption(name) != at {
+        return Vec::new();
+    }
+    let steps = ["hold", Link::of(at).usual, "release"].into_iter();
+    let orders = steps.flat_map(|step| {
+        let servers = lowering.members(name).iter();
+        servers.map(move |server| Order::new(&server.name, ["sh", "/etc/redis/tls.sh", step]))
+    });
+    orders.collect()
 }

@@ -3,7 +3,7 @@
 use crate::component::Cluster;
 use crate::fixture::{NODES, cluster, codes, file, plan};
 use crate::literal::{Name, Size};
-use crate::model::{Described as _, HostRef, ImageRef, Loss};
+use crate::model::{Described as _, Encryption, HostRef, ImageRef, Loss};
 use crate::plan::{ProcedureKind, checked};
 use crate::product::backups::Backups;
 use crate::product::haproxy::HaProxy;
@@ -41,7 +41,7 @@ fn used(redis: Redis, change: impl FnOnce(Service) -> Service) -> Cluster {
 fn the_template_reads_what_it_is_given() {
     let mistakes = check_against(
         include_str!("redis.conf.hbs"),
-        &configuration(&cache().on(NODES)),
+        &configuration(&cache().on(NODES), Encryption::Accepted),
     );
     assert!(mistakes.is_empty(), "{mistakes:?}");
 }
@@ -248,6 +248,53 @@ fn the_templates_of_replicas_read_what_they_are_given() {
         servers: vec![String::new()],
         ..replicas::Start::default()
     };
-    let mistakes = check_against(include_str!("replicas.sh.hbs"), &start);
+    let mut mistakes = check_against(include_str!("replicas.sh.hbs"), &start);
+    let link = replicas::Link::of(Encryption::Offered);
+    mistakes.extend(check_against(include_str!("tls.sh.hbs"), &link));
     assert!(mistakes.is_empty(), "{mistakes:?}");
+}
+
+#[test]
+fn the_proxy_takes_both_kinds_on_one_port_until_tls_is_required() {
+    let proxy = |state| {
+        let mut cluster = cluster().encryption(state);
+        let cache = cluster.add(cache().on(NODES));
+        cluster.add(HaProxy::new("haproxy").on(NODES).redis(&cache, 6380));
+        let text = file(
+            &cluster,
+            "hosts/node-1/config/haproxy-1/haproxy/haproxy.cfg",
+        );
+        let lines = text.lines().map(str::trim);
+        let lines = lines
+            .filter(|line| line.starts_with("use_backend") || line.starts_with("server cache-1"));
+        lines
+            .collect::<Vec<_>>()
+            .join("\n")
+            .replace("10.0.1.11", "")
+    };
+    let verified = "server cache-1 :6389 check check-ssl verify required ca-file /etc/cluster-tls/ca.crt verifyhost cache";
+    let twin =
+        |word| format!("use_backend redis-cache.twin {word} {{ req.payload(0,1) -m bin 16 }}");
+    let tracked = |port| format!("server cache-1 :{port} track redis-cache/cache-1");
+    let plain = "server cache-1 :6379 check";
+    assert_eq!(proxy(Encryption::Off), plain);
+    assert_eq!(
+        proxy(Encryption::Offered),
+        format!("{}\n{plain}\n{}", twin("if"), tracked(6389))
+    );
+    assert_eq!(
+        proxy(Encryption::Accepted),
+        format!("{}\n{verified}\n{}", twin("unless"), tracked(6379))
+    );
+    assert_eq!(proxy(Encryption::Required), verified);
+}
+
+#[test]
+fn no_sentinel_runs_while_servers_change_their_kind() {
+    let mut cluster = cluster().encryption(Encryption::Accepted);
+    cluster.add(cache().on(NODES));
+    let plan = plan(&cluster, "hosts");
+    let rising = plan.encrypted.values().flat_map(|steps| &steps.rising);
+    let steps: Vec<&str> = rising.map(|order| order.command[2].as_str()).collect();
+    assert_eq!(steps, [["hold"; 3], ["yes"; 3], ["release"; 3]].concat());
 }

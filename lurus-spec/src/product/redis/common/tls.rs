@@ -1,0 +1,131 @@
+//! TLS of Redis, in a cluster or single. A server has one port for each kind of client.
+
+use serde::Serialize;
+
+use crate::component::{Group, Lowering};
+use crate::literal::{Name, Size};
+use crate::model::{Encryption, Meta, Setting};
+use crate::plan::{Order, Symbol, Tls};
+use crate::product::redis::common::CLIENT;
+
+/// The port for clients that speak TLS.
+pub(in crate::product) const TLS: &str = "tls";
+
+/// The buffers of about a thousand connections. They belong to OpenSSL, so `maxmemory` does not count them.
+const BUFFERS: Size = Size::mib(64);
+
+/// The port that members and their clients dial.
+pub(in crate::product) fn port(state: Encryption) -> &'static str {
+    if state.is_used() { TLS } else { CLIENT }
+}
+
+/// Whether a server listens on this one of its ports.
+pub(in crate::product) fn listens(state: Encryption, port: &str) -> bool {
+    match port {
+        CLIENT => state.allows_plain(),
+        TLS => state.is_served(),
+        _ => true,
+    }
+}
+
+/// The group of servers in this state. `among` is the port that only its members use.
+pub(in crate::product) fn group(state: Encryption, among: Option<&str>, group: Group) -> Group {
+    let served = state.is_served().then_some(TLS);
+    let ports = served.into_iter().chain(among.filter(|_| state.is_used()));
+    let has_both = state.is_served() && state.allows_plain();
+    Group {
+        tls_ports: ports.map(|port| port.to_owned().into()).collect(),
+        twin_ports: has_both.then(|| [CLIENT.into(), TLS.into()]),
+        ..group
+    }
+}
+
+/// A memory limit with room for TLS, unless the author has set it.
+pub(in crate::product) fn with_room(
+    state: Encryption,
+    meta: &Meta,
+    mut limit: Setting<Size>,
+) -> Setting<Size> {
+    if state.is_served() && meta.memory.is_none() {
+        limit.value = limit.value.saturating_add(BUFFERS);
+    }
+    limit
+}
+
+/// The words that call the client of Redis. It verifies the authority, and cannot verify names.
+pub(in crate::product) fn client(state: Encryption) -> Vec<&'static str> {
+    match state.is_used() {
+        true => vec!["redis-cli", "--tls", "--cacert", Tls::AUTHORITY],
+        false => vec!["redis-cli"],
+    }
+}
+
+/// A script that is written for plain servers, as it runs in this state. No variable of the environment turns on TLS in `redis-cli`,
+/// and a script that knew both kinds would restart servers that stay plain.
+pub(in crate::product) fn script(state: Encryption, plain: &str) -> String {
+    let client = client(state).join(" ");
+    let changes = [
+        (state.is_served(), "^(port|", "^(port|tls-port|"),
+        (state.is_used(), "s/^port //p", "s/^tls-port //p"),
+        (state.is_used(), "redis-cli", &client),
+    ];
+    let changes = changes.iter().filter(|(applies, ..)| *applies);
+    changes.fold(plain.to_owned(), |text, (_, from, to)| {
+        text.replace(from, to)
+    })
+}
+
+/// The ports for clients and the files of a server, as its configuration file has them.
+#[derive(Debug, Serialize)]
+pub(in crate::product) struct Listening {
+    /// `0` closes it.
+    plain_port: String,
+    tls: Option<Served>,
+}
+
+#[derive(Debug, Serialize)]
+struct Served {
+    port: String,
+    chain: &'static str,
+    key: &'static str,
+    authority: &'static str,
+    /// Whether members speak it among themselves.
+    is_used: bool,
+}
+
+impl Listening {
+    pub(in crate::product) fn of(state: Encryption) -> Self {
+        Self {
+            plain_port: match state.allows_plain() {
+                true => Symbol::OwnPort(CLIENT.into()).token(),
+                false => "0".to_owned(),
+            },
+            tls: state.is_served().then(|| Served {
+                port: Symbol::OwnPort(TLS.into()).token(),
+                chain: Tls::CHAIN,
+                key: Tls::KEY,
+                authority: Tls::AUTHORITY,
+                is_used: state.is_used(),
+            }),
+        }
+    }
+}
+
+/// Lets a server read its certificate, its key and the authority again. The client verifies nothing here: it stays in the member, and
+/// the certificate that is loaded may have ended.
+pub(in crate::product) fn reload() -> String {
+    let own = |key| format!("$(awk '$1 == \"{key}\" {{ print $2 }}' /etc/redis/redis.conf)");
+    let (host, port, chain) = (own("bind"), own("tls-port"), Tls::CHAIN);
+    format!("redis-cli -e --tls --insecure -h {host} -p {port} config set tls-cert-file {chain}")
+}
+
+/// For each server, the clients that have not come to its port for TLS.
+pub(in crate::product) fn plain_clients(name: &Name, lowering: &Lowering<'_>) -> Vec<Order> {
+    if lowering.site.encryption(name) != Encryption::Required {
+        return Vec::new();
+    }
+    let script = script(Encryption::Required, include_str!("plain.sh"));
+    let servers = lowering.members(name).iter();
+    let ask = |member: &Name| Order::new(member, ["sh", "-c", &script]);
+    servers.map(|server| ask(&server.name)).collect()
+}
