@@ -12,6 +12,7 @@ use crate::literal::Port;
 use crate::plan::Symbol;
 use crate::product::haproxy::HaProxy;
 use crate::product::haproxy::lower::Server;
+use crate::product::haproxy::redis::Twin;
 
 /// An endpoint behind HAProxy.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,6 +50,8 @@ pub(super) struct Backend {
     /// Whether only the master of these Redis servers may be used.
     pub(super) has_master: bool,
     pub(super) servers: Vec<Server>,
+    /// The other ports of Redis servers that serve both plain and TLS.
+    pub(super) twin: Option<Twin>,
 }
 
 pub(super) fn backends(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Backend> {
@@ -66,6 +69,7 @@ pub(super) fn backends(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Backen
                 ),
                 path: lowering.readiness(group, port).map(str::to_owned),
                 has_master: false,
+                twin: None,
                 servers: peers
                     .map(|peer| Server {
                         name: peer.name.to_string(),

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use serde::Serialize;
+
 use crate::component::{EndpointRef, Lowering, Reach};
 use crate::literal::Port;
 use crate::plan::{PortName, Symbol};
@@ -41,26 +43,44 @@ impl Led {
     }
 }
 
+/// The ports of the servers for the kind of clients that the check is not.
+#[derive(Debug, Serialize)]
+pub(super) struct Twin {
+    pub(super) is_tls: bool,
+    pub(super) servers: Vec<Server>,
+}
+
 pub(super) fn backends(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Backend> {
     let all = haproxy.redis.iter().map(|set| &set.value);
     let backends = all.filter_map(|led| {
         let (group, port) = lowering.endpoint(&led.redis.servers())?.group()?;
         let clients = lowering.endpoint(&led.client())?;
-        let servers = lowering.peers(group, port).into_iter();
+        let servers = |port: &PortName| {
+            let servers = lowering.peers(group, port).into_iter();
+            let servers = servers.map(|server| Server {
+                name: server.name.to_string(),
+                address: server.to_string(),
+                role_port: None,
+                verified: lowering.is_tls(group, port).then(|| group.to_string()),
+            });
+            servers.collect()
+        };
+        let twins = &lowering
+            .declaration(led.redis.name())?
+            .group(group)?
+            .twin_ports;
+        let twin = twins.iter().flatten().find(|other| *other != port);
         Some(Backend {
             name: led.proxy(),
             bind: format!("{}:{}", Symbol::OwnBind, Symbol::OwnPort(led.port_name())),
             path: None,
             // A single server says nothing to who has no password, and need not.
             has_master: clients.reach == Reach::Role,
-            servers: servers
-                .map(|server| Server {
-                    name: server.name.to_string(),
-                    address: server.to_string(),
-                    role_port: None,
-                    verified: None,
-                })
-                .collect(),
+            servers: servers(port),
+            twin: twin.map(|port| Twin {
+                is_tls: lowering.is_tls(group, port),
+                servers: servers(port),
+            }),
         })
     });
     backends.collect()

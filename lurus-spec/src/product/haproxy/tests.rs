@@ -9,6 +9,7 @@ use crate::product::etcd::Etcd;
 use crate::product::haproxy::HaProxy;
 use crate::product::haproxy::balanced::Backend;
 use crate::product::haproxy::lower::{Configuration, Databases, Server};
+use crate::product::haproxy::redis::Twin;
 use crate::product::postgres::Patroni;
 use crate::product::service::Service;
 use crate::template::check_against;
@@ -23,6 +24,10 @@ fn the_template_reads_what_it_is_given() {
         }),
         balanced: vec![Backend {
             servers: vec![Server::default()],
+            twin: Some(Twin {
+                is_tls: true,
+                servers: vec![Server::default()],
+            }),
             ..Backend::default()
         }],
         ..Configuration::default()
