@@ -38,6 +38,7 @@ mod redis_stop;
 mod refused;
 mod rules;
 mod store_copies;
+mod store_tls;
 mod upgrade;
 mod verify;
 

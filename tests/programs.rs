@@ -258,7 +258,9 @@ fn stores() -> Cluster {
 #[test]
 fn every_program_that_is_called_is_in_its_image() {
     let own = compiled(&stores());
-    let missing: BTreeSet<String> = RELEASED.iter().chain([&own]).flat_map(missing).collect();
+    let encrypted = compiled(&stores().encryption(Encryption::Required));
+    let all = RELEASED.iter().chain([&own, &encrypted]);
+    let missing: BTreeSet<String> = all.flat_map(missing).collect();
     let missing = Vec::from_iter(missing);
     assert!(missing.is_empty(), "{}", missing.join("\n"));
 }

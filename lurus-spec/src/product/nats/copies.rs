@@ -2,19 +2,22 @@
 
 use crate::component::{Copied, Copier, Data, Means, Part, Value};
 use crate::literal::Size;
-use crate::model::Described as _;
+use crate::model::{Described as _, Encryption};
 use crate::plan::checked;
 use crate::product::nats::Nats;
 
 /// The streams of the description, and those on disk that programs create themselves, which nobody knows the size of.
-pub(super) fn data(nats: &Nats) -> Data {
+pub(super) fn data(nats: &Nats, state: Encryption) -> Data {
     let streams = || nats.streams.iter().map(|stream| &stream.value);
     let names: Vec<&str> = streams().map(|stream| stream.name.as_str()).collect();
     let size = streams().fold(Size::of_bytes(0), |sum, stream| {
         sum.saturating_add(stream.max_bytes)
     });
     let servers = nats.reference().servers();
-    let copier = Copier {
+    let authority = state
+        .is_used()
+        .then(|| (checked("NATS_AUTHORITY"), Value::authority(servers.clone())));
+    let mut copier = Copier {
         file: "copies.py",
         text: include_str!("copies.py").to_owned(),
         env: vec![
@@ -30,6 +33,7 @@ pub(super) fn data(nats: &Nats) -> Data {
             (checked("NATS_STREAMS"), names.join(",").into()),
         ],
     };
+    copier.env.extend(authority);
     Data::Copied(Copied {
         size,
         means: Means::Program(copier),

@@ -7,11 +7,12 @@ use serde::Serialize;
 use crate::component::observe::{EXPORTED, exporter_resources};
 use crate::component::{Lowering, TASK_MEMORY};
 use crate::literal::{Duration, EnvName, Size};
+use crate::model::Encryption;
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Cost, Health, Kind, MemberSteps, Resizing,
     Resources, Stop, Symbol, Text, Volume, Workload, checked,
 };
-use crate::product::nats::{CLIENT, MONITOR, Nats, ROUTE, Retention, Stream};
+use crate::product::nats::{CLIENT, MONITOR, Nats, ROUTE, Retention, Stream, tls};
 use crate::product::probe;
 use crate::template;
 use crate::words::Words;
@@ -36,6 +37,7 @@ pub(super) struct Configuration {
     lame_duck_grace: String,
     /// Variables that hold the quoted route URLs, one per server.
     routes: Vec<String>,
+    tls: Option<tls::Served>,
 }
 
 /// Seconds that JetStream of a server has to join its leader while the server reaches a majority. After that it restarts.
@@ -79,6 +81,7 @@ impl Start {
 #[derive(Debug, Serialize)]
 pub(super) struct Task {
     pub(super) streams: Vec<TaskStream>,
+    pub(super) authority: Option<&'static str>,
 }
 
 /// The data for `ask.sh.hbs`.
@@ -86,12 +89,14 @@ pub(super) struct Task {
 pub(super) struct Ask {
     address: String,
     client_port: String,
+    authority: Option<&'static str>,
 }
 
 impl Ask {
     /// Sends requests to the server in the same container.
-    pub(super) fn here() -> Self {
+    pub(super) fn here(state: Encryption) -> Self {
         Self {
+            authority: tls::authority(state),
             address: Symbol::OwnAddress.token(),
             client_port: Symbol::OwnPort(CLIENT.into()).token(),
         }
@@ -160,7 +165,13 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
     }
     let cluster = format!("{}-{name}", lowering.site.cluster);
     let start = Start::of(routes.len());
-    let configuration = configuration(nats, cluster, routes);
+    let state = lowering.site.encryption(name);
+    let configuration = configuration(nats, cluster, routes, state);
+    let reloads = configuration.tls.iter().map(|served| ConfigFile {
+        cost: Cost::Nothing,
+        ..file("tls.sh", include_str!("tls.sh.hbs"), served)
+    });
+    let reload = Cost::Reload(format!("sh {}", tls::SCRIPT));
     let (address, monitor) = (Symbol::OwnAddress, Symbol::OwnPort(MONITOR.into()));
     let healthz = format!("http://{address}:{monitor}/healthz?js-server-only=true");
     let store = nats.max_file_store_or_default().value;
@@ -172,20 +183,24 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
         env,
         config: vec![ConfigDir {
             mount: checked("/etc/nats"),
-            files: vec![
+            files: [
                 file("nats.conf", include_str!("nats.conf.hbs"), &configuration),
                 file("start.sh", include_str!("start.sh.hbs"), &start),
                 // Scripts that are read again each time they run.
                 ConfigFile {
                     cost: Cost::Nothing,
-                    ..file("ask.sh", include_str!("ask.sh.hbs"), &Ask::here())
+                    ..file("ask.sh", include_str!("ask.sh.hbs"), &Ask::here(state))
                 },
                 ConfigFile {
                     cost: Cost::Nothing,
                     ..file("route.sh", include_str!("route.sh.hbs"), &start)
                 },
-            ],
+            ]
+            .into_iter()
+            .chain(reloads)
+            .collect(),
         }],
+        tls: lowering.certified(name, reload.clone(), reload),
         volumes: vec![Volume {
             name: "data",
             mount: checked(STORE),
@@ -253,6 +268,8 @@ fn exporter(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
         ]
         .map(Text::from)
         .to_vec(),
+        // It reads only the monitoring pages, which are plain.
+        tls: None,
         // The image defines no user.
         user: Some(USER.to_owned()),
         ..lowering.workload(
@@ -264,7 +281,12 @@ fn exporter(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
     }
 }
 
-pub(super) fn configuration(nats: &Nats, cluster: String, routes: Vec<String>) -> Configuration {
+pub(super) fn configuration(
+    nats: &Nats,
+    cluster: String,
+    routes: Vec<String>,
+    state: Encryption,
+) -> Configuration {
     let sync = nats.sync_interval_or_default().value;
     Configuration {
         server_name: Symbol::OwnName.token(),
@@ -283,6 +305,7 @@ pub(super) fn configuration(nats: &Nats, cluster: String, routes: Vec<String>) -
         lame_duck: time(nats.lame_duck_or_default().value),
         lame_duck_grace: time(LAME_DUCK_GRACE),
         routes,
+        tls: tls::Served::of(state),
     }
 }
 
@@ -292,6 +315,7 @@ fn streams(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
     let streams = nats.streams.iter().map(|stream| task_stream(&stream.value));
     let task = Task {
         streams: streams.collect(),
+        authority: tls::authority(lowering.site.encryption(&nats.meta.name.value)),
     };
     Workload {
         kind: Kind::Task {
@@ -364,5 +388,8 @@ pub(super) fn client_access(nats: &Nats, lowering: &Lowering<'_>) -> Vec<ClientA
         .with("stream", stream.name.as_str())
         .with("subject", stream.probe())
         .with("replicas", stream.replicas);
+    if lowering.site.encryption(&meta.name.value).is_used() {
+        contract.entry = contract.entry.with("tls", true);
+    }
     vec![contract]
 }

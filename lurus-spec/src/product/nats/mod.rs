@@ -14,6 +14,7 @@ mod operations;
 mod rotation;
 mod stream;
 mod sync;
+mod tls;
 
 #[cfg(test)]
 mod tests;
@@ -23,11 +24,12 @@ use std::collections::BTreeMap;
 use crate::component::observe::exporters;
 use crate::component::{
     Component, Data, Declaration, Endpoint, EndpointRef, Group, Leftover, Login, Lowering, Need,
-    Part, Quorum, Reach, SecretDeclaration, Site, Survival, Value, place, place_task,
+    Part, Quorum, Reach, SecretDeclaration, Site, Speaks, Survival, Transport, Value, place,
+    place_task,
 };
 use crate::literal::{Duration, Name, Port, Size};
 use crate::model::{Described, Meta, Refused, Setting, Upgrade};
-use crate::plan::{ClientAccess, Comparison, Procedure, Rotation, Workload};
+use crate::plan::{ClientAccess, Comparison, Encrypted, Procedure, Rotation, Workload};
 use crate::product::nats::leftover::LEFTOVERS;
 use crate::product::{never_back, probe};
 use crate::words::Words;
@@ -93,6 +95,7 @@ impl NatsRef {
     }
 
     /// The URLs of all servers, with the account for applications, joined by commas: `nats://app:password@address,…`.
+    /// They begin with `tls://` where the client is to speak TLS.
     pub fn url(&self) -> Value {
         let endpoint = self.servers();
         Value::new([Part::Urls {
@@ -154,6 +157,10 @@ impl Component for Nats {
         Some(Words::new("streams", "流"))
     }
 
+    fn speaks(&self) -> Speaks {
+        Speaks::Tls
+    }
+
     fn declare(&self, site: &Site<'_>) -> Declaration {
         let meta = &self.meta;
         let name = &meta.name.value;
@@ -163,7 +170,9 @@ impl Component for Nats {
             (MONITOR, self.monitor_port_or_default()),
         ]
         .map(|(name, port)| (name.into(), port.value, port.origin));
+        let state = site.encryption(name);
         let servers = Group {
+            tls_ports: Vec::from_iter(state.is_used().then(|| ROUTE.into())),
             quorum: Some(Quorum {
                 of: "the JetStream meta group",
             }),
@@ -204,6 +213,7 @@ impl Component for Nats {
                         password: meta.secret("app-password"),
                     }),
                     connections: Some(lower::CONNECTIONS),
+                    transport: Transport::of(state),
                     ..Endpoint::new(CLIENT, "nats", name.clone(), CLIENT, Reach::Each)
                 },
                 Endpoint::new(MONITOR, "http", name.clone(), MONITOR, Reach::Each),
@@ -252,8 +262,8 @@ impl Component for Nats {
         self.meta.refused.iter().chain(of_streams).collect()
     }
 
-    fn data(&self, _site: &Site<'_>) -> Option<Data> {
-        Some(copies::data(self))
+    fn data(&self, site: &Site<'_>) -> Option<Data> {
+        Some(copies::data(self, site.encryption(&self.meta.name.value)))
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
@@ -270,6 +280,10 @@ impl Component for Nats {
 
     fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<Comparison> {
         comparison::comparisons(self, lowering)
+    }
+
+    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
+        tls::encrypted(self, lowering)
     }
 
     fn rotations(&self, lowering: &Lowering<'_>) -> Vec<Rotation> {

@@ -5,9 +5,11 @@ use std::collections::BTreeSet;
 use crate::component::{Cluster, Component as _, Data};
 use crate::fixture::{NODES, SIX, cluster_of_six, codes, errors, file, plan};
 use crate::literal::{Name, SecretName, Size};
+use crate::model::Encryption;
 use crate::model::Loss;
 use crate::plan::{Act, ProcedureKind, RotationStep, checked};
 use crate::product::nats::lower::{Ask, Start, Task, TaskStream, configuration};
+use crate::product::nats::tls::Served;
 use crate::product::nats::{Discard, Nats, Retention, Stream, StreamName, Subject, copies};
 use crate::product::prometheus::Prometheus;
 use crate::template::check_against;
@@ -28,13 +30,24 @@ fn orders() -> Stream {
 
 #[test]
 fn the_templates_read_what_they_are_given() {
-    let example = configuration(&three(), String::new(), vec![String::new()]);
+    let example = configuration(
+        &three(),
+        String::new(),
+        vec![String::new()],
+        Encryption::Accepted,
+    );
     let mut mistakes = check_against(include_str!("nats.conf.hbs"), &example);
     let task = Task {
+        authority: None,
         streams: vec![TaskStream::default()],
     };
     mistakes.extend(check_against(include_str!("streams.sh.hbs"), &task));
-    mistakes.extend(check_against(include_str!("ask.sh.hbs"), &Ask::here()));
+    mistakes.extend(check_against(
+        include_str!("ask.sh.hbs"),
+        &Ask::here(Encryption::Accepted),
+    ));
+    let served = Served::of(Encryption::Accepted);
+    mistakes.extend(check_against(include_str!("tls.sh.hbs"), &served));
     for script in [include_str!("start.sh.hbs"), include_str!("route.sh.hbs")] {
         mistakes.extend(check_against(script, &Start::of(3)));
     }
@@ -174,7 +187,7 @@ fn the_contract_names_a_stream_that_keeps_its_messages() {
 #[test]
 fn a_copy_has_room_for_all_streams() {
     let size = |nats: Nats| {
-        let Data::Copied(copied) = copies::data(&nats) else {
+        let Data::Copied(copied) = copies::data(&nats, Encryption::Off) else {
             panic!("streams are of value");
         };
         copied.size

@@ -1,0 +1,66 @@
+//! TLS of NATS. Clients of both kinds share a port. The port for routes has one kind, which all servers change together.
+
+use serde::Serialize;
+
+use crate::component::Lowering;
+use crate::model::Encryption;
+use crate::plan::{Encrypted, Order, Symbol, Tls};
+use crate::product::nats::lower::CONNECTIONS;
+use crate::product::nats::{MONITOR, Nats};
+
+/// The script that `tls.sh.hbs` becomes.
+pub(super) const SCRIPT: &str = "/etc/nats/tls.sh";
+
+/// The data for `tls.sh.hbs`, and for the lines of `nats.conf.hbs` about TLS.
+#[derive(Debug, Serialize)]
+pub(super) struct Served {
+    /// The settings, on one line, so that the script finds them.
+    block: String,
+    allows_plain: bool,
+    for_routes: bool,
+    address: String,
+    monitor_port: String,
+}
+
+impl Served {
+    pub(super) fn of(state: Encryption) -> Option<Self> {
+        let (chain, key, authority) = (Tls::CHAIN, Tls::KEY, Tls::AUTHORITY);
+        state.is_served().then(|| Self {
+            block: format!(
+                r#"tls {{ cert_file: "{chain}", key_file: "{key}", ca_file: "{authority}", timeout: 5 }}"#
+            ),
+            allows_plain: state.allows_plain(),
+            for_routes: state.is_used(),
+            address: Symbol::OwnAddress.token(),
+            monitor_port: Symbol::OwnPort(MONITOR.into()).token(),
+        })
+    }
+}
+
+/// The file with which scripts verify servers, if they speak TLS.
+pub(super) fn authority(state: Encryption) -> Option<&'static str> {
+    state.is_used().then_some(Tls::AUTHORITY)
+}
+
+pub(super) fn encrypted(nats: &Nats, lowering: &Lowering<'_>) -> Encrypted {
+    let name = &nats.meta.name.value;
+    let servers = lowering.peers(name, MONITOR);
+    let each = servers.iter();
+    let turn = |to| {
+        each.clone()
+            .map(|server| Order::new(&server.name, ["sh", SCRIPT, to]))
+            .collect()
+    };
+    let mut steps = Encrypted::default();
+    match lowering.site.encryption(name) {
+        Encryption::Off => {}
+        Encryption::Offered => steps.falling = turn("no"),
+        Encryption::Accepted => steps.rising = turn("yes"),
+        Encryption::Required => steps.plain_clients.extend(each.map(|server| {
+            let page = format!("http://{server}/connz?auth=1&limit={CONNECTIONS}");
+            let script = include_str!("plain.sh");
+            Order::new(&server.name, ["sh", "-c", script, "plain.sh", &page])
+        })),
+    }
+    steps
+}
