@@ -9,8 +9,8 @@ mod compiled;
 mod connections;
 mod determinism;
 mod doubles;
+mod encryption;
 mod environment;
-
 mod firewall;
 mod follow_up;
 mod host_differences;

@@ -174,6 +174,18 @@ fn calls<'p>(plan: &'p Plan, workload: &'p Workload) -> Vec<(String, BTreeSet<St
     let files = workload.all_config().flat_map(|folder| &folder.files);
     let files = files.filter(|file| !file.for_tools);
     calls.extend(files.map(|file| (file.name.to_string(), in_file(file))));
+    let steps = plan.encrypted.values();
+    let orders = steps.flat_map(|own| {
+        own.rising
+            .iter()
+            .chain(&own.falling)
+            .chain(&own.plain_clients)
+    });
+    for order in orders.filter(|order| workload.members.iter().any(|own| own.name == order.member))
+    {
+        let words = shell::in_words(order.command.iter().cloned());
+        calls.push(("a step of encryption".to_owned(), words));
+    }
     for procedure in plan.operations.values().flatten() {
         let acts = procedure.steps.iter().flat_map(|step| &step.acts);
         for (name, act) in acts {
@@ -240,6 +252,7 @@ fn stores() -> Cluster {
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     let pg = cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd).database("orders"));
     cluster.add(HaProxy::new("haproxy").on(NODES).postgres(&pg));
+    cluster.add(PgBouncer::new("pool").on(NODES).postgres(&pg));
     let redis = cluster.add(RedisCluster::new("redis").on(NODES));
     let nats = cluster.add(
         Nats::new("nats")

@@ -1,6 +1,7 @@
-//! A small cluster in four stages, for `run.sh`, which brings hosts to each of them with `rollout`.
+//! Two small clusters in stages, for the scripts beside this file, which bring hosts to each stage with `rollout`.
 //!
-//! In: the number of a stage, in the variable `STAGE`. Out: the commands, which know this cluster as it is described then.
+//! In: a stage, in the variable `STAGE`: a number for `run.sh`, or a state of encryption for `encryption.sh`. Out: the commands, which
+//! know one cluster as it is described then.
 #![expect(deprecated, reason = "the names of release 0.1, which go on working")]
 
 use std::process::ExitCode;
@@ -10,16 +11,20 @@ use lurus_spec::model::{Host, ImagePin, Network};
 use lurus_spec::prelude::*;
 use xtask::Spec;
 
-const NODES: [HostRef; 4] = [
+const NODES: [HostRef; 5] = [
     HostRef::new("node-1"),
     HostRef::new("node-2"),
     HostRef::new("node-3"),
     HostRef::new("node-4"),
+    HostRef::new("node-5"),
 ];
 const LAN: NetworkRef = NetworkRef::new("lan");
 
-/// The images that a new repository has.
-const IMAGES: &str = include_str!("../../xtask/lurus/template/spec/images.toml");
+/// The images that a new repository has, and those of further stores.
+const IMAGES: &str = concat!(
+    include_str!("../../xtask/lurus/template/spec/images.toml"),
+    "nats = \"nats:2.14.10-alpine\"\npgbouncer = \"edoburu/pgbouncer:v1.26.1-p0\"\n",
+);
 
 fn main() -> ExitCode {
     xtask::run(Spec {
@@ -30,9 +35,12 @@ fn main() -> ExitCode {
 
 fn cluster() -> Cluster {
     let stage = std::env::var("STAGE").unwrap_or_default();
+    if let Some(state) = Encryption::named(&stage) {
+        return stores().encryption(state);
+    }
     let stage: usize = stage.parse().unwrap_or_default();
-    // First a setting, then another host, then another image, and then one host less.
-    let count = if [2, 3].contains(&stage) { 4 } else { 3 };
+    // First a setting, then two more hosts, then another image, and then three hosts again.
+    let count = if [2, 3].contains(&stage) { 5 } else { 3 };
     let haproxy = if stage < 3 {
         "haproxy:2.8.27-alpine"
     } else {
@@ -40,12 +48,16 @@ fn cluster() -> Cluster {
     };
     let on = || NODES.into_iter().take(count);
 
-    let mut cluster = Cluster::new("fresh", inventory(haproxy))
+    let mut cluster = Cluster::new("fresh", inventory(5, haproxy))
         .network(LAN)
         .trusts(LAN);
     cluster.omit(TargetFeature::Hosts, "local");
-    let etcd = cluster.add(Etcd::new("etcd").on(on().take(3)));
-    let mut postgres = Patroni::new("pg").on(on()).etcd(&etcd).database("app");
+    let etcd = cluster.add(Etcd::new("etcd").on(on()));
+    let mut postgres = Patroni::new("pg")
+        .on(on().take(4))
+        .etcd(&etcd)
+        .database("app")
+        .loop_wait("2s");
     if stage > 0 {
         // The server reads both only when it starts, and all members have to agree about the second.
         postgres = postgres
@@ -58,21 +70,46 @@ fn cluster() -> Cluster {
     cluster
 }
 
-/// Four hosts on one network. `haproxy` is an older image, or empty.
-fn inventory(haproxy: &str) -> Inventory {
+/// The stores on three hosts, open to a client on the fourth. `releases/6f1c9440.tar.gz` has what that release made of it.
+fn stores() -> Cluster {
+    let on = || NODES.into_iter().take(3);
+    let mut cluster = Cluster::new("stores", inventory(4, ""))
+        .operators(cidr!("10.0.9.14/32"))
+        .network(LAN)
+        .trusts(LAN);
+    cluster.omit(TargetFeature::Hosts, "local");
+    let etcd = cluster.add(Etcd::new("etcd").on(on()));
+    // A rollout waits for three loops after each member.
+    let postgres = Patroni::new("pg").on(on()).etcd(&etcd).loop_wait("2s");
+    let postgres = cluster.add(postgres.database("app"));
+    cluster.add(HaProxy::new("haproxy").on(on()).postgres(&postgres));
+    cluster.add(PgBouncer::new("pgbouncer").on(on()).postgres(&postgres));
+    cluster.add(RedisCluster::new("redis").on(on()).shards(3).replicas(1));
+    let stream = Stream::new("WRITES").subject("writes").max_bytes("64MiB");
+    cluster.add(Nats::new("nats").on(on()).stream(stream));
+    cluster
+}
+
+/// So many hosts on one network. `haproxy` is an older image, or empty.
+fn inventory(count: usize, haproxy: &str) -> Inventory {
     let network = Network::new(name!("lan"), cidr!("10.0.9.0/24"), ip!("10.0.9.1"));
     let addresses = [
         ip!("10.0.9.11"),
         ip!("10.0.9.12"),
         ip!("10.0.9.13"),
         ip!("10.0.9.14"),
+        ip!("10.0.9.15"),
     ];
-    let hosts = NODES.into_iter().zip(addresses).map(|(node, address)| {
-        let name = node.name().parse().expect("the name of a host");
-        Host::new(name, 4, size!("8GiB"), size!("100GiB"))
-            .at(name!("lan"), address)
-            .disk_kind(DiskKind::Ssd)
-    });
+    let hosts = NODES
+        .into_iter()
+        .take(count)
+        .zip(addresses)
+        .map(|(node, address)| {
+            let name = node.name().parse().expect("the name of a host");
+            Host::new(name, 4, size!("8GiB"), size!("100GiB"))
+                .at(name!("lan"), address)
+                .disk_kind(DiskKind::Ssd)
+        });
     let lines = IMAGES.lines().filter(|line| !line.starts_with('#'));
     let images = lines.filter_map(|line| line.split_once(" = "));
     let images = images.map(|(name, image)| {

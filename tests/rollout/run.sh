@@ -1,70 +1,12 @@
 #!/usr/bin/env bash
 # Takes three fresh hosts to a running cluster with `rollout` alone, and then changes it while a client writes: a setting, with a run that
-# is killed in the middle, a fourth host, a newer image, and three hosts again. No acknowledged write may be lost.
-# Needs root, Docker, psql and nft. The hosts are parts of this machine, which have no systemd: doubles answer for it.
+# is killed in the middle, two more hosts, a newer image from a folder, and three hosts again. No acknowledged write may be lost.
+# Needs root, Docker, psql and nft.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-make=$PWD/xtask/e2e/src/hosts/make-hosts.sh
-hosts=(node-1=10.0.9.11 node-2=10.0.9.12 node-3=10.0.9.13 node-4=10.0.9.14)
-work=$(mktemp -d)
-doubles=$work/doubles
-writer=
-
-finish() {
-    rm -f "$work/writes"
-    [ -z "$writer" ] || wait "$writer" || true
-    "$make" down
-    rm -rf "$work"
-}
-trap finish EXIT
-
-fail() { echo "FAILED: $*" >&2; exit 1; }
-
-# double NAME: makes a program of this name from standard input, for this machine and the hosts.
-double() {
-    { echo '#!/bin/bash'; cat; } >"$doubles/$1"
-    chmod +x "$doubles/$1"
-}
-
-mkdir "$doubles"
-double ssh <<END
-while [[ \$1 == -* ]]; do if [ "\$1" = -o ]; then shift; fi; shift; done
-host=\$1
-shift
-exec "$make" exec "\$host" env HOME=/root USER=root "PATH=$doubles:\$PATH" sh -c "cd; \$*"
-END
-double sudo <<'END'
-[ "$1" != -n ] || shift
-exec "$@"
-END
-# Every package is there, so that nothing is installed.
-double dpkg-query <<<'echo installed'
-double systemctl <<'END'
-case $* in
-    is-active*) exit 3 ;;
-    *nftables*) nft -f /etc/nftables.conf ;;
-esac
-END
-double systemd-tmpfiles <<<'true'
-# Other settings are those of this machine.
-double sysctl <<'END'
-PATH=${PATH#*:}
-grep -h ^net /etc/sysctl.d/60-*.conf | sysctl -q -p -
-END
-export PATH=$doubles:$PATH
-
-# A copy, so that the sources may change while the test runs.
-cargo build --quiet --package lurus-tests --bin fresh
-cp "${CARGO_TARGET_DIR:-target}/debug/fresh" "$work/"
-lurus() { CARGO_MANIFEST_DIR=$PWD/tests "$work/fresh" --generated "$work/generated" "$@"; }
-
-# describe STAGE: the files that this stage describes, committed.
-describe() {
-    export STAGE=$1
-    lurus gen
-    git -C "$work" add generated
-    git -C "$work" -c user.name=test -c user.email=test@example.com commit --quiet --message "stage $1"
-}
+# shellcheck source=tests/rollout/hosts.sh
+. tests/rollout/hosts.sh
+hosts=(node-1=10.0.9.11 node-2=10.0.9.12 node-3=10.0.9.13 node-4=10.0.9.14 node-5=10.0.9.15)
 
 ask() { "$make" exec node-1 psql "$address" --no-psqlrc --quiet --no-align --tuples-only --command "$1"; }
 
@@ -80,17 +22,14 @@ write() {
 # The longest time between two confirmed writes so far.
 pause() { awk '{ if (last && $1 - last > most) most = $1 - last; last = $1 } END { printf "%.1f s", most / 1e9 }' "$work/confirmed"; }
 
-cp xtask/lurus/template/gitignore "$work/.gitignore"
-git -C "$work" init --quiet
 # Hosts get the images of this machine. Where no registry has the older one, the newer one stands for it.
 older=haproxy:2.8.27-alpine
-docker image inspect "$older" >/dev/null 2>&1 || docker pull --quiet "$older" || docker tag "$(sed -n 's/^haproxy = "\(.*\)"/\1/p' xtask/lurus/template/spec/images.toml)" "$older"
-"$make" down
+newer=$(sed -n 's/^haproxy = "\(.*\)"/\1/p' xtask/lurus/template/spec/images.toml)
+docker image inspect "$older" >/dev/null 2>&1 || docker pull --quiet "$older" || docker tag "$newer" "$older"
+first fresh 0
 "$make" up --share "$work" "${hosts[@]}"
 
 echo "== three fresh hosts"
-describe 0
-lurus secrets fresh >/dev/null
 lurus rollout fresh --yes
 lurus rollout fresh | grep "nothing to do"
 
@@ -104,31 +43,38 @@ writer=$!
 echo "== a setting, and a run that is killed after its first member of PostgreSQL"
 describe 1
 lurus rollout fresh --yes >"$work/killed" 2>&1 &
-first=$!
+killed=$!
 until grep -q 'pg is whole' "$work/killed"; do
-    kill -0 "$first" 2>/dev/null || { cat "$work/killed"; fail "it ended before it could be killed"; }
+    kill -0 "$killed" 2>/dev/null || { cat "$work/killed"; fail "it ended before it could be killed"; }
     sleep 0.2
 done
-pkill -KILL --parent "$first" || kill -KILL "$first"
-wait "$first" || true
+pkill -KILL --parent "$killed" || kill -KILL "$killed"
+wait "$killed" || true
 lurus rollout fresh --yes
 [ "$(ask "SELECT current_setting('max_files_per_process') || ' ' || current_setting('max_worker_processes')")" = "2000 12" ] || fail "the settings are not used"
 echo "longest pause of writes: $(pause)"
 
-echo "== a fourth host"
+# The number of members of etcd that run and are on its list.
+voters() { ssh node-1 docker compose -p lurus-fresh exec -T etcd-1 etcdctl --endpoints=http://10.0.9.11:2379 member list | grep -c ', started,'; }
+
+echo "== two more hosts, with members of etcd"
 describe 2
 lurus rollout fresh --yes
+[ "$(voters)" = 5 ] || fail "the new members of etcd have not joined"
 echo "longest pause of writes: $(pause)"
 
-echo "== a newer image"
+echo "== a newer image, which only a folder has"
 describe 3
-lurus rollout fresh --yes
+for host in "${hosts[@]}"; do ssh "${host%=*}" docker rmi --force "$newer" >/dev/null; done
+lurus images fresh --save "$work/images"
+lurus rollout fresh --yes --images "$work/images"
 echo "longest pause of writes: $(pause)"
 
 echo "== three hosts again"
 describe 4
 lurus rollout fresh --yes
 [ -z "$("$make" exec node-4 docker ps --quiet)" ] || fail "node-4 still runs members"
+[ "$(voters)" = 3 ] || fail "etcd still counts members that have left"
 echo "longest pause of writes: $(pause)"
 
 rm "$work/writes"

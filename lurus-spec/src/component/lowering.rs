@@ -183,6 +183,7 @@ impl<'a> Lowering<'a> {
             stable_address: self.pinned.contains(group),
             remembered: None,
             resizing: None,
+            membership: None,
             roles: self.roles(component, group),
             election: None,
             kernel: Vec::new(),

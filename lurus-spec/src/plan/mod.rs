@@ -107,7 +107,7 @@ pub use platform_service::PlatformService;
 pub use provided::{Content, Provided};
 pub use recovery::{Fate, Recovers};
 pub use remembered::Remembered;
-pub use resizing::{MemberSteps, MostMembers, Resizing};
+pub use resizing::{Joining, MemberSteps, Membership, MostMembers, Resizing};
 pub use role::{Election, Elections, Role, RoleHolder};
 pub use rotation::{Rotation, RotationStep};
 pub use runbook::{runbook, runbook_words};

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use super::{
-    Body, Cost, Election, KernelSetting, KeyCost, Member, PortName, Provided, Remembered, Resizing,
-    Role, Runs, Spelling, Symbol, Text, Tls,
+    Body, Cost, Election, KernelSetting, KeyCost, Member, Membership, PortName, Provided,
+    Remembered, Resizing, Role, Runs, Spelling, Symbol, Text, Tls,
 };
 use crate::literal::{AbsPath, Duration, EnvName, HostName, Image, Name, Port, SecretName, Size};
 use crate::model::Meta;
@@ -100,6 +100,8 @@ pub struct Workload {
     pub remembered: Option<Remembered>,
     /// The steps for members that come and go while others have data; `None` if the component does not say.
     pub resizing: Option<Resizing>,
+    /// The same for a rollout; `None` if they need a person.
+    pub membership: Option<Membership>,
     /// Roles of its members to which the platform routes clients automatically.
     pub roles: Vec<Role>,
     /// The leader election of its members, if the platform stores it.

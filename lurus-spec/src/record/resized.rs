@@ -1,7 +1,7 @@
 //! Groups that get more or fewer members. In: the old record and a workload of the new plan. Out: the steps for its members.
 
 use super::{Record, Subject};
-use crate::plan::{Cost, MemberSteps, MostMembers, Workload};
+use crate::plan::{Cost, MemberSteps, MostMembers, Steps, Workload};
 
 impl Record {
     /// The steps for members that are new while others of their group have data; `None` if the component is new too, or needs no
@@ -13,26 +13,34 @@ impl Record {
         let resizing = workload.resizing.as_ref();
         let joining = resizing.and_then(|resizing| resizing.joining.as_ref());
         let joining = joining.filter(|_| self.knows(&component))?;
-        let before = self.one(&component, "on");
-        let before = before.map_or(0, |hosts| hosts.split(", ").count());
-        let new = workload.members.len().saturating_sub(before);
-        Some(self.steps(&component, joining, new))
+        let new = workload.members.len();
+        let new = new.saturating_sub(self.members_of(workload));
+        Some(self.steps(workload, joining, new))
+    }
+
+    /// How many members a group with one on each host of its component has in this description.
+    pub fn members_of(&self, workload: &Workload) -> usize {
+        let hosts = self.one(&Subject::Component(workload.component.to_string()), "on");
+        hosts.map_or(0, |hosts| hosts.split(", ").count())
     }
 
     /// The steps for the member with this number, which is no longer described while others of its group are; `None` if the
     /// component does not say what becomes of its data.
     pub fn left(&self, workload: &Workload, number: usize) -> Option<Cost> {
-        let component = Subject::Component(workload.component.to_string());
         let resizing = workload.resizing.as_ref()?;
         // The last members leave. One with a lower number is on another host now, where its data is not.
         let gone = number.checked_sub(workload.members.len())?;
-        (gone > 0).then(|| self.steps(&component, &resizing.leaving, gone))
+        (gone > 0).then(|| self.steps(workload, &resizing.leaving, gone))
     }
 
-    fn steps(&self, component: &Subject, steps: &MemberSteps, members: usize) -> Cost {
+    fn steps(&self, workload: &Workload, steps: &MemberSteps, members: usize) -> Cost {
+        let component = &Subject::Component(workload.component.to_string());
         match &steps.most {
             Some((most, otherwise)) if members > self.most(component, *most) => {
                 Cost::DataDanger(otherwise.clone())
+            }
+            Some(_) | None if workload.membership.is_some() => {
+                Cost::Steps(Steps::renewed(steps.steps.clone()))
             }
             Some(_) | None => Cost::Procedure(steps.steps.clone()),
         }

@@ -2,7 +2,7 @@
 //!
 //! [`there`] asks the hosts, [`problems`] says why nothing may begin, `diff` finds the order of the change, [`steps`] makes steps of
 //! it, and [`carry_out`] does them. What the hosts run with is read from them and not from the last commit: they may be behind it, and
-//! not all equally. Steps may be repeated, so an interrupted rollout is finished by the same command.
+//! not all equally. [`passes`] does all that once for each step of encryption. Steps may be repeated, so an interrupted rollout is finished by the same command.
 
 pub(super) mod carry_out;
 mod certificates;
@@ -12,6 +12,9 @@ mod compare;
 pub(super) mod encryption;
 mod kubernetes;
 mod left;
+mod lock;
+mod membership;
+mod passes;
 mod pause;
 mod problems;
 pub(super) mod steps;
@@ -24,14 +27,11 @@ use camino::{Utf8Path, Utf8PathBuf};
 use clap::Args;
 use fs_err as fs;
 use lurus_spec::Compiled;
-use lurus_spec::literal::Name;
-use lurus_spec::model::Encryption;
 use lurus_spec::plan::{Plan, Platform as _};
-use lurus_spec::targets::encryption::states;
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::Hosts;
 use tempfile::TempDir;
 
-use self::encryption::{Between, Pass};
+use self::encryption::Pass;
 use self::pause::Pauses;
 use self::problems::problems;
 use self::steps::{Places, Stage};
@@ -44,7 +44,7 @@ use crate::description::{self, Description, Warnings};
 use crate::outcome::{Failure, Verdict};
 use crate::remote::each;
 use crate::target::On;
-use crate::terminal::{GOOD, HEADING, WARNING, count, eprint, is_agreed, print};
+use crate::terminal::{GOOD, HEADING, count, is_agreed, print};
 use crate::workspace::Workspace;
 
 /// Bring running or fresh hosts to the committed files, while clients keep working
@@ -232,112 +232,6 @@ struct Rollout<'a> {
 }
 
 impl Rollout<'_> {
-    fn run(&self, arguments: &Arguments) -> Result<(), Failure> {
-        if arguments.on == On::K3s {
-            let running = kubernetes::states(self.root, self.plan)?;
-            let passes = encryption::passes(self.plan, &running, &BTreeMap::new());
-            return self.in_passes(arguments, &passes, |rollout, arguments| {
-                let stages = kubernetes::stages(rollout.plan, rollout.pass);
-                agreed(&arguments.cluster, &stages, arguments, || {
-                    carry_out::carry_out(rollout.root, &stages)
-                })
-            });
-        }
-        let (_copies, hosts) = self.ask()?;
-        if arguments.unlock {
-            self.unlock(hosts.keys().map(String::as_str))?;
-            let by = hosts.values().map(|there| there.lock.as_str());
-            let by: BTreeSet<&str> = by.filter(|by| !by.is_empty()).collect();
-            return print(&match by.first() {
-                Some(by) => format!("{GOOD}unlocked:{GOOD:#} {by} had locked it\n"),
-                None => "nobody had locked it\n".to_owned(),
-            });
-        }
-        self.judge(&hosts, arguments.anyway)?;
-        let answers = hosts.values().map(|there| there.encryption.as_str());
-        let running = states(self.plan, &answers.collect::<Vec<_>>().join("\n"));
-        let mut passes = encryption::passes(self.plan, &running, &self.begun(&hosts));
-        let Some(first) = passes.first() else {
-            return self.change(arguments, &hosts);
-        };
-        // Other changes come first and alone, unless a step is under way.
-        let is_calm = running.values().all(|states| states.len() == 1);
-        if is_calm && arguments.plan.is_none() && self.begun(&hosts).is_empty() {
-            passes.insert(0, first.before());
-        }
-        self.in_passes(arguments, &passes, |rollout, arguments| {
-            let (_copies, hosts) = rollout.ask()?;
-            rollout.judge(&hosts, arguments.anyway)?;
-            rollout.change(arguments, &hosts)
-        })
-    }
-
-    /// The states that an interrupted rollout was on its way to.
-    fn begun(&self, hosts: &BTreeMap<String, There>) -> BTreeMap<Name, Encryption> {
-        let begun = self.plan.members().filter_map(|(workload, member)| {
-            let there = hosts.get(member.host.as_str())?;
-            let [before, now] = [&there.before, &there.described]
-                .map(|file| Some(file.services.get(member.name.as_str())?.encryption()));
-            (before? != now?).then(|| Some((workload.component.clone(), now?)))?
-        });
-        begun.collect()
-    }
-
-    /// Does the work once for each pass. The last one has the committed files.
-    fn in_passes(
-        &self,
-        arguments: &Arguments,
-        passes: &[Pass],
-        work: impl Fn(&Rollout<'_>, &Arguments) -> Result<(), Failure>,
-    ) -> Result<(), Failure> {
-        let cluster = self.compiled.name.as_str();
-        let Some((last, others)) = passes.split_last() else {
-            return work(self, arguments);
-        };
-        if let (Some(_), Some(first)) = (&arguments.plan, others.first()) {
-            return refuse(vec![format!(
-                "a script takes one step of encryption, and {cluster} needs {}: describe the first one alone ({}), or leave out `--plan`",
-                passes.len(),
-                first.text()
-            )]);
-        }
-        if arguments.plan.is_none() {
-            encryption::announce(cluster, passes)?;
-            must_agree(cluster, arguments)?;
-        }
-        let agreed = Arguments {
-            yes: true,
-            ..arguments.clone()
-        };
-        for pass in others {
-            let Between {
-                workspace,
-                description,
-            } = &pass.written(self.workspace, cluster)?;
-            let compiled = &description.compiled[0];
-            let rollout = Rollout {
-                images: self.images,
-                pass,
-                workspace,
-                description,
-                compiled,
-                plan: &compiled.plans[arguments.on.name()],
-                root: workspace.generated.parent().unwrap_or(self.root),
-            };
-            pass.begins()?;
-            work(&rollout, &agreed)?;
-        }
-        last.begins()?;
-        work(
-            &Rollout {
-                pass: last,
-                ..*self
-            },
-            &agreed,
-        )?;
-        encryption::forget(self.workspace, cluster)
-    }
-
     /// Brings hosts that may change to the files of this rollout.
     fn change(
         &self,
@@ -349,7 +243,10 @@ impl Rollout<'_> {
             .iter()
             .map(|(host, there)| (host.as_str(), there))
             .collect();
-        let mut stages = self.stages(&places, &comparison, arguments.anyway)?;
+        // Whatever else has changed had a pass of its own, and the order of this one needs no person.
+        let is_only_encryption = self.pass.moves() && arguments.plan.is_none();
+        let mut stages =
+            self.stages(&places, &comparison, arguments.anyway || is_only_encryption)?;
         stages.extend(self.left(hosts));
         let cluster = self.compiled.name.as_str();
         if stages.is_empty() {
@@ -413,7 +310,7 @@ impl Rollout<'_> {
                     self.plan.folder
                 ));
             }
-            if !there.lock.is_empty() && !is_own(&there.lock) {
+            if !there.lock.is_empty() && !lock::is_own(&there.lock) {
                 locks.insert(there.lock.clone());
             }
         }
@@ -424,58 +321,6 @@ impl Rollout<'_> {
             )
         }));
         refuse(found)
-    }
-
-    /// Keeps others from rolling out at the same time.
-    fn lock(&self, hosts: &BTreeMap<String, There>) -> Result<(), Failure> {
-        let folder = format!("{}/lock", Hosts::rollout_folder(self.plan));
-        let by = quoted(&[&me()]);
-        let names: Vec<(&String, &There)> = hosts.iter().collect();
-        let taken = each(&names, |(host, there)| {
-            // Of a run on this machine that does not live any more.
-            let again = if there.lock.is_empty() {
-                ""
-            } else {
-                "rm -rf \"$l\"; "
-            };
-            let typed = format!(
-                "l={folder}; {again}mkdir -p \"$(dirname \"$l\")\" && mkdir \"$l\" 2>/dev/null && printf '%s\\n' {by} > \"$l/by\" || {{ cat \"$l/by\"; exit 1; }}"
-            );
-            let line = format!("ssh {host} {}", quoted(&[&typed]));
-            status::ask(&line, None, &BTreeSet::new()).map_err(|why| (host.as_str(), why))
-        });
-        let refused = taken.iter().filter_map(|taken| taken.as_ref().err());
-        let refused: Vec<String> = refused
-            .map(|(host, by)| format!("{host} is locked by {by}"))
-            .collect();
-        if refused.is_empty() {
-            return Ok(());
-        }
-        let own = names.iter().zip(&taken).filter(|(_, taken)| taken.is_ok());
-        self.unlock(own.map(|((host, _), _)| host.as_str()))?;
-        refuse(refused)
-    }
-
-    fn unlock<'h>(&self, hosts: impl Iterator<Item = &'h str>) -> Result<(), Failure> {
-        let folder = format!("{}/lock", Hosts::rollout_folder(self.plan));
-        let hosts: Vec<&str> = hosts.collect();
-        let freed = each(&hosts, |host| {
-            status::ask(
-                &format!("ssh {host} rm -rf {folder}"),
-                None,
-                &BTreeSet::new(),
-            )
-        });
-        for (host, why) in hosts
-            .iter()
-            .zip(freed)
-            .filter_map(|(host, freed)| Some((host, freed.err()?)))
-        {
-            eprint(&format!(
-                "{WARNING}warning:{WARNING:#} {host} keeps its lock, {folder}: {why}\n"
-            ));
-        }
-        Ok(())
     }
 
     /// The generated folder of a host.
@@ -522,26 +367,6 @@ fn must_agree(cluster: &str, arguments: &Arguments) -> Result<(), Failure> {
             "nothing was changed, because the answer was not `y`".to_owned(),
         )),
     }
-}
-
-/// Who rolls out, for whoever finds the lock.
-fn me() -> String {
-    let name = |names: &[&str]| names.iter().find_map(|name| std::env::var(name).ok());
-    let user = name(&["USER", "LOGNAME"]).unwrap_or_else(|| "somebody".to_owned());
-    let machine = fs::read_to_string("/etc/hostname").unwrap_or_default();
-    let machine = machine.trim();
-    format!("{user} on {machine} (process {})", std::process::id())
-}
-
-/// Whether a lock is of this user and machine, and its process has ended.
-fn is_own(lock: &str) -> bool {
-    let me = me();
-    let (who, process) = lock.rsplit_once(" (process ").unwrap_or((lock, ""));
-    let is_same = me
-        .rsplit_once(" (process ")
-        .is_some_and(|(me, _)| me == who);
-    let process = process.trim_end_matches(')');
-    is_same && !process.is_empty() && !Utf8Path::new("/proc").join(process).exists()
 }
 
 /// Fails with all of these problems, if there are any.

@@ -1,13 +1,14 @@
 //! Who speaks TLS to whom, and which files they need for it.
 
-use crate::component::{EndpointRef, Lowering, Speaks, Transport};
+use crate::component::{Endpoint, EndpointRef, Lowering, Speaks, Transport};
 use crate::literal::Name;
 use crate::plan::{Cost, Serves, Tls, sorted};
 
 impl Lowering<'_> {
     /// How the members of a group protect their traffic to an endpoint.
     pub fn transport(&self, consumer: &Name, endpoint: &EndpointRef) -> Transport {
-        match self.endpoint(endpoint) {
+        let passed = self.endpoint(endpoint).and_then(passes_on);
+        match self.endpoint(passed.unwrap_or(endpoint)) {
             Some(found) if !(found.transport.is_of_cluster() && self.is_plain(consumer)) => {
                 found.transport.clone()
             }
@@ -39,13 +40,19 @@ impl Lowering<'_> {
             return self.trusting(component, group).map(|_| Tls::client(trust));
         }
         let fronts = self.declarations.values().flat_map(|other| &other.fronts);
-        let fronts = fronts.filter(|front| {
-            let served = self.endpoint(&front.endpoint).and_then(|own| own.group());
+        let fronts = fronts.map(|front| (&front.group, &front.endpoint));
+        let balanced = self
+            .declarations
+            .values()
+            .flat_map(|other| &other.endpoints);
+        let balanced = balanced.filter_map(|own| Some((own.group()?.0, passes_on(own)?)));
+        let fronts = fronts.chain(balanced).filter(|(_, endpoint)| {
+            let served = self.endpoint(endpoint).and_then(Endpoint::group);
             served.is_some_and(|(served, _)| served == group)
         });
         let serves = Serves {
             renewal,
-            fronts: sorted(fronts.map(|front| front.group.clone())),
+            fronts: sorted(fronts.map(|(front, _)| front.clone())),
             names: Vec::new(),
             ports: declaration.group(group)?.tls_ports.clone(),
         };
@@ -69,4 +76,10 @@ impl Lowering<'_> {
         let mut plain = self.declarations.values();
         plain.any(|own| own.speaks == Speaks::Plain && own.group(group).is_some())
     }
+}
+
+/// The endpoint to which this one passes connections without reading them.
+fn passes_on(endpoint: &Endpoint) -> Option<&EndpointRef> {
+    let behind = endpoint.behind.as_ref();
+    behind.filter(|_| endpoint.protocol == "tcp")
 }

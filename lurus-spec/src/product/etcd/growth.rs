@@ -1,12 +1,14 @@
 //! More and fewer members: what a comparison of two descriptions says, and whether a running cluster needs help.
 //!
 //! All members have the same flags, and the image has no shell, so a member cannot find out whether the others already run: without
-//! data it forms a new cluster with those that have none either. So an operator lets it join.
+//! data it forms a new cluster with those that have none either. So a rollout or an operator lets it join.
 
 use crate::component::{Lowering, Peer};
-use crate::plan::{Comparison, MemberSteps, MostMembers, Resizing};
+use crate::plan::{
+    Comparison, Joining, Lookup, MemberSteps, Membership, MostMembers, Order, Resizing,
+};
 use crate::product::etcd::operations::etcdctl;
-use crate::product::etcd::{CLIENT, Etcd, tls};
+use crate::product::etcd::{CLIENT, Etcd, lower, tls};
 use crate::words::Words;
 
 /// The steps for a cluster that has this number of members after the change.
@@ -49,6 +51,37 @@ pub(super) fn resizing(members: usize) -> Resizing {
             )),
         },
     }
+}
+
+/// The commands behind these steps. The first member gets them: it never joins or leaves.
+pub(super) fn membership(etcd: &Etcd, lowering: &Lowering<'_>) -> Option<Membership> {
+    let name = &etcd.meta.name.value;
+    let state = lowering.site.encryption(name);
+    let first = lowering.peers(name, CLIENT).into_iter().next()?;
+    let order = |words: &[&str]| Order::new(&first.name, etcdctl(state, &first, words));
+    let removal = |line: String| Order {
+        lookup: Some(Lookup {
+            command: order(&["member", "list"]).command,
+            line: format!("([0-9a-f]+), [a-z]+, {line}, .*"),
+        }),
+        ..order(&["member", "remove", Order::FOUND])
+    };
+    let peers = (1..).zip(lowering.peers(name, tls::peer_port(state)));
+    let joins = peers.skip(1).map(|(number, peer)| {
+        let urls = format!("--peer-urls={}://{peer}", tls::scheme(state));
+        let joining = Joining {
+            // Until it has started, it has no name on the list.
+            forget: removal(format!("[^,]*, [a-z]+:..{peer}")),
+            admit: order(&["member", "add", peer.name.as_str(), &urls]),
+            first: lower::command(etcd, lowering, lower::EXISTING, number),
+            until: "ready to serve client requests".to_owned(),
+        };
+        (peer.name, joining)
+    });
+    Some(Membership {
+        joins: joins.collect(),
+        leaves: removal(Membership::NAME.to_owned()),
+    })
 }
 
 /// The image has no shell, so this says only what one command does: it prints a line for each alarm, and otherwise nothing.

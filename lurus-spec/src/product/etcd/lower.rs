@@ -53,6 +53,7 @@ pub(super) fn lower(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Workload> {
         unprivileged: Some((1000, 1000)),
         remembered: (members > 1).then(|| remembered(state)),
         resizing: Some(growth::resizing(members)),
+        membership: growth::membership(etcd, lowering),
         ..lowering.workload(
             &etcd.meta,
             name,

@@ -60,6 +60,7 @@ pub(super) fn backends(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Backen
         .filter_map(|balanced| {
             let (group, port) = lowering.endpoint(&balanced.endpoint)?.group()?;
             let peers = lowering.peers(group, port).into_iter();
+            let path = lowering.readiness(group, port).map(str::to_owned);
             Some(Backend {
                 name: balanced.proxy(),
                 bind: format!(
@@ -67,7 +68,7 @@ pub(super) fn backends(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Backen
                     Symbol::OwnBind,
                     Symbol::OwnPort(balanced.name.into())
                 ),
-                path: lowering.readiness(group, port).map(str::to_owned),
+                path: path.filter(|_| !lowering.is_tls(group, port)),
                 has_master: false,
                 twin: None,
                 servers: peers

@@ -39,3 +39,41 @@ pub(super) fn has_other_authority(folder: &Utf8Path, there: &There) -> bool {
         path.starts_with(Tls::FOLDER) && path.ends_with("/ca.crt") && differs(folder, there, path)
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use lurus_spec::model::Encryption;
+
+    use super::*;
+
+    #[test]
+    fn a_newer_certificate_is_read_and_another_authority_refused() {
+        let mut clusters = released::clusters();
+        clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
+        let compiled = lurus_spec::compile(&clusters.remove(0).encryption(Encryption::Required));
+        let plan = &compiled.unwrap().plans["hosts"];
+        let (workload, member) = plan.member(&"pgbouncer-1".parse().unwrap()).unwrap();
+        let folder = tempfile::tempdir().unwrap();
+        let folder = Utf8Path::from_path(folder.path()).unwrap();
+        let own = folder.join("provided/tls.d/pgbouncer-1");
+        std::fs::create_dir_all(&own).unwrap();
+        let mut there = There::default();
+        for file in ["ca.crt", "tls.crt"] {
+            std::fs::write(own.join(file), "old").unwrap();
+            there
+                .certificates
+                .insert(format!("tls.d/pgbouncer-1/{file}"), digest(b"old"));
+        }
+        let found = || {
+            (
+                renewals(folder, &there, workload, member),
+                has_other_authority(folder, &there),
+            )
+        };
+        assert_eq!(found(), (Vec::new(), false));
+        std::fs::write(own.join("tls.crt"), "new").unwrap();
+        assert_eq!(found(), (vec![Cost::signal("HUP")], false));
+        std::fs::write(own.join("ca.crt"), "new").unwrap();
+        assert!(found().1);
+    }
+}

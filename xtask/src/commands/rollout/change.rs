@@ -7,12 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use lurus_spec::file_tree::TreePath;
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Cost, Kind, Member, Plan, Platform as _, Steps};
+use lurus_spec::record::{NAME, Record};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::compose::ComposeFile;
 use lurus_spec::targets::hosts::Hosts;
 
 use super::steps::{Alarms, Known, Places, Stage, stages};
-use super::{Rollout, certificates};
+use super::{Rollout, certificates, membership};
 use crate::commands::diff::danger::dangers;
 use crate::commands::diff::{Deed, Stale, Turn, by_hand, by_program, compose_files, order};
 use crate::commands::status;
@@ -120,12 +121,18 @@ impl Rollout<'_> {
         if concerned.is_empty() {
             return Ok(Vec::new());
         }
+        let before = comparison.before(&format!("{}/{NAME}", self.compiled.name));
+        let before = Record::parse(&before.unwrap_or_default());
+        let mut first = membership::leaves(self.plan, &before);
+        first.push(self.pass.orders(&Hosts, self.plan));
+        first.retain(|stage| !stage.steps.is_empty());
         let known = Known {
             leaders: self.leaders(&concerned, &turns),
             anew: anew.into_iter().map(str::to_owned).collect(),
             images: self.images,
             alarms: self.alarms(hosts).filter(|_| !self.pass.turns_clients()),
-            first: self.pass.orders(&Hosts, self.plan),
+            first,
+            before,
         };
         let mut deeds: Vec<Deed<'_>> = turns.into_iter().map(|turn| turn.deed).collect();
         if self.pass.is_falling() {
@@ -264,6 +271,33 @@ fn settings<'p>(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn on_the_way_down_clients_change_before_their_servers() {
+        let [pg, pool]: [Name; 2] = ["pg", "pool"].map(|name| name.parse().unwrap());
+        let tell = |component, line: &str| Deed::Tell(component, vec![line.to_owned()]);
+        let filters = || [Deed::LetIn(Vec::new()), Deed::ShutOut(Vec::new())];
+        let [open, close] = filters();
+        let mut deeds = [
+            open,
+            tell(&pg, "a"),
+            tell(&pg, "b"),
+            tell(&pool, "c"),
+            close,
+        ];
+        clients_first(&mut deeds);
+        let [open, close] = filters();
+        assert_eq!(
+            deeds,
+            [
+                open,
+                tell(&pool, "c"),
+                tell(&pg, "a"),
+                tell(&pg, "b"),
+                close
+            ]
+        );
+    }
 
     #[test]
     fn one_running_member_gets_every_changed_setting() {

@@ -96,7 +96,7 @@ impl Pass {
         all.filter(|(_, from, to)| from != to)
     }
 
-    fn moves(&self) -> bool {
+    pub(super) fn moves(&self) -> bool {
         self.steps().next().is_some()
     }
 
@@ -148,11 +148,7 @@ impl Pass {
 
     /// The stage that changes what members cannot change one after the other.
     pub(in crate::commands) fn orders(&self, target: &dyn Target, plan: &Plan) -> Stage {
-        let line = |order: &Order| {
-            let words = ordered(target, plan, order);
-            let words = words.iter().map(String::as_str);
-            quoted(&["ordered"].into_iter().chain(words).collect::<Vec<_>>())
-        };
+        let line = |order| ordered_line(target, plan, order);
         let steps = self.steps().filter_map(|(store, from, to)| {
             let own = plan.encrypted.get(store)?;
             let orders = if to > from { &own.rising } else { &own.falling };
@@ -191,7 +187,17 @@ impl Pass {
             workspace.generated.join(cluster),
             between.generated.join(cluster),
         );
+        // Secrets that only other states have would be warned of.
+        let plans = description.compiled[0].plans.values();
+        let secrets = plans.flat_map(|plan| &plan.secrets);
+        let secrets: Vec<String> = secrets
+            .map(|own| format!("{}=", own.name.env_name()))
+            .collect();
+        let all = fs::read_to_string(own.join(".env"))?;
+        let needed = all.split_inclusive('\n');
+        let needed = needed.filter(|line| secrets.iter().any(|name| line.starts_with(name)));
         fs::copy(own.join(".env"), copy.join(".env"))?;
+        fs::write(copy.join(".env"), needed.collect::<String>())?;
         fs::create_dir_all(own.join("provided"))?;
         let of_k3s = ["token", "kubeconfig"];
         let of_k3s = of_k3s.map(|name| (workspace.generated.with_file_name(name), root.join(name)));
@@ -207,6 +213,13 @@ impl Pass {
             description,
         })
     }
+}
+
+/// The line that carries out an order.
+pub(super) fn ordered_line(target: &dyn Target, plan: &Plan, order: &Order) -> String {
+    let words = ordered(target, plan, order);
+    let words = words.iter().map(String::as_str);
+    quoted(&["ordered"].into_iter().chain(words).collect::<Vec<_>>())
 }
 
 /// The folder with the files of all passes of a cluster.

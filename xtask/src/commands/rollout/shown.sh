@@ -97,3 +97,26 @@ ordered() {
         sleep 2
     done
 }
+
+# once PROJECT HOST MEMBER [TEXT COMMAND]: runs a member in the foreground until it prints a text, for at most five minutes. Then, or at
+# once without a command, it stops what runs of this member in the foreground.
+once() {
+    code=0
+    if [ $# = 5 ]; then
+        end=$(($(date +%s) + 300)) printed=$(mktemp)
+        (eval "$5") </dev/null >"$printed" 2>&1 &
+        until grep -qF -- "$4" "$printed"; do
+            if ! kill -0 $! 2>/dev/null || [ "$(date +%s)" -ge "$end" ]; then
+                code=1
+                tail -n 5 "$printed" >&2
+                break
+            fi
+            sleep 1
+        done
+        rm "$printed"
+    fi
+    label=label=com.docker.compose
+    ssh "$2" "docker ps -q -f $label.project=$1 -f $label.service=$3 -f $label.oneoff=True | xargs -r docker stop" || return
+    wait
+    return $code
+}

@@ -8,10 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Kind, Member, Plan, Workload};
-use lurus_spec::record::NAME;
+use lurus_spec::record::{NAME, Record};
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::checks::checks;
+use super::membership;
 use super::there::There;
 use crate::commands::diff::Deed;
 use crate::commands::images::Kept;
@@ -78,7 +79,9 @@ pub(super) struct Known<'t> {
     pub(super) images: &'t Kept,
     pub(super) alarms: Option<Alarms>,
     /// What is done once the hosts are ready for the change, before the first member changes.
-    pub(super) first: Stage,
+    pub(super) first: Vec<Stage>,
+    /// The settings that the hosts were described with.
+    pub(super) before: Record,
 }
 
 /// The hosts, by name.
@@ -136,13 +139,13 @@ pub(super) fn stages(
         has_images: false,
     };
     builder.prepare(deeds);
-    let mut first = Some(&known.first).filter(|first| !first.steps.is_empty());
+    let mut first = Some(&known.first).filter(|first| !first.is_empty());
     for deed in deeds {
         if let Some(first) = first.take_if(|_| deed.component().is_some()) {
             // The files say to whoever goes on after an interruption that this has begun.
             let take = hosts.keys().flat_map(|host| builder.take(host)).collect();
             builder.alone("the hosts take their new files".to_owned(), take);
-            builder.stages.push(first.clone());
+            builder.stages.extend(first.iter().cloned());
         }
         if matches!(deed, Deed::Start(..)) && !builder.has_images {
             builder.images(deeds, false);
@@ -339,13 +342,19 @@ impl Builder<'_, '_> {
             (leads, self.zone(host))
         });
         let at_once = self.at_once(component);
-        let new = new
-            .into_iter()
-            .map(|(host, members)| self.started(host, members));
-        let new: Vec<Step> = new.collect();
-        if !new.is_empty() {
-            self.stages.push(Stage::of(new));
+        let mut together = Vec::new();
+        for (host, members) in new {
+            let joins = self.joins(host, members);
+            if joins.is_empty() {
+                together.push(self.started(host, members));
+            } else {
+                let lines = self.take(host).into_iter().chain(joins).collect();
+                self.alone(format!("{} joins {component}", members.join(", ")), lines);
+                let started = self.started(host, members);
+                self.stages.push(Stage::of(vec![started]));
+            }
         }
+        self.stages.push(Stage::of(together));
         // Hosts in two zones are never without a component at the same time.
         let zones = old.chunk_by(|(one, _), (other, _)| self.zone(one) == self.zone(other));
         let batches: Vec<_> = zones.flat_map(|hosts| hosts.chunks(at_once)).collect();
@@ -361,6 +370,24 @@ impl Builder<'_, '_> {
         if old.is_empty() {
             self.check(component, false);
         }
+    }
+
+    /// The lines that let members into a group which ran without them. One that has a container has joined, and may have data.
+    fn joins(&self, host: &str, members: &[String]) -> Vec<String> {
+        let made = self
+            .hosts
+            .get(host)
+            .into_iter()
+            .flat_map(|there| &there.made);
+        let made: Vec<&String> = made.map(|made| &made.container.service).collect();
+        let new = members.iter().filter(|name| !made.contains(name));
+        let joins = new.filter_map(|name| {
+            let (workload, member) = self.member(name)?;
+            let before = self.known.before.members_of(workload);
+            let is_new = before > 0 && usize::try_from(member.index).ok()? > before;
+            membership::joins(self.plan, workload, member).filter(|_| is_new)
+        });
+        joins.flatten().collect()
     }
 
     /// How to see who leads a component.
@@ -537,7 +564,8 @@ mod tests {
             anew: BTreeSet::new(),
             images,
             alarms: None,
-            first: Stage::default(),
+            first: Vec::new(),
+            before: Record::default(),
         }
     }
 
@@ -597,6 +625,39 @@ mod tests {
     fn new_members_start_together_because_they_wait_for_one_another() {
         let together = ["etcd-1 on node-1", "etcd-2 on node-2", "etcd-3 on node-3"];
         check("etcd", &[], "", &[&together]);
+    }
+
+    #[test]
+    fn members_join_a_group_that_runs_one_after_the_other() {
+        let compiled = compiled();
+        let plan = &compiled.plans[Hosts.name()];
+        let etcd = "etcd".parse().unwrap();
+        let hosts = [2, 3].map(|at| (format!("node-{at}"), vec![format!("etcd-{at}")]));
+        let round = Round {
+            component: "etcd".to_owned(),
+            hosts: hosts.to_vec(),
+        };
+        // The second has joined before an interruption.
+        let (joined, fresh) = (there(&["etcd-2"], "i"), there(&[], "i"));
+        let places = [("node-2", &joined), ("node-3", &fresh)].into();
+        let images = Kept::default();
+        let known = Known {
+            before: Record::parse(r#"component etcd on = "node-1""#),
+            ..known(&[], &images)
+        };
+        let stages = stages(plan, &places, &[Deed::Start(&etcd, round, false)], &known);
+        let steps = stages.iter().flat_map(|stage| &stage.steps);
+        let joins: Vec<&Step> = steps.filter(|step| step.says.contains("joins")).collect();
+        assert_eq!(joins.len(), 1, "{joins:#?}");
+        let lines = joins[0].lines.join("\n");
+        let order = [
+            "member remove",
+            "volume rm",
+            "member add etcd-3",
+            "state=existing",
+        ];
+        let order = order.map(|text| lines.find(text));
+        assert!(order[0].is_some() && order.is_sorted(), "{lines}");
     }
 
     #[test]

@@ -9,8 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use lurus_spec::Compiled;
 use lurus_spec::file_tree::TreePath;
 use lurus_spec::literal::Name;
+use lurus_spec::model::Encryption;
 use lurus_spec::plan::{Cost, Plan, Platform as _};
-use lurus_spec::record::{Change, NAME, Record, Subject};
+use lurus_spec::record::{Change, ENCRYPTION, NAME, Record, Subject};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::local::Local;
@@ -107,6 +108,14 @@ pub(in crate::commands::diff) fn orders(
             continue;
         };
         let place = format!("{}/{}", compiled.name, Hosts.name());
+        // Its passes have files that no commit has, and commands that members get together.
+        if changes.iter().any(changes_encryption) {
+            out += &format!(
+                "{HEADING}{place}{HEADING:#} changes its encryption, one state at a time: do not copy these files by hand, but run `cargo xtask rollout {}`\n",
+                compiled.name
+            );
+            continue;
+        }
         let hosts = hosts(compiled, plan, compose, comparison);
         let steps = ordered(plan, &hosts, &changes);
         if steps.is_empty() {
@@ -212,6 +221,14 @@ fn changes(compiled: &Compiled, comparison: &Comparison) -> Vec<Change> {
     let before = comparison.before(&format!("{}/{NAME}", compiled.name));
     let changes = before.map(|before| Record::parse(&before).changes(&compiled.record));
     changes.unwrap_or_default()
+}
+
+/// Whether a store that exists gets another state of encryption.
+fn changes_encryption(change: &Change) -> bool {
+    let state = |said: &Option<String>| said.as_deref().and_then(Encryption::named);
+    let [before, after] =
+        [&change.before, &change.after].map(|said| state(said).unwrap_or_default());
+    change.option == ENCRYPTION && before != after
 }
 
 /// Whether existing hosts get other addresses.

@@ -1,9 +1,11 @@
 use lurus_spec::file_tree::TreePath;
+use lurus_spec::model::Encryption;
 use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::hosts::Hosts;
 
 use super::orders;
 use crate::commands::diff::compose_files;
+use crate::commands::diff::danger::dangers;
 use crate::description::Description;
 use crate::sync::{Before, Scope};
 
@@ -106,4 +108,44 @@ fn an_image_with_another_recipe_is_built_anew() {
         with(|text| format!("{text}COPY --from=redis:7.2 /a /b\n")),
         ""
     );
+}
+
+#[test]
+fn a_change_of_encryption_is_left_to_a_rollout() {
+    let compiled = |state| {
+        let mut clusters = released::clusters();
+        clusters.retain(|described| described.name.value.as_str() == "minimal");
+        Description {
+            compiled: vec![lurus_spec::compile(&clusters.remove(0).encryption(state)).unwrap()],
+            named: [].into(),
+            scope: Scope::Whole,
+        }
+    };
+    let (before, after) = (
+        compiled(Encryption::Off).tree(),
+        compiled(Encryption::Required),
+    );
+    let files = before.iter();
+    let files = files.map(|(path, file)| {
+        (
+            path.clone(),
+            file.text.clone().into_bytes(),
+            file.executable,
+        )
+    });
+    let tree = after.tree();
+    let comparison = Before::committed(files)
+        .compared(&tree, &after.scope)
+        .unwrap();
+    assert!(dangers(&after, &tree, &comparison, &[]).is_empty());
+    let order = orders(
+        &after,
+        &compose_files(&after, &tree, &comparison),
+        &comparison,
+    );
+    at(
+        &order,
+        "do not copy these files by hand, but run `cargo xtask rollout minimal`",
+    );
+    assert!(!order.contains("goes in this order"), "{order}");
 }

@@ -1,0 +1,119 @@
+//! What the states of encryption make of PostgreSQL and of those around it. `rollout/encryption.sh` runs them.
+
+use lurus_spec::Compiled;
+use lurus_spec::plan::{Plan, Tls};
+use lurus_spec::prelude::*;
+
+use crate::compiled::{compiled, read};
+
+fn minimal(state: Encryption) -> Compiled {
+    let mut clusters = released::clusters();
+    clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
+    compiled(&clusters.remove(0).encryption(state))
+}
+
+/// The lines of a file of the first host that have a text.
+fn lines<'c>(compiled: &'c Compiled, path: &str, text: &str) -> Vec<&'c str> {
+    let file = read(compiled, &format!("minimal/hosts/node-1/{path}"));
+    let lines = file.lines().map(str::trim);
+    lines.filter(|line| line.contains(text)).collect()
+}
+
+const PATRONI: &str = "config/pg-1/patroni/patroni.yml";
+const HAPROXY: &str = "config/haproxy-1/haproxy/haproxy.cfg";
+const POOL: &str = "config/pgbouncer-1/pgbouncer/pgbouncer.ini";
+const COMPOSE: &str = "docker-compose.yml";
+
+#[test]
+fn offered_serves_both_kinds_and_changes_no_client() {
+    let offered = minimal(Encryption::Offered);
+    let has = |path, text| lines(&offered, path, text).len();
+    assert_eq!(
+        has(COMPOSE, "=http://10.0.1.11:2380,https://10.0.1.11:2382"),
+        1
+    );
+    assert_eq!(
+        has(COMPOSE, "=http://10.0.1.11:2379,https://10.0.1.11:2379"),
+        1
+    );
+    assert_eq!(has(COMPOSE, "advertise-client-urls=http://"), 1);
+    assert_eq!(has(COMPOSE, "verify-full") + has(PATRONI, "verify-full"), 0);
+    assert_eq!(has(POOL, "client_tls_sslmode = allow"), 1);
+    // The next step changes the scheme of etcd and of the REST API, one member at a time.
+    assert_eq!(has(PATRONI, "cacert"), 2);
+    let checks = lines(&offered, HAPROXY, "10.0.1.12:5432 check");
+    let is_tls: Vec<bool> = checks
+        .iter()
+        .map(|line| line.contains("check-ssl"))
+        .collect();
+    assert_eq!(is_tls, [false, true, false, true]);
+}
+
+#[test]
+fn accepted_lets_every_client_verify_its_server_and_refuses_nobody() {
+    let accepted = minimal(Encryption::Accepted);
+    let has = |path, text| lines(&accepted, path, text).len();
+    assert_eq!(has(COMPOSE, "sslmode=disable"), 0);
+    assert!(
+        has(
+            COMPOSE,
+            "sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+        ) > 5
+    );
+    assert_eq!(has(PATRONI, "sslmode: verify-full"), 3);
+    assert_eq!(has(POOL, "server_tls_sslmode = verify-full"), 1);
+    assert_eq!(has(HAPROXY, "port 8008"), has(HAPROXY, "verifyhost pg"));
+    assert_eq!(has(PATRONI, "hostssl") + has(POOL, "= require"), 0);
+}
+
+#[test]
+fn required_leaves_no_plain_way_in() {
+    let required = minimal(Encryption::Required);
+    let has = |path, text| lines(&required, path, text).len();
+    assert!(has(PATRONI, "hostssl ") > 5);
+    assert_eq!(has(PATRONI, "host "), has(PATRONI, "samehost "));
+    assert_eq!(has(POOL, "client_tls_sslmode = require"), 1);
+    assert_eq!(
+        has(COMPOSE, ":2380") + has(COMPOSE, "http://10.0.1.11:2379"),
+        0
+    );
+    assert_eq!(has("system/etc/nftables.conf", "2380"), 0);
+}
+
+#[test]
+fn only_servers_get_a_key() {
+    let required = minimal(Encryption::Required);
+    let plan: &Plan = &required.plans["hosts"];
+    let tls = |name: &str| plan.workload(&name.parse().unwrap()).unwrap().tls.clone();
+    for client in ["haproxy", "pg-exporter", "billing"] {
+        assert!(
+            matches!(tls(client), Some(Tls { serves: None, .. })),
+            "{client}"
+        );
+    }
+    assert_eq!(tls("nginx"), None);
+    assert_eq!(
+        tls("pg").unwrap().serves.unwrap().fronts,
+        [name!("haproxy")]
+    );
+}
+
+#[test]
+fn etcd_is_told_its_other_port_while_it_listens_on_both() {
+    let urls = |state, is_rising: bool| -> Vec<String> {
+        let compiled = minimal(state);
+        let own = &compiled.plans["hosts"].encrypted[&name!("etcd")];
+        let orders = if is_rising { &own.rising } else { &own.falling };
+        let urls = orders.iter().filter_map(|order| order.command.last());
+        urls.take(1).cloned().collect()
+    };
+    assert_eq!(
+        urls(Encryption::Accepted, true),
+        ["--peer-urls=https://10.0.1.11:2382"]
+    );
+    assert_eq!(
+        urls(Encryption::Offered, false),
+        ["--peer-urls=http://10.0.1.11:2380"]
+    );
+    assert!(urls(Encryption::Offered, true).is_empty());
+}

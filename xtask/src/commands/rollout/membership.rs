@@ -1,0 +1,45 @@
+//! Members that join or leave a group which keeps a list of them in its data.
+//!
+//! In: the group's membership, and the members that hosts had. Out: steps. This module must not depend on any product.
+
+use lurus_spec::literal::Name;
+use lurus_spec::plan::{Act, Member, Plan, Workload};
+use lurus_spec::record::Record;
+use lurus_spec::targets::Target as _;
+use lurus_spec::targets::hosts::{Hosts, quoted};
+
+use super::encryption::ordered_line;
+use super::steps::{Stage, Step};
+
+/// The lines that let a new member into a group that runs, before its first ordinary start. They begin anew if they are repeated.
+pub(super) fn joins(plan: &Plan, workload: &Workload, member: &Member) -> Option<Vec<String>> {
+    let joining = workload.membership.as_ref()?.joins.get(&member.name)?;
+    let order = |order| ordered_line(&Hosts, plan, order);
+    let first = Hosts.command(plan, member, &Act::Instead(joining.first.clone()))?;
+    let project = plan.identity().project();
+    let names = [&project, member.host.as_str(), member.name.as_str()];
+    let once = |words: &[&str]| quoted(&[&["once"], &names[..], words].concat());
+    Some(vec![
+        once(&[]),
+        order(&joining.forget),
+        Hosts.command(plan, member, &Act::Erase)?,
+        order(&joining.admit),
+        once(&[&joining.until, &first]),
+    ])
+}
+
+/// The stages that take members out of their groups, the last one first, while all of them still run.
+pub(super) fn leaves(plan: &Plan, before: &Record) -> Vec<Stage> {
+    let all = plan.workloads.iter().flat_map(|workload| {
+        let gone = workload.members.len() + 1..=before.members_of(workload);
+        gone.rev().filter_map(move |number| {
+            let name: Name = format!("{}-{number}", workload.name).parse().ok()?;
+            let order = workload.membership.as_ref()?.leaving(&name);
+            Some(Stage::of(vec![Step {
+                says: format!("{name} leaves {}", workload.component),
+                lines: vec![ordered_line(&Hosts, plan, &order)],
+            }]))
+        })
+    });
+    all.collect()
+}

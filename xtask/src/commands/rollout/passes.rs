@@ -1,0 +1,124 @@
+//! Carries out a rollout as one change, or as one for each step of encryption.
+//!
+//! In: what runs on a target. Out: a [`Rollout`] for each pass, with the files of that pass.
+
+use std::collections::BTreeMap;
+
+use lurus_spec::literal::Name;
+use lurus_spec::model::Encryption;
+use lurus_spec::targets::encryption::states;
+
+use super::encryption::{self, Between, Pass};
+use super::there::There;
+use super::{Arguments, Rollout, agreed, carry_out, kubernetes, must_agree, refuse};
+use crate::outcome::Failure;
+use crate::target::On;
+use crate::terminal::{GOOD, print};
+
+impl Rollout<'_> {
+    pub(super) fn run(&self, arguments: &Arguments) -> Result<(), Failure> {
+        if arguments.on == On::K3s {
+            let running = kubernetes::states(self.root, self.plan)?;
+            let passes = encryption::passes(self.plan, &running, &BTreeMap::new());
+            return self.in_passes(arguments, &passes, |rollout, arguments| {
+                let stages = kubernetes::stages(rollout.plan, rollout.pass);
+                agreed(&arguments.cluster, &stages, arguments, || {
+                    carry_out::carry_out(rollout.root, &stages)
+                })
+            });
+        }
+        let (_copies, hosts) = self.ask()?;
+        if arguments.unlock {
+            self.unlock(hosts.keys().map(String::as_str))?;
+            let by = hosts.values().map(|there| there.lock.as_str());
+            let by: BTreeSet<&str> = by.filter(|by| !by.is_empty()).collect();
+            return print(&match by.first() {
+                Some(by) => format!("{GOOD}unlocked:{GOOD:#} {by} had locked it\n"),
+                None => "nobody had locked it\n".to_owned(),
+            });
+        }
+        self.judge(&hosts, arguments.anyway)?;
+        let answers = hosts.values().map(|there| there.encryption.as_str());
+        let running = states(self.plan, &answers.collect::<Vec<_>>().join("\n"));
+        let mut passes = encryption::passes(self.plan, &running, &self.begun(&hosts));
+        let Some(first) = passes.first() else {
+            return self.change(arguments, &hosts);
+        };
+        // Other changes come first and alone, unless a step is under way.
+        let is_calm = running.values().all(|states| states.len() == 1);
+        if is_calm && arguments.plan.is_none() && self.begun(&hosts).is_empty() {
+            passes.insert(0, first.before());
+        }
+        self.in_passes(arguments, &passes, |rollout, arguments| {
+            let (_copies, hosts) = rollout.ask()?;
+            rollout.judge(&hosts, arguments.anyway)?;
+            rollout.change(arguments, &hosts)
+        })
+    }
+
+    /// The states that an interrupted rollout was on its way to.
+    fn begun(&self, hosts: &BTreeMap<String, There>) -> BTreeMap<Name, Encryption> {
+        let begun = self.plan.members().filter_map(|(workload, member)| {
+            let there = hosts.get(member.host.as_str())?;
+            let [before, now] = [&there.before, &there.described]
+                .map(|file| Some(file.services.get(member.name.as_str())?.encryption()));
+            (before? != now?).then(|| Some((workload.component.clone(), now?)))?
+        });
+        begun.collect()
+    }
+
+    /// Does the work once for each pass. The last one has the committed files.
+    fn in_passes(
+        &self,
+        arguments: &Arguments,
+        passes: &[Pass],
+        work: impl Fn(&Rollout<'_>, &Arguments) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        let cluster = self.compiled.name.as_str();
+        let Some((last, others)) = passes.split_last() else {
+            return work(self, arguments);
+        };
+        if let (Some(_), Some(first)) = (&arguments.plan, others.first()) {
+            return refuse(vec![format!(
+                "a script takes one step of encryption, and {cluster} needs {}: describe the first one alone ({}), or leave out `--plan`",
+                passes.len(),
+                first.text()
+            )]);
+        }
+        if arguments.plan.is_none() {
+            encryption::announce(cluster, passes)?;
+            must_agree(cluster, arguments)?;
+        }
+        let agreed = Arguments {
+            yes: true,
+            ..arguments.clone()
+        };
+        for pass in others {
+            let Between {
+                workspace,
+                description,
+            } = &pass.written(self.workspace, cluster)?;
+            let compiled = &description.compiled[0];
+            let rollout = Rollout {
+                images: self.images,
+                pass,
+                workspace,
+                description,
+                compiled,
+                plan: &compiled.plans[arguments.on.name()],
+                root: workspace.generated.parent().unwrap_or(self.root),
+            };
+            pass.begins()?;
+            work(&rollout, &agreed)?;
+        }
+        last.begins()?;
+        work(
+            &Rollout {
+                pass: last,
+                ..*self
+            },
+            &agreed,
+        )?;
+        encryption::forget(self.workspace, cluster)
+    }
+}
