@@ -154,18 +154,6 @@ impl Value {
         }
     }
 
-    /// The path of the file with the authorities by which the reader verifies an endpoint. It is empty if there is no such file, as
-    /// without TLS.
-    pub fn authority(endpoint: EndpointRef) -> Self {
-        Self::new([Part::Transport {
-            endpoint,
-            plain: "",
-            encrypted: "",
-            verified: "",
-            authorities: "",
-        }])
-    }
-
     /// Marks the value as optional: its reader keeps working when the endpoint in it is down. Use it as in
     /// `.env("REDIS_URL", redis.url().optional())` for an application that is slower without its cache, but still
     /// serves.

@@ -7,12 +7,9 @@ use crate::plan::checked;
 
 /// The data of these servers, which hold at most so much together.
 pub(in crate::product) fn data(size: Size, servers: EndpointRef, state: Encryption) -> Data {
-    let authority = state.is_used().then(|| {
-        (
-            checked("REDIS_AUTHORITY"),
-            Value::authority(servers.clone()),
-        )
-    });
+    let authority = state
+        .is_used()
+        .then(|| (checked("REDIS_AUTHORITY"), servers.clone().authority()));
     let mut copier = Copier {
         file: "copies.py",
         text: include_str!("copies.py").to_owned(),
