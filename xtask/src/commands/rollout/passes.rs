@@ -2,7 +2,7 @@
 //!
 //! In: what runs on a target. Out: a [`Rollout`] for each pass, with the files of that pass.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::literal::Name;
 use lurus_spec::model::Encryption;
