@@ -70,7 +70,7 @@ now plain "nothing"
 cp tests/rollout/writers.py "$work/"
 "$make" exec node-4 python3 "$work/writers.py" "$work" >"$work/written" &
 writer=$!
-shown=$(captured sleep 10)
+shown=$(captured sleep 12)
 [[ $shown == *REDIS_PASSWORD*row ]] || fail "a capture of plain traffic shows only: $shown"
 
 # The clients of this test are not described, so nobody has told them to speak TLS.
@@ -98,7 +98,7 @@ replace() {
     lurus secrets rotate stores "--$1" --on hosts --yes
     [ -z "$(comm -12 <(echo "$before") <(certificates "$2"))" ] || fail "hosts still have the old $1"
 }
-shown=$(captured eval 'replace certificates tls.crt; replace authority ca.crt; now tls "nothing, encrypted"; sleep 6')
+shown=$(captured eval 'replace certificates tls.crt; replace authority ca.crt; now tls "nothing, encrypted"; sleep 12')
 [ -z "$shown" ] || fail "the network shows in plain text: $shown"
 lurus rollout stores | grep "nothing to do"
 

@@ -29,7 +29,7 @@ HOSTS = ["10.0.9.11", "10.0.9.12", "10.0.9.13"]
 # What a capture of the network is searched for.
 ROW = "a-row-of-ours-"
 # Connections that exist outlive their certificates, so clients make new ones after so many seconds.
-LIFETIME = 5
+LIFETIME = 10
 
 
 def secured(connection, host):

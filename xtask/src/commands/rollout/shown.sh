@@ -68,15 +68,21 @@ loaded() {
     esac
 }
 
-# encrypted STORE COMMAND…: fails if one of the commands still names a client after half a minute. Each names those that speak plain.
+# encrypted STORE COMMAND…: each command names the clients that speak plain. Succeeds once they have named none five times in a row,
+# because clients come and go, and fails if they still name one after half a minute.
 encrypted() {
-    store=$1 end=$(($(date +%s) + 30))
+    store=$1 end=$(($(date +%s) + 30)) rounds=0
     shift
     while true; do
         plain=$(for typed; do (eval "$typed") || exit; done) || return
-        [ -n "$plain" ] || return 0
-        [ "$(date +%s)" -lt "$end" ] || break
-        sleep 2
+        if [ -z "$plain" ]; then
+            rounds=$((rounds + 1))
+            [ "$rounds" -lt 5 ] || return 0
+        else
+            rounds=0
+            [ "$(date +%s)" -lt "$end" ] || break
+        fi
+        sleep 1
     done
     printf '%s would refuse these clients, which speak plain: %s. Let them use TLS, or keep it at `Encryption::Accepted` with `cluster.encryption_of(…)`\n' \
         "$store" "$(printf '%s\n' "$plain" | sed 's/ *$//' | sort -u | paste -s -d ';' - | sed 's/;/; /g')" >&2
