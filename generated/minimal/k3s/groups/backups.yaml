@@ -809,7 +809,8 @@ data:
     messages keeps them, and gets those that it lacks.
 
     Reads NATS_SERVERS (HOST:PORT, joined by commas), NATS_USER, NATS_PASSWORD, and NATS_STREAMS: the names of those without which
-    a copy is not whole, joined by commas. The number at the end is that of the messages that have to come back.
+    a copy is not whole, joined by commas. For TLS also NATS_AUTHORITY, a file. The number at the end is that of the messages
+    that have to come back.
     """
 
     import contextlib
@@ -820,6 +821,7 @@ data:
     import os
     import signal
     import socket
+    import ssl
     import subprocess
     import sys
     import tempfile
@@ -839,7 +841,7 @@ data:
     class Nats:
         """A connection to the first server that answers."""
 
-        def __init__(self, addresses):
+        def __init__(self, addresses, authority=os.environ.get("NATS_AUTHORITY")):
             for address in addresses.split(","):
                 host, port = address.rsplit(":", 1)
                 try:
@@ -852,6 +854,9 @@ data:
             self.socket.settimeout(PATIENCE)
             self.lines = self.socket.makefile("rb")
             self.lines.readline()  # what the server says about itself
+            if authority:
+                self.socket = ssl.create_default_context(cafile=authority).wrap_socket(self.socket, server_hostname=host.strip("[]"))
+                self.lines = self.socket.makefile("rb")
             self.inbox = f"_INBOX.{os.urandom(8).hex()}"
             login = {"user": os.environ["NATS_USER"], "pass": os.environ["NATS_PASSWORD"]}
             options = {"verbose": False, "pedantic": False, "lang": "py", "version": "0", "protocol": 1}
@@ -1056,7 +1061,7 @@ data:
     def connected(process, address, log):
         while True:
             try:
-                return Nats(address)
+                return Nats(address, authority=None)
             except OSError:
                 if process.poll() is not None:
                     with open(log) as file:
@@ -1409,9 +1414,9 @@ data:
 
     With a pattern, such as `session:*`, the keys that match and are missing are restored, and nothing else changes.
 
-    Reads REDIS_SERVERS (HOST:PORT, joined by commas) and REDISCLI_AUTH, the password. The file of a shard is of one moment, but
-    shards are copied one after another. Keys that expire are copied too, but do not belong to the number at the end: by the next count
-    some are gone.
+    Reads REDIS_SERVERS (HOST:PORT, joined by commas) and REDISCLI_AUTH, the password; for TLS also REDIS_AUTHORITY, a file. The file of
+    a shard is of one moment, but shards are copied one after another. Keys that expire are copied too, but do not belong to the
+    number at the end: by the next count some are gone.
     """
 
     import binascii
@@ -1423,6 +1428,7 @@ data:
     import shutil
     import signal
     import socket
+    import ssl
     import subprocess
     import sys
     import tempfile
@@ -1433,6 +1439,7 @@ data:
     LIST = "shards.json"  # the files of the copy, and the slots of each
     COMMANDS = "commands"  # a folder, while a file is restored
     BATCH = 2**20  # bytes of commands that are on their way at once
+    AUTHORITY = os.environ.get("REDIS_AUTHORITY")
 
 
     class Redis:
@@ -1445,6 +1452,8 @@ data:
             else:
                 host, port = address.rsplit(":", 1)
                 self.socket = socket.create_connection((host.strip("[]"), int(port)), timeout=10)
+                if AUTHORITY:
+                    self.socket = ssl.create_default_context(cafile=AUTHORITY).wrap_socket(self.socket, server_hostname=host.strip("[]"))
                 self.socket.settimeout(60)
             self.replies = self.socket.makefile("rb")
             if not address.startswith("/"):
@@ -1547,7 +1556,8 @@ data:
         for file, slots in files.items():
             # A replica, if there is one: the server that is copied needs memory for what changes meanwhile.
             host, port = found[slots][-1].rsplit(":", 1)
-            run("redis-cli", "-h", host.strip("[]"), "-p", port, "--rdb", file)
+            tls = ["--tls", "--cacert", AUTHORITY] if AUTHORITY else []
+            run("redis-cli", *tls, "-h", host.strip("[]"), "-p", port, "--rdb", file)
             # Also compares the checksum. It is the server's program under another name.
             said = run("redis-check-rdb", file, program="redis-server").splitlines()
             about = {line.split(" ", 2)[2]: int(line.split()[1]) for line in said if line.startswith("[info]")}
@@ -2045,7 +2055,7 @@ spec:
         app.kubernetes.io/part-of: backups
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "17435ce0549b2ffa"
+        lurus/config: "3956e321b10e9a15"
     spec:
       serviceAccountName: backups
       automountServiceAccountToken: false

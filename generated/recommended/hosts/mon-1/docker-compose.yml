@@ -101,7 +101,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: mon-1
-      lurus.config: "358277b70f676477"
+      lurus.config: "5a9d284dc7b3fb61"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:

@@ -5,9 +5,9 @@
 
 With a pattern, such as `session:*`, the keys that match and are missing are restored, and nothing else changes.
 
-Reads REDIS_SERVERS (HOST:PORT, joined by commas) and REDISCLI_AUTH, the password. The file of a shard is of one moment, but
-shards are copied one after another. Keys that expire are copied too, but do not belong to the number at the end: by the next count
-some are gone.
+Reads REDIS_SERVERS (HOST:PORT, joined by commas) and REDISCLI_AUTH, the password; for TLS also REDIS_AUTHORITY, a file. The file of
+a shard is of one moment, but shards are copied one after another. Keys that expire are copied too, but do not belong to the
+number at the end: by the next count some are gone.
 """
 
 import binascii
@@ -19,6 +19,7 @@ import os
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -29,6 +30,7 @@ EMPTY = "it has to be empty first, as the chapter `The data of … is lost or wr
 LIST = "shards.json"  # the files of the copy, and the slots of each
 COMMANDS = "commands"  # a folder, while a file is restored
 BATCH = 2**20  # bytes of commands that are on their way at once
+AUTHORITY = os.environ.get("REDIS_AUTHORITY")
 
 
 class Redis:
@@ -41,6 +43,8 @@ class Redis:
         else:
             host, port = address.rsplit(":", 1)
             self.socket = socket.create_connection((host.strip("[]"), int(port)), timeout=10)
+            if AUTHORITY:
+                self.socket = ssl.create_default_context(cafile=AUTHORITY).wrap_socket(self.socket, server_hostname=host.strip("[]"))
             self.socket.settimeout(60)
         self.replies = self.socket.makefile("rb")
         if not address.startswith("/"):
@@ -143,7 +147,8 @@ def copy():
     for file, slots in files.items():
         # A replica, if there is one: the server that is copied needs memory for what changes meanwhile.
         host, port = found[slots][-1].rsplit(":", 1)
-        run("redis-cli", "-h", host.strip("[]"), "-p", port, "--rdb", file)
+        tls = ["--tls", "--cacert", AUTHORITY] if AUTHORITY else []
+        run("redis-cli", *tls, "-h", host.strip("[]"), "-p", port, "--rdb", file)
         # Also compares the checksum. It is the server's program under another name.
         said = run("redis-check-rdb", file, program="redis-server").splitlines()
         about = {line.split(" ", 2)[2]: int(line.split()[1]) for line in said if line.startswith("[info]")}

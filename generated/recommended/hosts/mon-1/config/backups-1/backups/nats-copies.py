@@ -7,7 +7,8 @@ With a pattern, such as `ORDERS` or `KV_*`, only the streams of that name are re
 messages keeps them, and gets those that it lacks.
 
 Reads NATS_SERVERS (HOST:PORT, joined by commas), NATS_USER, NATS_PASSWORD, and NATS_STREAMS: the names of those without which
-a copy is not whole, joined by commas. The number at the end is that of the messages that have to come back.
+a copy is not whole, joined by commas. For TLS also NATS_AUTHORITY, a file. The number at the end is that of the messages
+that have to come back.
 """
 
 import contextlib
@@ -18,6 +19,7 @@ import json
 import os
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -37,7 +39,7 @@ KEPT |= {"allow_msg_ttl": False, "subject_delete_marker_ttl": 0, "allow_msg_sche
 class Nats:
     """A connection to the first server that answers."""
 
-    def __init__(self, addresses):
+    def __init__(self, addresses, authority=os.environ.get("NATS_AUTHORITY")):
         for address in addresses.split(","):
             host, port = address.rsplit(":", 1)
             try:
@@ -50,6 +52,9 @@ class Nats:
         self.socket.settimeout(PATIENCE)
         self.lines = self.socket.makefile("rb")
         self.lines.readline()  # what the server says about itself
+        if authority:
+            self.socket = ssl.create_default_context(cafile=authority).wrap_socket(self.socket, server_hostname=host.strip("[]"))
+            self.lines = self.socket.makefile("rb")
         self.inbox = f"_INBOX.{os.urandom(8).hex()}"
         login = {"user": os.environ["NATS_USER"], "pass": os.environ["NATS_PASSWORD"]}
         options = {"verbose": False, "pedantic": False, "lang": "py", "version": "0", "protocol": 1}
@@ -254,7 +259,7 @@ def room():
 def connected(process, address, log):
     while True:
         try:
-            return Nats(address)
+            return Nats(address, authority=None)
         except OSError:
             if process.poll() is not None:
                 with open(log) as file:
