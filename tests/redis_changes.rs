@@ -84,7 +84,7 @@ fn a_shard_that_waits_for_its_share_is_told_apart_from_one_without_slots() {
         let answers = format!(
             "cluster_state:ok\n{id}\n{id} 10.0.1.11:7001@17001 myself,master - 0 0 1 connected{slots}\n\
              {other} 10.0.1.12:7002@17002 master - 0 0 2 connected 5-16383\n\
-             user default on #00 ~* &* +@all\n{library}settings\n",
+             user default on #00 ~* &* +@all +sync +psync\n{library}settings\n",
             other = "b".repeat(40)
         );
         let script = COMPARE.replace("/etc/redis/", "");
