@@ -25,6 +25,7 @@ impl Component for SecureCache {
         ports.extend(state.is_served().then(|| port("tls", 11212)));
         let servers = Group {
             tls_ports: Vec::from_iter(state.is_served().then(|| "tls".into())),
+            twin_ports: Vec::from_iter((ports.len() == 2).then(|| ["plain".into(), "tls".into()])),
             ..Group::new(name.clone(), place(&self.meta, site, MEMORY, &ports))
         };
         let client = Endpoint::new("client", "memcached", name, "plain", Reach::Each);

@@ -138,9 +138,9 @@ pub struct Group {
     pub peer_ports: Vec<PortName>,
     /// Ports that speak nothing but TLS. Probes and scrapes of these use HTTPS.
     pub tls_ports: Vec<PortName>,
-    /// A plain port and its twin for TLS, while both are open. Whoever may reach one may reach the other, so that clients of the
+    /// Each plain port and its twin for TLS, while both are open. Whoever may reach one may reach the other, so that clients of the
     /// neighbouring state get through.
-    pub twin_ports: Option<[PortName; 2]>,
+    pub twin_ports: Vec<[PortName; 2]>,
     /// Ports that listen for datagrams (UDP) besides connections (TCP).
     pub datagrams: Vec<PortName>,
     /// Ports on which its programs always listen, regardless of their configuration. Clients still connect to the ports
@@ -475,7 +475,7 @@ impl Group {
             quorum: None,
             peer_ports: Vec::new(),
             tls_ports: Vec::new(),
-            twin_ports: None,
+            twin_ports: Vec::new(),
             datagrams: Vec::new(),
             inside: BTreeMap::new(),
             task: false,

@@ -140,7 +140,9 @@ pub(crate) fn flows_of(declarations: &Declarations) -> Vec<Flow> {
         }
     }
     let groups = declarations.values().flat_map(|own| &own.groups);
-    for (group, twins) in groups.filter_map(|group| Some((group, group.twin_ports.as_ref()?))) {
+    for (group, twins) in
+        groups.flat_map(|group| group.twin_ports.iter().map(move |twins| (group, twins)))
+    {
         let arriving = flows
             .iter()
             .filter(|flow| flow.to == group.name && twins.contains(&flow.port));

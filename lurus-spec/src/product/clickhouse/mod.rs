@@ -159,6 +159,13 @@ impl Component for ClickHouse {
         let server = Group {
             ready: Some(probe(used(state).0, "/ping")),
             tls_ports: secure.unwrap_or_default(),
+            twin_ports: match state.is_served() && state.allows_plain() {
+                true => vec![
+                    [HTTP.into(), HTTPS.into()],
+                    [NATIVE.into(), NATIVE_TLS.into()],
+                ],
+                false => Vec::new(),
+            },
             more: More::Never,
             ..Group::new(name.clone(), place(meta, site, MEMORY, &ports))
         };

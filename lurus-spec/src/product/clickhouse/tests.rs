@@ -180,7 +180,15 @@ fn clients_move_to_tls_while_both_kinds_of_ports_are_open() {
             task.contains("--secure") && task.contains("logs-1:9440"),
         ];
         assert_eq!(dials, [state.is_used(); 3], "{state}: {told}");
-        ["<tcp_port>", "<tcp_port_secure>"].map(|port| config.contains(port))
+        let open = ["<tcp_port>", "<tcp_port_secure>"].map(|port| config.contains(port));
+        let flows = plan(&cluster, "hosts").flows;
+        let may = |port: &str| {
+            flows
+                .iter()
+                .any(|flow| flow.from.as_str() == "web" && flow.port == port)
+        };
+        assert_eq!(["native", "native-tls"].map(may), open, "{state}");
+        open
     });
     assert_eq!(
         found,

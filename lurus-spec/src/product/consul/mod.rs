@@ -156,6 +156,8 @@ impl Component for Consul {
             .iter()
             .map(|(name, ..)| PortName::clone(name))
             .collect();
+        let has_both = state.is_served() && state.allows_plain();
+        let twin_ports = Vec::from_iter(has_both.then(|| [HTTP.into(), HTTPS.into()]));
         let of_servers = [&self.ports()[..], &secure].concat();
         let of_all = &[&of_servers[..3], &secure].concat();
         // Gossip has a key of its own in every state.
@@ -175,6 +177,7 @@ impl Component for Consul {
             peer_ports: vec![SERVER.into(), GOSSIP.into()],
             datagrams: vec![GOSSIP.into(), DNS.into()],
             tls_ports: tls_ports.clone(),
+            twin_ports: twin_ports.clone(),
             flushes: true,
             ready: ready.clone(),
             ..Group::new(name.clone(), place(meta, site, MEMORY, &of_servers))
@@ -203,6 +206,7 @@ impl Component for Consul {
                 peer_ports: vec![GOSSIP.into()],
                 datagrams: vec![GOSSIP.into(), DNS.into()],
                 tls_ports,
+                twin_ports,
                 ready,
                 ..Group::new(agents.clone(), self.agent_members(site, of_all))
             });

@@ -22,7 +22,10 @@ pub fn clusters() -> Vec<Cluster> {
 }
 
 /// Adds the programs to a cluster, on the given hosts. `cargo xtask options` lists all components.
-fn system(mut cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Cluster {
+fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Cluster {
+    // Stores speak nothing but TLS. `cargo xtask secrets` makes the certificates.
+    let mut cluster = cluster.encryption(Encryption::Required);
+
     let on = || hosts.iter().copied();
 
     // PostgreSQL on three hosts. If the primary fails, another member takes over.
@@ -42,6 +45,7 @@ fn system(mut cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Clus
             .command(["caddy", "respond", "--listen", ":8000", "It runs."])
             .env("DATABASE_URL", pg.primary().dsn("app"))
             .env("REDIS_URL", cache.url().optional())
+            .env("REDIS_CA_FILE", cache.url().authority())
             .readiness(Check::http("/")),
     );
     cluster.add(

@@ -35,7 +35,7 @@ pub(in crate::product) fn group(state: Encryption, among: Option<&str>, group: G
     let has_both = state.is_served() && state.allows_plain();
     Group {
         tls_ports: ports.map(|port| port.to_owned().into()).collect(),
-        twin_ports: has_both.then(|| [CLIENT.into(), TLS.into()]),
+        twin_ports: Vec::from_iter(has_both.then(|| [CLIENT.into(), TLS.into()])),
         ..group
     }
 }
