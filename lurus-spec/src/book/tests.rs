@@ -423,12 +423,16 @@ fn a_book_in_one_language_leads_to_no_other() {
 
 #[test]
 fn the_book_names_the_state_of_each_store_and_what_stays_plain() {
-    use crate::model::Encryption;
-    use crate::product::consul::Consul;
+    use crate::prelude::{Certificate, Consul, Encryption, Nginx, VirtualHost};
 
     let book = |state| {
         let mut cluster = cluster().encryption(state);
         cluster.add(Consul::new("consul").on(NODES));
+        let web = cluster.add(fixture::Web::new("web").on(NODES));
+        let edge = Nginx::new("edge")
+            .on(NODES)
+            .certificate(Certificate::new("web").covers("a.example.com"));
+        cluster.add(edge.serves(VirtualHost::new("a.example.com").route("/", web.http())));
         cluster.add(Prometheus::new("prometheus").on([NODES[0], NODES[1]]));
         fixture::book(&cluster)
     };
@@ -437,5 +441,6 @@ fn the_book_names_the_state_of_each_store_and_what_stays_plain() {
     assert!(book(Encryption::Offered).contains(peers));
     let required = book(Encryption::Required);
     assert!(required.contains("| consul | `required` |") && !required.contains(peers));
-    assert!(required.contains("| data | prometheus | prometheus | metrics |"));
+    assert!(required.contains("prometheus | metrics |"));
+    assert!(required.contains("| data | edge | web | requests |"));
 }

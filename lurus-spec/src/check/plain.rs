@@ -61,6 +61,8 @@ pub(crate) fn plain<'v>(
             crossing.entry(network).or_default().insert(said);
         }
     };
+    // Without encryption, a cluster keeps the findings that it has accepted.
+    let is_encrypted = site.has_certificates();
     for (component, declaration) in declared {
         for group in &declaration.groups {
             let talks = !group.peer_ports.is_empty() && groups[&group.name].1.len() > 1;
@@ -74,7 +76,12 @@ pub(crate) fn plain<'v>(
             let Some(endpoint) = endpoint_in(declared, &need.endpoint) else {
                 continue;
             };
-            let listens = match fronts.get(&need.endpoint) {
+            // A proxy connects to every member behind it, also if one is on its own host.
+            let mut fronted = declaration.fronts.iter();
+            let is_proxy = is_encrypted
+                && (declaration.edge.is_some()
+                    || fronted.any(|front| front.endpoint == need.endpoint));
+            let listens = match fronts.get(&need.endpoint).filter(|_| !is_proxy) {
                 Some(front) => Some(*front),
                 None => endpoint.group().map(|(group, _)| group),
             };
@@ -84,8 +91,8 @@ pub(crate) fn plain<'v>(
             };
             let crosses = match endpoint.reach {
                 // Clients prefer a member or a balancer on their own host.
-                Reach::Any | Reach::Role => !from.is_subset(at),
-                Reach::Each => from.union(at).count() > 1,
+                Reach::Any | Reach::Role if !is_proxy => !from.is_subset(at),
+                Reach::Any | Reach::Role | Reach::Each => from.union(at).count() > 1,
             };
             let cannot = declaration.speaks == Speaks::Plain;
             let is_plain = endpoint.transport == Transport::Plain
