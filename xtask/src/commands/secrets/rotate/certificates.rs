@@ -264,7 +264,7 @@ impl<'a> Run<'a> {
         self.stage(phase, self.brought(is_trust))?;
         let mut turns = self.turns(phase);
         turns.retain(|turn| !done.contains(turn.member.name.as_str()));
-        let (reloads, mut restarts): (Vec<_>, Vec<_>) =
+        let (reloads, restarts): (Vec<_>, Vec<_>) =
             turns.iter().partition(|turn| turn.reload.is_some());
         let mut through = |turns: &[&Turn<'_>]| {
             done.extend(turns.iter().map(|turn| turn.member.name.to_string()));
@@ -277,15 +277,26 @@ impl<'a> Run<'a> {
             through(own)?;
         }
         let reloaded = Instant::now();
-        for own in restarts.chunk_by_mut(together) {
+        let (mut stores, mut others): (Vec<_>, Vec<_>) = restarts.into_iter().partition(|turn| {
+            let workload = turn.holder.workload;
+            !workload.volumes.is_empty() || workload.leads.is_some()
+        });
+        for own in stores.chunk_by_mut(together) {
             own.sort_by_cached_key(|turn| self.leads(turn));
             for turn in &*own {
                 self.stage(phase, vec![self.told(turn)?])?;
                 through(&[turn])?;
-                if !turn.holder.workload.volumes.is_empty() && !self.has_ended {
-                    self.check(phase, component(turn))?;
+                if !self.has_ended {
+                    self.stage(phase, vec![self.whole(component(turn))])?;
                 }
             }
+        }
+        // Groups without data need not wait for one another: each is without one member at a time.
+        others.sort_by_key(|turn| turn.member.index);
+        for round in others.chunk_by(|one, other| one.member.index == other.member.index) {
+            let steps = round.iter().map(|turn| self.told(turn));
+            self.stage(phase, steps.collect::<Result<_, _>>()?)?;
+            through(round)?;
         }
         if !self.turns(phase).iter().all(|turn| turn.reload.is_none()) {
             let left = NOTICED.saturating_sub(reloaded.elapsed()).as_secs();
@@ -380,10 +391,6 @@ impl<'a> Run<'a> {
         };
         let line = leads(engine.plan, turn.holder.workload, turn.member);
         line.is_some_and(|line| (engine.ask)(&line).is_ok())
-    }
-
-    fn check(&self, phase: Phase, component: &Name) -> Result<(), Failure> {
-        self.stage(phase, vec![self.whole(component)])
     }
 
     /// The component's own check, as the book has it.
