@@ -4,7 +4,7 @@ use crate::component::Cluster;
 use crate::fixture::{
     DATA, NODES, cluster, in_pods, on_one_engine, plan, started, target, with_images,
 };
-use crate::prelude::{Encryption, Etcd};
+use crate::prelude::{Encryption, Redis};
 use crate::product::node_exporter::NodeExporter;
 use crate::targets::{Holder, holders};
 
@@ -41,7 +41,7 @@ fn it_tells_when_the_certificates_of_members_end_on_every_target() {
     let described = |state| {
         let mut cluster = in_pods(cluster()).encryption(state);
         cluster.add(NodeExporter::new("hosts").on(NODES));
-        cluster.add(Etcd::new("etcd").on(NODES));
+        cluster.add(Redis::new("cache").on([NODES[0]]));
         cluster
     };
     for (state, expected) in [(Encryption::Off, 0), (Encryption::Offered, 1)] {
