@@ -49,7 +49,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "e8ae1af6570171d8"
+      lurus.config: "80df212e3af44931"
   redis-2:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -98,7 +98,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "43dc12c50e2b914f"
+      lurus.config: "ce0aa8972dc910ce"
   redis-3:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -147,7 +147,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "7bf1ab701e0b1681"
+      lurus.config: "12742e46fe283c41"
   redis-4:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -196,7 +196,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "b65496bedf71e7fe"
+      lurus.config: "6597693d4b23b8f6"
   redis-5:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -245,7 +245,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "c98304d09ccbcf5b"
+      lurus.config: "3b595f71f4197d5f"
   redis-6:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -294,7 +294,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "670f61ca8bbff7a9"
+      lurus.config: "7b1a421125cd3467"
   redis-exporter-1:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

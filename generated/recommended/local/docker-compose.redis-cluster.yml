@@ -49,7 +49,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-1
-      lurus.config: "7e08eea92c5f9dad"
+      lurus.config: "2e9a7accaded91ea"
   redis-2:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -98,7 +98,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-2
-      lurus.config: "112ff6eef4467d13"
+      lurus.config: "fd7f83e2a3cf604c"
   redis-3:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -147,7 +147,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-3
-      lurus.config: "2e2547afbf0d25da"
+      lurus.config: "65975f0c79c79091"
   redis-4:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -196,7 +196,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-6
-      lurus.config: "382eb65ecf63eedd"
+      lurus.config: "5f3e3d66d7f8e97d"
   redis-5:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -245,7 +245,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-4
-      lurus.config: "643e2553764a262d"
+      lurus.config: "bf0f0e4c30d8569e"
   redis-6:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -294,7 +294,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-5
-      lurus.config: "d2fab4fbef0b86ae"
+      lurus.config: "8f29608b623d1b5f"
   redis-exporter-1:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::component::{Lowering, Reach};
+use crate::component::{Lowering, Reach, is_since};
 use crate::literal::{AbsPath, Duration, HostName, Name, Size};
+use crate::model::Encryption;
 use crate::plan::{
     Ask, Body, ClientAccess, ConfigDir, ConfigFile, Cost, Health, Member, PortName, Probe,
     Resources, Steps, Stop, Symbol, Tls, Volume, Workload, checked,
@@ -207,17 +208,14 @@ fn agent(consul: &Consul, lowering: &Lowering<'_>, role: Role) -> Node {
         .with("disable_update_check", true)
         .with("telemetry", telemetry);
     if state.is_served() {
-        common = common
-            .with("ca_file", Tls::AUTHORITY)
-            .with("cert_file", Tls::CHAIN)
-            .with("key_file", Tls::KEY)
-            .with("verify_outgoing", state.is_used())
-            .with("verify_server_hostname", state.is_used());
+        common = with_tls(
+            common,
+            state,
+            is_since(&lowering.image(&consul.meta), &[1, 12]),
+        );
     }
     if !state.allows_plain() {
-        common = common
-            .with("verify_incoming_rpc", true)
-            .with("addresses", map([("http", "127.0.0.1")]));
+        common = common.with("addresses", map([("http", "127.0.0.1")]));
     }
     let servers = i64::try_from(joins.len()).unwrap_or(i64::MAX);
     match role {
@@ -234,6 +232,31 @@ fn agent(consul: &Consul, lowering: &Lowering<'_>, role: Role) -> Node {
             .with("leave_on_terminate", true)
             .with("skip_leave_on_interrupt", false),
     }
+}
+
+/// The settings of an agent with those for TLS, which have a section of their own from Consul 1.12 on.
+fn with_tls(settings: Node, state: Encryption, has_section: bool) -> Node {
+    let files = |node: Node| {
+        node.with("ca_file", Tls::AUTHORITY)
+            .with("cert_file", Tls::CHAIN)
+            .with("key_file", Tls::KEY)
+            .with("verify_outgoing", state.is_used())
+    };
+    let between_agents = |node: Node, incoming: &'static str| {
+        node.with("verify_server_hostname", state.is_used())
+            .with(incoming, !state.allows_plain())
+    };
+    if !has_section {
+        return between_agents(files(settings), "verify_incoming_rpc");
+    }
+    let section = map([
+        ("defaults", files(Node::empty_map())),
+        (
+            "internal_rpc",
+            between_agents(Node::empty_map(), "verify_incoming"),
+        ),
+    ]);
+    settings.with("tls", section)
 }
 
 /// The complete catalogue: the name of each service, with its members if all of them pass the probe.

@@ -152,7 +152,7 @@ fn agents_verify_one_step_after_all_serve_and_refuse_one_step_later() {
         [
             "cert_file",
             "verify_server_hostname",
-            "verify_incoming_rpc",
+            "verify_incoming",
             "addresses",
         ]
         .iter()

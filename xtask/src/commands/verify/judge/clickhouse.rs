@@ -11,7 +11,7 @@ pub(super) const PROGRAM: Program = Program {
     get: "clickhouse-server",
     checks: Checks::Services(|service| service.mounted("config.xml").map(Subject::File)),
     asks: |setting| {
-        let ports = free_ports(3);
+        let ports = free_ports(5);
         words(&["sh", "-c", LOAD, "sh", &setting.config])
             .chain(words(&[setting.scratch.as_str()]))
             .chain(ports.iter().map(u16::to_string))
@@ -21,12 +21,14 @@ pub(super) const PROGRAM: Program = Program {
     ..PLAIN
 };
 
-/// Arguments: the file, a directory and three ports. The digests of the users' passwords are made up.
+/// Arguments: the file, a directory and five ports. The digests of the users' passwords are made up.
 const LOAD: &str = r#"
 sed -e 's|<listen_host>.*</listen_host>|<listen_host>127.0.0.1</listen_host>|' \
   -e "s|<http_port>.*<|<http_port>$3<|" \
   -e "s|<tcp_port>.*<|<tcp_port>$4<|" \
   -e "s|<port>.*<|<port>$5<|" \
+  -e "s|<https_port>.*<|<https_port>$6<|" \
+  -e "s|<tcp_port_secure>.*<|<tcp_port_secure>$7<|" \
   -e "s|/var/tmp/clickhouse|$2/data|" \
   -e "s|/etc/clickhouse/users.xml|${1%/*}/users.xml|" "$1" >"$2/config.xml"
 CLICKHOUSE_ADMIN_DIGEST=$(printf %064d 1)

@@ -66,7 +66,7 @@
     if ($2 != "default") { differs("user " $2 " of " name[n] " is not described", at(n, "acl deluser " quoted($2))); next }
     passwords = gsub(/ #[0-9a-f]+/, "")
     if (passwords > 1) differs(name[n] " accepts " passwords " passwords: a change of the password has not ended")
-    if (!/ on / || !/ ~\* &\* \+@all$/) differs("user default of " name[n] " has other rights: " $0, at(n, "acl setuser default on allkeys allchannels allcommands"))
+    if (!/ on / || !/ ~\* &\* \+@all( \+[a-z|]+)*$/) differs("user default of " name[n] " has other rights: " $0, at(n, "acl setuser default on allkeys allchannels allcommands"))
     next
   }
   # As `form.sh` marks a shard that joins.
