@@ -92,6 +92,8 @@ fn only_servers_get_a_key() {
         );
     }
     assert_eq!(tls("nginx"), None);
+    let local = read(&required, "minimal/local/docker-compose.pg-ha.yml");
+    assert_eq!(local.matches("haproxy-1 haproxy-2 haproxy-3").count(), 3);
     assert_eq!(
         tls("pg").unwrap().serves.unwrap().fronts,
         [name!("haproxy")]

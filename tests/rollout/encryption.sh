@@ -3,6 +3,7 @@
 # while clients write to every store. No acknowledged write may be lost, and the network may then show no password and no row.
 # With `back`, it also returns to plain. Needs root, Docker, psql, nft and tcpdump.
 set -euo pipefail
+shopt -s inherit_errexit
 cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/hosts.sh
 . tests/rollout/hosts.sh

@@ -102,7 +102,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: node-2
-      lurus.config: "8ce9181fdf97c6e1"
+      lurus.config: "b65a64d5a0b461f5"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:

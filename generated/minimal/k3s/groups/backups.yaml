@@ -832,6 +832,7 @@ data:
     EMPTY = "it has to be empty first, as the chapter `The data of … is lost or wrong` of the book describes"
     BATCH = 500  # messages that are on their way at once
     PATIENCE = 30  # seconds for an answer
+    AUTHORITY = os.environ.get("NATS_AUTHORITY")
 
     # In a trial, nothing may leave a stream before it is counted, and none reserves room for more than it holds.
     KEPT = {"num_replicas": 1, "placement": None, "retention": "limits", "max_age": 0, "max_bytes": -1}
@@ -841,7 +842,7 @@ data:
     class Nats:
         """A connection to the first server that answers."""
 
-        def __init__(self, addresses, authority=os.environ.get("NATS_AUTHORITY")):
+        def __init__(self, addresses, authority=AUTHORITY):
             for address in addresses.split(","):
                 host, port = address.rsplit(":", 1)
                 try:
@@ -2055,7 +2056,7 @@ spec:
         app.kubernetes.io/part-of: backups
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "3956e321b10e9a15"
+        lurus/config: "a78d514e2c0697e8"
     spec:
       serviceAccountName: backups
       automountServiceAccountToken: false

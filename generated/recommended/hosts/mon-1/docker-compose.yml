@@ -101,7 +101,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: mon-1
-      lurus.config: "5a9d284dc7b3fb61"
+      lurus.config: "7c1b300f7ce94950"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:

@@ -150,13 +150,13 @@ fn agents_verify_one_step_after_all_serve_and_refuse_one_step_later() {
             "local/config/consul-1/agent/agent.json",
         );
         [
-            "cert_file",
-            "verify_server_hostname",
-            "verify_incoming",
-            "addresses",
+            "/tls/defaults/cert_file",
+            "/tls/internal_rpc/verify_server_hostname",
+            "/tls/internal_rpc/verify_incoming",
+            "/addresses",
         ]
         .iter()
-        .filter(|key| !matches!(agent[key], Value::Null | Value::Bool(false)))
+        .filter(|key| !matches!(agent.pointer(key), None | Some(Value::Bool(false))))
         .count()
     });
     assert_eq!(steps, [0, 1, 2, 4]);

@@ -11,7 +11,8 @@ pub(super) fn operations(exporter: &NodeExporter, lowering: &Lowering<'_>) -> Ve
     let Some(first) = peers.first() else {
         return Vec::new();
     };
-    let data = json!({"first": first, "cluster": lowering.site.folder, "tls": lowering.site.has_certificates()});
+    let data = json!({"first": first, "target": lowering.target(),
+"cluster": lowering.site.folder, "tls": lowering.site.has_certificates()});
     runbook(
         include_str!("runbook.md.hbs"),
         include_str!("runbook.zh.md.hbs"),

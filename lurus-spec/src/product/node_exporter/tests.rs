@@ -1,11 +1,10 @@
 //! Tests of the node exporter.
 
 use crate::component::Cluster;
-use crate::fixture::{
-    DATA, NODES, cluster, in_pods, on_one_engine, plan, started, target, with_images,
-};
+use crate::fixture::{DATA, NODES, cluster, in_pods, on_one_engine, plan, started, with_images};
 use crate::prelude::{Encryption, Redis};
 use crate::product::node_exporter::NodeExporter;
+use crate::targets::TARGETS;
 use crate::targets::{Holder, holders};
 
 #[test]
@@ -46,11 +45,11 @@ fn it_tells_when_the_certificates_of_members_end_on_every_target() {
     };
     for (state, expected) in [(Encryption::Off, 0), (Encryption::Offered, 1)] {
         let cluster = described(state);
-        let tells = ["local", "k3s", "hosts"].map(|on| {
-            let plan = plan(&cluster, on);
-            usize::from(holders(target(on), &plan).iter().any(Holder::tells))
+        let tells = [0, 1, 2].map(|at| {
+            let plan = plan(&cluster, TARGETS[at].name());
+            usize::from(holders(TARGETS[at], &plan).iter().any(Holder::tells))
         });
         // Hosts read the files themselves.
-        assert_eq!(tells, [expected, expected, 0]);
+        assert_eq!(tells, [0, expected, expected]);
     }
 }

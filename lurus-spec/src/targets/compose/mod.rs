@@ -452,12 +452,22 @@ impl Deployed<'_> {
     fn labels(&self) -> Node {
         let identity = self.plan.identity();
         let component = self.workload.component.as_str();
+        let serves = self.workload.tls.iter().find_map(|tls| tls.serves.as_ref());
         // A rollout reads from it where its steps begin.
-        let state = self.plan.encryption(&self.workload.component);
-        let serves = self.workload.tls.iter().any(|tls| tls.serves.is_some());
+        let state = serves.map(|_| self.plan.encryption(&self.workload.component).as_str());
+        // A certificate has the names of balancers, and only a new container is sure to read another one.
+        let fronts = serves.filter(|_| self.delivery == Delivery::Replaced);
+        let fronts = fronts.iter().flat_map(|serves| &serves.fronts);
+        let fronts = fronts.filter_map(|front| self.plan.workload(front));
+        let fronts = fronts.flat_map(|front| &front.members);
+        let fronts: Vec<&str> = fronts.map(|member| member.name.as_str()).collect();
         map([(identity.label("component"), component)])
             .with(identity.label("host"), Symbol::OwnHost.token())
-            .with_some(identity.label("encryption"), serves.then(|| state.as_str()))
+            .with_some(identity.label("encryption"), state)
+            .with_some(
+                identity.label("behind"),
+                (!fronts.is_empty()).then(|| fronts.join(" ")),
+            )
     }
 }
 

@@ -24,7 +24,7 @@ use crate::component::Rule;
 use crate::file_tree::FileTree;
 use crate::literal::{Cidr, HostName, Name};
 use crate::model::{Identity, Inventory, TargetFeature};
-use crate::plan::{Act, Index, Member, Plan, Platform, Symbol, Tls};
+use crate::plan::{Act, Index, Member, Plan, Platform, Symbol};
 use crate::targets::compose::{self, command};
 use crate::targets::tls::floating;
 use crate::targets::{BookStep, Kept, Names, SecretCopies, Target, each, shell};
@@ -229,11 +229,16 @@ impl Hosts {
         format!("rsync -a --delete \"generated/{folder}/hosts/{host}/\" \"{host}:{cluster}/\"")
     }
 
-    /// The command that replaces only the files for TLS on a host, a key together with its certificate. Folders stay the same ones.
-    pub fn certify(plan: &Plan, host: &str) -> String {
-        let (cluster, folder, tls) = (&plan.cluster, &plan.folder, Tls::FOLDER);
+    /// The command that replaces only one file or folder of a host, once all of it has arrived. Folders stay the same ones, and the host
+    /// needs no more than for a rollout.
+    pub fn put(plan: &Plan, host: &str, path: &str) -> String {
+        let (cluster, folder) = (&plan.cluster, &plan.folder);
+        let new = format!("{}/put", Hosts::rollout_folder(plan));
+        let moved = format!(
+            r#"find . -type f | while read -r file; do mv "$file" "$HOME/{cluster}/$file" || exit; done"#
+        );
         format!(
-            "rsync -a --checksum --delay-updates \"generated/{folder}/hosts/{host}/provided/{tls}/\" \"{host}:{cluster}/provided/{tls}/\""
+            "tar -cf - -C generated/{folder}/hosts/{host} {path} | ssh {host} 'rm -rf {new} && mkdir -p -m 700 {new} && cd {new} && tar -xpf - && {moved}'"
         )
     }
 

@@ -68,16 +68,18 @@ fn during<R>(leading: &(dyn Fn() -> usize + Sync), work: impl FnOnce() -> R) -> 
     thread::scope(|scope| {
         let watcher = scope.spawn(|| {
             let (mut last, mut longest) = (Instant::now(), Duration::ZERO);
-            let mut late = None;
+            let (mut late, mut was_led) = (None, true);
             loop {
                 // Whoever led before the answer had come led at the time of the question.
                 let asked = Instant::now();
                 let is_led = leading() >= usual;
-                if is_led {
-                    last = asked;
-                } else {
+                if !(is_led && was_led) {
                     longest = longest.max(asked.duration_since(last));
                 }
+                if is_led {
+                    last = asked;
+                }
+                was_led = is_led;
                 if is_done.load(Ordering::Relaxed) {
                     let late = late.get_or_insert_with(Instant::now);
                     if is_led || late.elapsed() > LATE {

@@ -1,7 +1,6 @@
-# A host that asks for a password, or does not answer, is not waited for. `rsync` runs `ssh` itself.
+# A host that asks for a password, or does not answer, is not waited for.
 patience="-o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15"
 ssh() { command ssh $patience "$@"; }
-export RSYNC_RSH="${RSYNC_RSH:-ssh $patience}"
 
 # shown SECONDS COMMAND ['COUNT PATTERN' …]: repeats a command until its output has so many lines like each pattern; without any
 # pattern, until it prints nothing.

@@ -324,7 +324,7 @@ impl<'a> Run<'a> {
                 let steps = hosts.map(|host| {
                     step(
                         &format!("{host} gets the files"),
-                        vec![Hosts::certify(plan, host)],
+                        vec![Hosts::put(plan, host, &format!("provided/{}", Tls::FOLDER))],
                     )
                 });
                 steps.collect()

@@ -163,10 +163,7 @@ impl Engine<'_> {
         }
         let host = self.host(member);
         // Nothing else goes to the host: the whole folder could have other changes, or lack the certificates that are there.
-        let secrets = host.map(|host| {
-            let (from, to) = (&plan.folder, &plan.cluster);
-            format!("rsync -a \"generated/{from}/hosts/{host}/.env\" \"{host}:{to}/.env\"")
-        });
+        let secrets = host.map(|host| Hosts::put(plan, host, ".env"));
         let mut lines: Vec<String> = secrets.into_iter().collect();
         let state = match workload.kind {
             Kind::Service => "running",

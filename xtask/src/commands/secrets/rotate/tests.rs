@@ -34,7 +34,7 @@ did() {
     esac
 }
 docker() { did "docker $*"; }
-rsync() { did "rsync $*"; }
+tar() { echo "$*"; }
 ssh() { did "ssh $*"; }
 kubectl() { did "kubectl $*"; }
 sh() { did "sh $*"; }
@@ -490,11 +490,16 @@ fn values_are_in_the_input_and_in_no_line() {
             .iter()
             .any(|line| line.contains(&new) || line.contains(&old))
     );
+    let (put, sent) = &lines[3];
+    assert!(
+        put.starts_with("ssh node-1 ") && put.contains("$HOME/shop/"),
+        "{put}"
+    );
+    assert_eq!(sent, "-cf - -C generated/shop/hosts/node-1 .env");
     assert_eq!(
-        typed[2..5],
+        [typed[2], typed[4]],
         [
             "ssh node-3 docker compose -p lurus-shop exec -T nats-3 sh /etc/nats/route.sh",
-            "rsync -a generated/shop/hosts/node-1/.env node-1:shop/.env",
             "ssh node-1 docker compose -f shop/docker-compose.yml up -d --no-deps nats-1",
         ]
     );

@@ -30,6 +30,7 @@ CHUNK = 128 * 1024
 EMPTY = "it has to be empty first, as the chapter `The data of … is lost or wrong` of the book describes"
 BATCH = 500  # messages that are on their way at once
 PATIENCE = 30  # seconds for an answer
+AUTHORITY = os.environ.get("NATS_AUTHORITY")
 
 # In a trial, nothing may leave a stream before it is counted, and none reserves room for more than it holds.
 KEPT = {"num_replicas": 1, "placement": None, "retention": "limits", "max_age": 0, "max_bytes": -1}
@@ -39,7 +40,7 @@ KEPT |= {"allow_msg_ttl": False, "subject_delete_marker_ttl": 0, "allow_msg_sche
 class Nats:
     """A connection to the first server that answers."""
 
-    def __init__(self, addresses, authority=os.environ.get("NATS_AUTHORITY")):
+    def __init__(self, addresses, authority=AUTHORITY):
         for address in addresses.split(","):
             host, port = address.rsplit(":", 1)
             try:
