@@ -34,7 +34,7 @@ captured() {
     kill "$dump"
     wait "$dump" || true
     [ "$(stat -c %s "$work/capture")" -gt 100000 ] || echo "nothing at all"
-    while IFS== read -r name value; do
+    while IFS='=' read -r name value; do
         if grep -qaF -- "$value" "$work/capture"; then echo "$name"; fi
     done < <(grep -E '^[A-Z_]+=.' "$work/generated/stores/.env"; echo row=a-row-of-ours-)
 }

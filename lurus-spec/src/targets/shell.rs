@@ -16,7 +16,7 @@ pub(super) fn line<T: AsRef<str>>(words: impl IntoIterator<Item = T>) -> String 
     line
 }
 
-/// The words of a line that uses only single quotes and no other shell syntax.
+/// The words of a line. One with more syntax than single quotes is given to a shell.
 pub(super) fn words(line: &str) -> Vec<String> {
     let mut words = Vec::new();
     let (mut word, mut is_quoted) = (String::new(), false);
@@ -24,6 +24,9 @@ pub(super) fn words(line: &str) -> Vec<String> {
         match character {
             '\'' => is_quoted = !is_quoted,
             ' ' if !is_quoted => words.push(std::mem::take(&mut word)),
+            '$' | '&' | '|' | ';' | '<' | '>' | '"' | '\\' if !is_quoted => {
+                return ["sh", "-c", line].map(str::to_owned).to_vec();
+            }
             _ => word.push(character),
         }
     }
@@ -83,6 +86,12 @@ fn is_plain(word: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_line_that_needs_a_shell_gets_one() {
+        assert_eq!(words("sh -c 'a && $b'"), ["sh", "-c", "a && $b"]);
+        assert_eq!(words("cli -p $(port)"), ["sh", "-c", "cli -p $(port)"]);
+    }
 
     #[test]
     fn a_shell_reads_back_the_same_words() {

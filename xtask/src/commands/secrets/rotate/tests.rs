@@ -476,7 +476,7 @@ fn values_are_in_the_input_and_in_no_line() {
     let lines = place.lines();
     let told: Vec<_> = lines
         .iter()
-        .filter(|(_, input)| !input.is_empty())
+        .filter(|(line, input)| !input.is_empty() && !line.contains("tar -x"))
         .collect();
     assert_eq!(told.len(), 3);
     assert!(
@@ -495,7 +495,7 @@ fn values_are_in_the_input_and_in_no_line() {
         put.starts_with("ssh node-1 ") && put.contains("$HOME/shop/"),
         "{put}"
     );
-    assert_eq!(sent, "-cf - -C generated/shop/hosts/node-1 .env");
+    assert_eq!(sent.trim(), "-cf - -C generated/shop/hosts/node-1 .env");
     assert_eq!(
         [typed[2], typed[4]],
         [

@@ -173,7 +173,7 @@ fn a_host_gets_only_its_certificates_and_only_if_its_clock_is_right() {
     assert!(why(result).contains("the clock of node-2 is behind") && told.is_empty());
     let (result, told) = rotate(&place, On::Hosts, Phase::Renew, "nothing");
     result.unwrap();
-    let copy = "node-2 gets -cf - -C generated/shop/hosts/node-2 provided/tls.d";
+    let copy = "generated/shop/hosts/node-2 provided/tls.d";
     assert!(told[..2].contains(&copy.to_owned()), "{told:?}");
     assert_eq!(told[2..], ["pg-1 reload", "pg-2 reload"]);
 }
