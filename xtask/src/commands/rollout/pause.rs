@@ -1,7 +1,7 @@
 //! How long a component has nobody who leads it, which is how long its clients wait for their writes.
 //!
 //! In: lines that succeed for the members that others follow, and the work during which they are asked. Out: the longest time with fewer
-//! such members than before.
+//! such members than before, from one good answer to the next.
 
 use std::collections::BTreeMap;
 use std::collections::BTreeSet;
@@ -13,7 +13,7 @@ use super::steps::Watch;
 use crate::commands::status;
 use crate::remote::each;
 
-/// The time between two questions.
+/// The shortest time between two questions.
 const OFTEN: Duration = Duration::from_millis(500);
 
 /// How long a new member may take to lead after the work is done.
@@ -86,7 +86,8 @@ fn during<R>(leading: &(dyn Fn() -> usize + Sync), work: impl FnOnce() -> R) -> 
                         return longest;
                     }
                 }
-                thread::sleep(OFTEN);
+                // Hosts that answer slowly are busy, and each question starts a program in every member.
+                thread::sleep(OFTEN.max(asked.elapsed() * 2));
             }
         });
         let result = work();
