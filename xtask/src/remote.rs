@@ -52,24 +52,22 @@ pub(crate) fn last_line(text: &str) -> Option<&str> {
 
 #[cfg(test)]
 mod tests {
-    use std::thread;
-    use std::time::{Duration, Instant};
+    use std::sync::Barrier;
 
     use super::*;
 
     #[test]
     fn many_are_asked_at_the_same_time_and_answer_in_order() {
-        let values: Vec<u64> = (0..100).collect();
-        let start = Instant::now();
+        let values: Vec<usize> = (0..AT_ONCE * 3).collect();
+        let together = Barrier::new(AT_ONCE);
         let doubled = each(&values, |value| {
-            thread::sleep(Duration::from_millis(20));
+            together.wait();
             value * 2
         });
         assert_eq!(
             doubled,
             values.iter().map(|value| value * 2).collect::<Vec<_>>()
         );
-        assert!(start.elapsed() < Duration::from_millis(1000));
     }
 
     #[test]

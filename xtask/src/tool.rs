@@ -14,7 +14,7 @@ use serde::Deserialize;
 use crate::outcome::Failure;
 use crate::workspace::Workspace;
 
-pub use crate::commands::e2e::{Arguments, Files, Refusal, Round};
+pub use crate::commands::e2e::{Arguments, Files, Refusal};
 pub use crate::shown::Shown;
 
 /// The end-to-end test, as a program includes it. It returns whether every check passed.

@@ -41,7 +41,7 @@ pub enum MostMembers {
 pub struct Membership {
     /// How each member joins while those before it run.
     pub joins: BTreeMap<Name, Joining>,
-    /// Takes a member off the list. [`Membership::NAME`] in the pattern of its lookup stands for that member.
+    /// Takes a member off the list. [`Membership::NAME`] in the pattern of its lookup, or as a word of its command, stands for that member.
     pub leaves: Order,
 }
 
@@ -65,6 +65,9 @@ impl Membership {
     /// The order that takes this member off the list.
     pub fn leaving(&self, member: &Name) -> Order {
         let mut order = self.leaves.clone();
+        for word in order.command.iter_mut().filter(|word| *word == Self::NAME) {
+            *word = member.to_string();
+        }
         if let Some(lookup) = &mut order.lookup {
             lookup.line = lookup.line.replace(Self::NAME, member.as_str());
         }

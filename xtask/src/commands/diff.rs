@@ -27,7 +27,7 @@ use self::comment::comment;
 use self::effect::{Line, ProjectFiles, Step, effects};
 use self::lost::lost;
 use self::moved::moved;
-use self::objects::Objects;
+pub(super) use self::objects::Objects;
 use self::resized::{Earlier, earlier};
 #[cfg(test)]
 pub(super) use self::rounds::Round;

@@ -12,7 +12,7 @@ use crate::outcome::{Failure, Verdict};
 use crate::workspace::Workspace;
 use crate::{neighbours, tool};
 
-pub use self::files::{Files, Refusal, Round};
+pub use self::files::{Files, Refusal};
 
 /// Start new clusters, kill a member of each kind under load, trigger alerts, and check that no acknowledged write is lost
 #[derive(Debug, Args)]
@@ -31,8 +31,8 @@ leaders, followers, monitoring, and then each layer that a request passes throug
 each loss and its limit. A service whose image is not available here is left out; the output names and counts it.
 
 With --hosts, every host of the cluster has its own network, disk and Docker engine on this machine, and only its own generated
-folder. The test starts the hosts in the order of the book and runs the commands of the book unchanged. It then changes one
-value of the description, as the book says. Finally it cuts off and kills each host as a whole, while clients on the other
+folder. The test starts the cluster as `rollout` does, and runs the checks of the book unchanged. It then rolls out one changed
+value of the description. Finally it cuts off and kills each host as a whole, while clients on the other
 hosts and outside keep working.
 
 With `-- --recovery`, only the stores and their backups are started. Clients write while a table is dropped, a database is
@@ -64,7 +64,7 @@ pub struct Arguments {
     )]
     pub hosts: Option<Option<Utf8PathBuf>>,
     /// Start the hosts with the files of this folder, the `generated/` of an older commit, and upgrade them to today's files
-    /// as `cargo xtask diff` says
+    /// as `cargo xtask rollout` does
     #[arg(long, value_name = "GENERATED", requires = "hosts")]
     pub from: Option<Utf8PathBuf>,
     /// Start only these components on the hosts, for example `etcd,pg,redis`; include the components that they need

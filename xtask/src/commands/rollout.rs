@@ -27,18 +27,20 @@ use camino::{Utf8Path, Utf8PathBuf};
 use clap::Args;
 use fs_err as fs;
 use lurus_spec::Compiled;
+use lurus_spec::component::Cluster;
 use lurus_spec::plan::{Plan, Platform as _};
-use lurus_spec::targets::hosts::Hosts;
+use lurus_spec::targets::hosts::{Hosts, quoted};
 use tempfile::TempDir;
 
+use self::carry_out::{FUNCTIONS, Shell};
 use self::encryption::Pass;
 use self::pause::Pauses;
 use self::problems::problems;
 use self::steps::{Places, Stage};
 use self::there::There;
 use super::images::Kept;
+use super::local;
 use super::secrets::{self, Absent};
-use super::{local, status};
 use crate::commit::uncommitted;
 use crate::description::{self, Description, Warnings};
 use crate::outcome::{Failure, Verdict};
@@ -93,13 +95,10 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let on_hosts = [
         ("--images", arguments.images.is_some()),
         ("--unlock", arguments.unlock),
-        (
-            "--plan",
-            arguments.plan.is_some() && arguments.on == On::Local,
-        ),
+        ("--plan", arguments.plan.is_some()),
     ];
     let unused = on_hosts.into_iter().find(|(_, is_said)| *is_said);
-    if let (Some((option, _)), On::Local | On::K3s) = (unused, arguments.on) {
+    if let (Some((option, _)), On::Local) = (unused, arguments.on) {
         return Err(Failure::Usage(format!(
             "`{option}` does nothing on {}: leave it out",
             arguments.on.name()
@@ -143,6 +142,8 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         let rollout = Rollout {
             images: &images.transpose()?.unwrap_or_default(),
             pass: &Pass::default(),
+            first: FUNCTIONS,
+            narrow: &|_| (),
             workspace,
             description: &description,
             compiled,
@@ -152,6 +153,44 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         rollout.run(arguments)?;
     }
     Ok(Verdict::Fine)
+}
+
+/// The same for the hosts of the end-to-end test, whose `ssh` is in `tools`.
+pub(super) fn on_trial(
+    workspace: &Workspace,
+    cluster: &Cluster,
+    tools: &Utf8Path,
+    narrow: &(dyn Fn(&mut Plan) + Sync),
+) -> Result<(), Failure> {
+    let name = cluster.name.value.as_str();
+    let clusters = std::slice::from_ref(cluster);
+    let description = description::of(workspace, clusters, Some(name), Warnings::Hidden)?;
+    let compiled = &description.compiled[0];
+    let mut plan = compiled.plans[Hosts.name()].clone();
+    narrow(&mut plan);
+    let rollout = Rollout {
+        images: &Kept::default(),
+        pass: &Pass::default(),
+        first: &format!(
+            "export PATH={}:$PATH\n{FUNCTIONS}",
+            quoted(&[tools.as_str()])
+        ),
+        narrow,
+        workspace,
+        description: &description,
+        compiled,
+        plan: &plan,
+        root: workspace.generated.parent().unwrap_or(&workspace.root),
+    };
+    rollout.run(&Arguments {
+        cluster: name.to_owned(),
+        on: On::Hosts,
+        plan: None,
+        images: None,
+        yes: true,
+        anyway: false,
+        unlock: false,
+    })
 }
 
 /// Refuses files that nobody else can see: whoever rolls out next would take them back.
@@ -224,6 +263,10 @@ struct Rollout<'a> {
     images: &'a Kept,
     /// The step of encryption that it takes.
     pass: &'a Pass,
+    /// What each shell reads first.
+    first: &'a str,
+    /// Takes out of a plan what a test does without.
+    narrow: &'a (dyn Fn(&mut Plan) + Sync),
     workspace: &'a Workspace,
     description: &'a Description,
     compiled: &'a Compiled,
@@ -248,6 +291,16 @@ impl Rollout<'_> {
         let mut stages =
             self.stages(&places, &comparison, arguments.anyway || is_only_encryption)?;
         stages.extend(self.left(hosts));
+        self.carry_out(arguments, hosts, &stages)
+    }
+
+    /// Carries out stages if the operator agrees, while nobody else does.
+    fn carry_out(
+        &self,
+        arguments: &Arguments,
+        hosts: &BTreeMap<String, There>,
+        stages: &[Stage],
+    ) -> Result<(), Failure> {
         let cluster = self.compiled.name.as_str();
         if stages.is_empty() {
             return print(&format!(
@@ -255,16 +308,16 @@ impl Rollout<'_> {
                 count(hosts.len(), "host")
             ));
         }
-        agreed(cluster, &stages, arguments, || {
+        agreed(cluster, stages, arguments, || {
             self.lock(hosts)?;
-            let done = carry_out::carry_out(self.root, &stages);
+            let done = self.shell().all(stages);
             self.unlock(hosts.keys().map(String::as_str))?;
             done
         })
     }
 
     /// Asks all hosts at the same time. Fails with the names of all that do not answer. The folder has the copies of their files.
-    fn ask(&self) -> Result<(TempDir, BTreeMap<String, There>), Failure> {
+    fn ask(&self, on: On) -> Result<(TempDir, BTreeMap<String, There>), Failure> {
         let folder = tempfile::tempdir()?;
         let copies = &Utf8PathBuf::try_from(folder.path().to_owned())?;
         let members = self.plan.members().map(|(_, member)| member.host.as_str());
@@ -274,9 +327,10 @@ impl Rollout<'_> {
         let names: Vec<&str> = names.into_iter().collect();
         let look = copies.join("look.sh");
         fs::write(&look, include_str!("rollout/look.sh"))?;
-        let ask = |line: &str, input: Option<&Utf8Path>| status::ask(line, input, &BTreeSet::new());
-        let answers = each(&names, |host| {
-            There::ask(self.plan, host, copies, &look, &ask)
+        let shell = self.shell();
+        let answers = each(&names, |host| match on {
+            On::K3s => There::look(self.plan, host, &look, &shell),
+            On::Hosts | On::Local => There::ask(self.plan, host, copies, &look, &shell),
         });
         let mut hosts = BTreeMap::new();
         let mut silent = Vec::new();
@@ -321,6 +375,13 @@ impl Rollout<'_> {
             )
         }));
         refuse(found)
+    }
+
+    fn shell(&self) -> Shell<'_> {
+        Shell {
+            folder: self.root,
+            first: self.first.to_owned(),
+        }
     }
 
     /// The generated folder of a host.

@@ -33,6 +33,7 @@ use crate::terminal::{ERROR, GOOD, WARNING, count, print};
 use crate::workspace::Workspace;
 
 pub(super) use self::ask::ask;
+pub(super) use self::kubernetes::survey::{Survey, survey};
 
 /// Compare a running cluster with its committed files
 #[derive(Args)]

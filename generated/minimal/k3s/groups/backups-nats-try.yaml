@@ -49,6 +49,8 @@ spec:
             app.kubernetes.io/component: backups
             app.kubernetes.io/part-of: backups
             app.kubernetes.io/managed-by: lurus
+          annotations:
+            lurus/recipe: "0e696ced8b5d42f5"
         spec:
           serviceAccountName: backups-nats-try
           automountServiceAccountToken: false

@@ -2057,6 +2057,7 @@ spec:
         app.kubernetes.io/managed-by: lurus
       annotations:
         lurus/config: "a78d514e2c0697e8"
+        lurus/recipe: "0e696ced8b5d42f5"
     spec:
       serviceAccountName: backups
       automountServiceAccountToken: false

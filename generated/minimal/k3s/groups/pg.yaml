@@ -1866,6 +1866,7 @@ spec:
         lurus/scope: minimal-pg
       annotations:
         lurus/config: "8ca5385fa6fccbee"
+        lurus/recipe: "f3d208a94dc64a7c"
     spec:
       serviceAccountName: pg
       automountServiceAccountToken: true

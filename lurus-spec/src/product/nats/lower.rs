@@ -9,8 +9,8 @@ use crate::component::{Lowering, TASK_MEMORY};
 use crate::literal::{Duration, EnvName, Size};
 use crate::model::Encryption;
 use crate::plan::{
-    Body, ClientAccess, ConfigDir, ConfigFile, Cost, Health, Kind, MemberSteps, Resizing,
-    Resources, Stop, Symbol, Text, Volume, Workload, checked,
+    Body, ClientAccess, ConfigDir, ConfigFile, Cost, Health, Kind, MemberSteps, Membership, Order,
+    Resizing, Resources, Stop, Symbol, Text, Volume, Workload, checked,
 };
 use crate::product::nats::{CLIENT, MONITOR, Nats, ROUTE, Retention, Stream, tls};
 use crate::product::probe;
@@ -231,6 +231,7 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
                 most: None,
             },
         }),
+        membership: membership(nats, lowering),
         ..lowering.workload(
             &nats.meta,
             name,
@@ -245,6 +246,19 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
             },
         )
     }
+}
+
+/// New servers join by themselves. The first one takes out those that leave: it never does so itself.
+fn membership(nats: &Nats, lowering: &Lowering<'_>) -> Option<Membership> {
+    let peers = lowering.peers(&nats.meta.name.value, CLIENT);
+    // One line, as a plan shows it. It is no file of the member, which may still have those of an older release.
+    let script = include_str!("leave.sh").lines().map(str::trim);
+    let script: Vec<&str> = script.filter(|line| !line.starts_with('#')).collect();
+    let command = ["sh", "-c", &script.join(" "), Membership::NAME];
+    Some(Membership {
+        joins: BTreeMap::new(),
+        leaves: Order::new(&peers.first()?.name, command),
+    })
 }
 
 /// A file that is read when its program starts.

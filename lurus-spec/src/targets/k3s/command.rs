@@ -148,6 +148,21 @@ impl K3s {
         let words = filled(plan, workload, member, workload.leads.as_ref()?);
         command(plan, workload, member, &Act::Run(words))
     }
+
+    /// The command that waits until every pod of a group is as described, and ready.
+    pub fn rolled_out(plan: &Plan, workload: &Workload) -> String {
+        let space = namespace_of(plan.identity(), workload);
+        format!(
+            "kubectl -n {space} rollout status --timeout=15m daemonset,deployment,statefulset -l app.kubernetes.io/name={}",
+            workload.name
+        )
+    }
+
+    /// The command that prints which critical alerts fire; `None` if this member does not watch others.
+    pub fn alarms(plan: &Plan, workload: &Workload, member: &Member) -> Option<String> {
+        let words = filled(plan, workload, member, workload.alarms.as_ref()?);
+        command(plan, workload, member, &Act::Run(words))
+    }
 }
 
 /// These words as the member reads them.

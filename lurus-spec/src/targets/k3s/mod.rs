@@ -21,6 +21,7 @@ mod monitor;
 mod mount;
 mod name;
 mod network;
+mod node;
 mod pod;
 mod probe;
 mod read;
@@ -46,6 +47,7 @@ use crate::targets::hosts::Hosts;
 use crate::targets::{BookStep, Kept, Names, SecretCopies, Target};
 use crate::words::Words;
 
+pub use node::Node;
 pub use read::{Objects, objects};
 pub use state::{Given, listed, versions};
 

@@ -83,8 +83,12 @@ impl<'a> Template<'a> {
         let labels = marks.fold(labels, |labels, (key, mark)| labels.with(key, mark));
         // A changed file changes the template, and a changed template recreates the pods, one after the other.
         let digest = (!self.data.is_empty()).then(|| self.digest());
-        let digest = digest.map(|digest| map([(identity.mark("config"), digest)]));
-        let metadata = map([("labels", labels)]).with_some("annotations", digest);
+        // So does another recipe, whose image keeps its name.
+        let recipe = self.workload.build.as_ref();
+        let recipe = recipe.map(|build| short_digest(&build.recipe));
+        let digests = [("config", digest), ("recipe", recipe)].into_iter();
+        let digests = digests.filter_map(|(name, digest)| Some((identity.mark(name), digest?)));
+        let metadata = map([("labels", labels)]).with_filled("annotations", map(digests));
         map([("metadata", metadata), ("spec", self.spec())])
     }
 
@@ -96,7 +100,7 @@ impl<'a> Template<'a> {
             all += text;
             all.push('\n');
         }
-        digest(all.as_bytes())[..16].to_owned()
+        short_digest(&all)
     }
 
     fn spec(&self) -> Node {
@@ -379,4 +383,8 @@ pub(super) fn whole_seconds(duration: Duration) -> Node {
 /// A size as Kubernetes reads it.
 pub(super) fn bytes(size: Size) -> String {
     sized(size, ["Gi", "Mi", "Ki", ""])
+}
+
+fn short_digest(text: &str) -> String {
+    digest(text.as_bytes())[..16].to_owned()
 }

@@ -3,36 +3,30 @@
 //! In: a plan, and the files of the bootstrap by their paths. Out: steps for the book, in order, each with a text and a
 //! command.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use crate::literal::{HostName, Name};
-use crate::model::Host;
-use crate::plan::{Kind, Plan, ProcedureKind, Schedule, UTC};
+use crate::literal::Name;
+use crate::plan::{Kind, Plan, ProcedureKind};
 use crate::targets::holders;
-use crate::targets::k3s::K3s;
 use crate::targets::k3s::address::{host_namespace, namespace};
-use crate::targets::k3s::bootstrap::{Nodes, Release, TOKEN};
+use crate::targets::k3s::bootstrap::Nodes;
 use crate::targets::k3s::pod::{SECRETS, certificate};
-use crate::targets::k3s::recipe::recipes;
 use crate::targets::k3s::tls::creation;
-use crate::targets::k3s::{edge, storage};
-use crate::targets::{BookStep, packet_filter, shell};
+use crate::targets::k3s::{K3s, Node, edge};
+use crate::targets::{BookStep, shell};
 
 /// The steps of an operator, from empty hosts to a running system.
 pub(super) fn start(plan: &Plan) -> Vec<BookStep> {
-    let (Some(nodes), Some(Release(release))) = (Nodes::of(plan), Release::of(plan)) else {
+    let all = K3s::nodes(plan);
+    let (Some(nodes), Some((first, others))) = (Nodes::of(plan), all.split_first()) else {
         return Vec::new();
     };
     let folder = format!("generated/{}/k3s", plan.folder);
     let space = namespace(plan.identity());
-    let names = |nodes: &mut dyn Iterator<Item = &Host>| {
-        let names: Vec<String> = nodes.map(|host| host.name.to_string()).collect();
-        names.join(" ")
-    };
-    let all = names(&mut nodes.all().map(|(host, _)| host));
-    let unit = packet_filter::unit_path(plan.identity());
-    let install = |role: &str| {
-        format!("curl -sfL https://get.k3s.io | sudo INSTALL_K3S_VERSION={release} sh -s - {role}")
+    let set_up = |node: &Node| {
+        let mut lines = K3s::settings(plan, node);
+        lines.push(K3s::install(plan, node));
+        lines
     };
     let mut steps = vec![
         BookStep::new(
@@ -42,83 +36,42 @@ pub(super) fn start(plan: &Plan) -> Vec<BookStep> {
         ),
         BookStep::rollout(plan, " --on k3s"),
         BookStep::new(
-            "Copy the packet filter to each host. It keeps SSH open. Between hosts it lets in only the ports that K3S \
-             needs; traffic for pods does not pass through it. `nft` is in the package `nftables`, whose unit loads the \
-             file at boot. Disable `ufw` and `firewalld`, because they drop traffic that this filter lets in:",
-            "把数据包过滤规则分发到各主机，SSH 会保持开放。主机之间只放行 K3S 所需的端口；发往 Pod 的流量不经过它。`nft` 来自软件包 \
-             `nftables`，其 systemd 单元会在启动时加载该文件。`ufw` 和 `firewalld` 会丢弃此处放行的流量，请停用它们：",
-            format!(
-                "for host in {all}; do\n  \
-                   ssh \"$host\" 'sudo tee /etc/nftables.conf > /dev/null' < \"{folder}/bootstrap/$host/etc/nftables.conf\"\n  \
-                   ssh \"$host\" 'sudo install -D -m 0644 /dev/stdin /{unit}' < \"{folder}/bootstrap/$host/{unit}\"\n  \
-                   ssh \"$host\" 'sudo nft -c -f /etc/nftables.conf && sudo nft -f /etc/nftables.conf && sudo systemctl daemon-reload && sudo systemctl enable nftables'\n\
-                 done"
-            ),
+            "Copy the packet filter to each host. It keeps SSH open; to be sure of that, it takes itself back after a minute \
+             unless the last line confirms it. Between hosts it lets in only the ports that K3S needs; traffic for pods does \
+             not pass through it. Disable `ufw` and `firewalld`, because they drop traffic that this filter lets in:",
+            "把数据包过滤规则分发到各主机，SSH 会保持开放；为保险起见，若一分钟内没有最后一行命令的确认，规则会自动撤回。主机之间只放行 K3S \
+             所需的端口；发往 Pod 的流量不经过它。`ufw` 和 `firewalld` 会丢弃此处放行的流量，请停用它们：",
+            each(&all, |node| K3s::filter(plan, node)),
         ),
         BookStep::new(
-            "Copy to each host its configuration and the token that hosts use to join. The token is created once. Keep it \
-             like a password: servers that have started with one token refuse another. If a host's default route is on \
-             another network than its `node-ip`, also set `flannel-iface`, in a separate file in \
-             `/etc/rancher/k3s/config.yaml.d`:",
-            "把配置和主机加入集群所用的令牌分发到各主机。令牌只生成一次，须像密码一样保管：已用某个令牌启动的 server 不接受其他令牌。默认路由与 `node-ip` 不在同一网络的主机，还需在 `/etc/rancher/k3s/config.yaml.d` 下\
-             单独的文件中写明 `flannel-iface`：",
+            "Create the token that hosts use to join, start the first server, and copy its credentials for Kubernetes. Keep \
+             the token like a password. If a host's default route is on another network than its `node-ip`, first set \
+             `flannel-iface`, in a separate file in `/etc/rancher/k3s/config.yaml.d`. If this server is lost, replace its \
+             address in `kubeconfig` with the address of another server. Do the same in the `server` setting of a host that \
+             then joins for the first time. Hosts that have already joined know all servers:",
+            "生成主机加入集群所用的令牌，启动第一台 server，并取得访问 Kubernetes 的凭据。令牌须像密码一样保管。默认路由与 `node-ip` \
+             不在同一网络的主机，须先在 `/etc/rancher/k3s/config.yaml.d` 下单独的文件中写明 `flannel-iface`。若该 server 失联，只需把 \
+             `kubeconfig` 中的地址，以及此时首次加入的主机配置中 `server` 的地址，换成另一台 server 的地址。已加入的主机知道所有 server：",
             format!(
-                "test -s token || (umask 077; openssl rand -hex 32 > token)\n\
-                 for host in {all}; do\n  \
-                   ssh \"$host\" sudo mkdir -p /etc/rancher/k3s\n  \
-                   ssh \"$host\" 'sudo tee /etc/rancher/k3s/config.yaml > /dev/null' < \"{folder}/bootstrap/$host/etc/rancher/k3s/config.yaml\"\n  \
-                   ssh \"$host\" 'sudo install -m 0600 /dev/stdin {TOKEN}' < token\n\
-                 done"
+                "{}\n{}\n{}\nexport KUBECONFIG=\"$PWD/kubeconfig\"",
+                K3s::token(first),
+                set_up(first).join("\n"),
+                K3s::credentials(first)
             ),
         ),
     ];
-    let servers = names(&mut nodes.servers.iter().map(|(host, _)| *host));
-    steps.extend(time_zones(plan, &servers));
-    steps.extend(applied(plan, &folder, &servers));
-    if let Some(((first, address), others)) = nodes.servers.split_first() {
+    let roles = others.chunk_by(|one, next| one.is_server == next.is_server);
+    let joins = roles.map(|own| each(own, |node| [set_up(node), K3s::joined(node)].concat()));
+    let joins: Vec<String> = joins.collect();
+    if !joins.is_empty() {
         steps.push(BookStep::new(
-            "Start the first server, which creates the cluster, and copy its credentials for Kubernetes. Later, every \
-             server gives the same answers. If this server is lost, replace its address in `kubeconfig` with the address \
-             of another server. Do the same in the `server` setting of a host that then joins for the first time. Hosts \
-             that have already joined know all servers:",
-            "启动第一台 server（由它初始化集群），并取得访问 Kubernetes 的凭据。此后任一 server 的应答都相同：若该 server 失联，只需把 \
-             `kubeconfig` 中的地址，以及此时首次加入的主机配置中 `server` 的地址，换成另一台 server 的地址。已加入的主机知道所有 server：",
-            format!(
-                "ssh {} '{}'\n\
-                 (umask 077; ssh {} sudo cat /etc/rancher/k3s/k3s.yaml | sed 's/127.0.0.1/{address}/' > kubeconfig)\n\
-                 export KUBECONFIG=\"$PWD/kubeconfig\"",
-                first.name,
-                install("server"),
-                first.name,
-            ),
-        ));
-        let others = names(&mut others.iter().map(|(host, _)| *host));
-        if !others.is_empty() {
-            steps.push(BookStep::new(
-                "Start the other servers, one at a time:",
-                "逐台启动其余 server：",
-                format!(
-                    "for host in {others}; do\n  \
-                       ssh \"$host\" '{}'\n  \
-                       kubectl wait --for=create --timeout=5m \"node/$host\"\n  \
-                       kubectl wait --for=condition=Ready --timeout=5m \"node/$host\"\n\
-                     done",
-                    install("server"),
-                ),
-            ));
-        }
-    }
-    let agents = names(&mut nodes.agents.iter().map(|(host, _)| *host));
-    if !agents.is_empty() {
-        let install_agent = install("agent");
-        steps.push(BookStep::new(
-            "Start the agents:",
-            "启动 agent：",
-            format!("for host in {agents}; do\n  ssh \"$host\" '{install_agent}'\ndone"),
+            "Start the other hosts, one at a time:",
+            "逐台启动其余主机：",
+            joins.join("\n"),
         ));
     }
     steps.push(whole(&nodes));
-    steps.extend(images(plan, &folder, &all));
+    steps.extend(images(plan, &all));
     steps.extend(folders(plan, &folder));
     let (english, chinese) = if provided(plan).is_empty() {
         (
@@ -197,44 +150,16 @@ fn whole(nodes: &Nodes<'_>) -> BookStep {
     BookStep::new(english, chinese, "kubectl get nodes")
 }
 
-/// Without the time zone of a schedule, Kubernetes refuses the task.
-fn time_zones(plan: &Plan, servers: &str) -> Option<BookStep> {
-    let schedules = plan.workloads.iter().filter_map(|group| match &group.kind {
-        Kind::Scheduled(runs) => Some(&runs.schedule),
-        Kind::Service | Kind::Task { .. } => None,
+/// A loop that runs lines for each of these hosts, which have the same role.
+fn each(nodes: &[Node], lines: impl Fn(&Node) -> Vec<String>) -> String {
+    let names: Vec<&str> = nodes.iter().map(|node| node.host.as_str()).collect();
+    let any = nodes.first().map(|first| Node {
+        host: "$host".to_owned(),
+        ..first.clone()
     });
-    let mut zones = schedules.map(Schedule::zone).filter(|zone| *zone != UTC);
-    let zone = zones.next()?;
-    Some(BookStep::new(
-        "Schedules name time zones, which K3S reads from the system of its servers. Install them where they are missing:",
-        "定时任务使用了时区，K3S 从 server 的系统中读取时区数据；缺少时请安装：",
-        format!(
-            "for host in {servers}; do\n  \
-               ssh \"$host\" 'test -e /usr/share/zoneinfo/{zone} || sudo apt-get install -y tzdata'\n\
-             done"
-        ),
-    ))
-}
-
-/// The settings for parts of K3S must be on its servers before they start.
-fn applied(plan: &Plan, folder: &str, servers: &str) -> Option<BookStep> {
-    let settings = edge::settings(plan);
-    let paths = settings.iter().map(|(path, _)| path.as_str());
-    let lines: Vec<String> = paths
-        .map(|path| {
-            format!(
-                "  ssh \"$host\" 'sudo install -D -m 0600 /dev/stdin /{path}' < \"{folder}/bootstrap/$host/{path}\""
-            )
-        })
-        .collect();
-    (!lines.is_empty()).then(|| {
-        BookStep::new(
-            "Copy the settings of the edge to each server. The edge is a part of K3S, which reads these settings when it \
-             starts and whenever they change:",
-            "把入口网关的设置分发到各台 server；入口网关由 K3S 自带，启动时以及文件变更后会自动读取这些设置：",
-            format!("for host in {servers}; do\n{}\ndone", lines.join("\n")),
-        )
-    })
+    let lines: Vec<String> = any.iter().flat_map(lines).collect();
+    let (names, lines) = (names.join(" "), lines.join("\n  "));
+    format!("for host in {names}; do\n  {lines}\ndone")
 }
 
 /// How to check the edge from outside, one name at a time.
@@ -271,18 +196,12 @@ fn reached(plan: &Plan, nodes: &Nodes<'_>) -> Option<BookStep> {
 }
 
 /// Builds the images that are in no registry, and copies them to every host.
-fn images(plan: &Plan, folder: &str, hosts: &str) -> Option<BookStep> {
-    let lines: Vec<String> = recipes(plan)
-        .iter()
-        .map(|recipe| {
-            let image = recipe.image;
-            format!(
-                "docker build -t {image} {folder}/{}\n\
-                 for host in {hosts}; do docker save {image} | ssh \"$host\" sudo k3s ctr images import -; done",
-                recipe.folder(plan)
-            )
-        })
-        .collect();
+fn images(plan: &Plan, nodes: &[Node]) -> Option<BookStep> {
+    let lines = K3s::builds(plan).into_iter().map(|(image, build)| {
+        let copy = |node: &Node| vec![format!("docker save {image} | {}", K3s::import(&node.host))];
+        format!("{build}\n{}", each(nodes, copy))
+    });
+    let lines: Vec<String> = lines.collect();
     (!lines.is_empty()).then(|| {
         BookStep::new(
             "Build the images that are in no registry, and copy them to the hosts:",
@@ -294,19 +213,7 @@ fn images(plan: &Plan, folder: &str, hosts: &str) -> Option<BookStep> {
 
 /// Volumes are directories that must exist.
 fn folders(plan: &Plan, folder: &str) -> Option<BookStep> {
-    let mut folders: BTreeMap<&HostName, Vec<String>> = BTreeMap::new();
-    for (_, member, volume) in storage::all(plan) {
-        let of_host = folders.entry(&member.host).or_default();
-        of_host.push(storage::folder(plan, member, volume));
-    }
-    let lines: Vec<String> = folders
-        .into_iter()
-        .map(|(host, folders)| {
-            let words = ["sudo", "mkdir", "-p"].map(str::to_owned);
-            let line = shell::line(words.into_iter().chain(folders));
-            shell::remote(host.as_str(), &line, shell::Terminal::None)
-        })
-        .collect();
+    let lines: Vec<String> = K3s::directories(plan).into_values().collect();
     let (english, chinese) = when_lost(plan, folder);
     (!lines.is_empty()).then(|| {
         BookStep::new(

@@ -464,7 +464,7 @@ fn a_token_is_made_once() {
     let steps = K3s.start(&plan(&servers(), "k3s"));
     let makes = |step: &&BookStep| step.command.contains("openssl rand");
     let command = &steps.iter().find(makes).unwrap().command;
-    assert!(command.starts_with("test -s token || (umask 077; openssl rand -hex 32 > token)\n"));
+    assert!(command.starts_with("test -s token || (umask 077; ssh node-1 'sudo cat "));
 }
 
 #[test]

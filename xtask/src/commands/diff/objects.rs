@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::sync::FileDiff;
 use lurus_spec::file_tree::Impact;
-use lurus_spec::plan::Cost;
+use lurus_spec::plan::{Cost, Steps};
 use lurus_spec::targets::k3s::objects;
 use serde_json::Value;
 
@@ -22,7 +22,7 @@ use object::Object;
 
 /// The objects of a file that are added, removed or changed, by kind and name.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Objects {
+pub(in crate::commands) struct Objects {
     changed: BTreeMap<(String, String), Change>,
 }
 
@@ -74,6 +74,37 @@ impl Objects {
             .filter(|(_, change)| change.before != change.after)
             .collect();
         Some(Self { changed })
+    }
+
+    /// The objects of which Kubernetes has said how they are, and how they would be.
+    pub(in crate::commands) fn between(versions: &[[Value; 2]]) -> Self {
+        let changes = versions.iter().cloned().map(|[before, after]| {
+            let text = |part: &Value| part.as_str().unwrap_or_default().to_owned();
+            let key = (text(&after["kind"]), text(&after["metadata"]["name"]));
+            (key, Change { before, after })
+        });
+        Self {
+            changed: changes.collect(),
+        }
+    }
+
+    /// The steps that need a person.
+    pub(in crate::commands) fn by_hand(&self, impact: &Impact) -> Vec<String> {
+        let lines = self.lines(Some(impact)).into_iter();
+        let lines = lines.filter(|line| line.by_hand || line.step == Step::Danger);
+        lines.map(|line| line.text).collect()
+    }
+
+    /// What a program can do about the changed texts, beyond giving members new pods.
+    pub(in crate::commands) fn by_program(&self, impact: &Impact) -> BTreeSet<Steps> {
+        let Texts { whole, keys, .. } = self.texts(impact);
+        let mut all = BTreeSet::new();
+        for cost in whole.into_iter().chain(keys.into_keys()) {
+            if let Cost::Steps(steps) = cost {
+                all.insert(steps);
+            }
+        }
+        all
     }
 
     /// Whether applying the file changes nothing.

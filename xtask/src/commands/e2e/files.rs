@@ -1,9 +1,8 @@
-//! What the end-to-end test needs of the other commands: clusters as they are described, their files with secrets, and the order of a
-//! change.
+//! What the end-to-end test needs of the other commands: clusters as they are described, their files with secrets, and their
+//! rollout.
 //!
 //! The test is in a crate of its own, which only some programs include. It knows no other module of the commands.
 
-use std::collections::BTreeMap;
 use std::error::Error;
 use std::fmt;
 
@@ -15,7 +14,7 @@ use lurus_spec::{Compiled, compile};
 
 use crate::Spec;
 use crate::change::Change;
-use crate::commands::diff::{effect::ProjectFiles, rounds};
+use crate::commands::rollout;
 use crate::commands::secrets::{Absent, keep, provided};
 use crate::description;
 use crate::outcome::Failure;
@@ -29,15 +28,6 @@ pub struct Files(pub(super) Workspace);
 /// Why a test cannot be made.
 #[derive(Debug)]
 pub struct Refusal(pub(super) Failure);
-
-/// A component whose members a change adds or recreates.
-#[derive(Debug)]
-pub struct Round {
-    /// The component.
-    pub component: String,
-    /// The hosts with such members, and the names of these members.
-    pub hosts: Vec<(String, Vec<String>)>,
-}
 
 impl Files {
     /// These clusters, in the repository that this program is started in.
@@ -111,6 +101,20 @@ impl Files {
         filled().map_err(Refusal)
     }
 
+    /// Brings the hosts of a test to the written files of a cluster, as `rollout` does. `tools` has the `ssh` that reaches them, and
+    /// `narrow` takes out of a plan what the test does without.
+    ///
+    /// # Errors
+    /// The rollout is refused, or stops.
+    pub fn roll_out(
+        &self,
+        cluster: &Cluster,
+        tools: &Utf8Path,
+        narrow: &(dyn Fn(&mut Plan) + Sync),
+    ) -> Result<(), Refusal> {
+        rollout::on_trial(&self.0, cluster, tools, narrow).map_err(Refusal)
+    }
+
     /// Creates a folder with a self-signed certificate for these names.
     ///
     /// # Errors
@@ -123,24 +127,6 @@ impl Files {
 fn certify(folder: &Utf8Path, names: &[&str]) -> Result<(), Failure> {
     fs::create_dir_all(folder)?;
     provided::make(folder, names)
-}
-
-impl Round {
-    /// The rounds of a change of hosts, in the order that `diff` prints. `projects` has the old and the new compose file of each host.
-    ///
-    /// # Errors
-    /// A compose file cannot be read.
-    pub fn all(plan: &Plan, projects: &BTreeMap<&str, [&str; 2]>) -> Result<Vec<Self>, Refusal> {
-        let read = |text| ProjectFiles::read(text).map_err(Refusal::machine);
-        let mut both = BTreeMap::new();
-        for (host, [before, after]) in projects {
-            both.insert(*host, (read(before)?, read(after)?));
-        }
-        let both = both.iter().map(|(host, both)| (*host, both)).collect();
-        let rounds = rounds::rounds(plan, &both).into_iter();
-        let rounds = rounds.map(|rounds::Round { component, hosts }| Self { component, hosts });
-        Ok(rounds.collect())
-    }
 }
 
 impl Refusal {

@@ -40,26 +40,30 @@ pub(in crate::commands) struct Secrets<'a> {
     pub(in crate::commands) are_read: bool,
 }
 
-/// Does every step. Stops after the first stage in which one has failed. Returns how long components had nobody who leads.
+/// Does every step in a shell with the usual functions.
 pub(in crate::commands) fn carry_out(
     folder: &Utf8Path,
     stages: &[Stage],
 ) -> Result<Pauses, Failure> {
     let first = FUNCTIONS.to_owned();
-    let (shell, start) = (Shell { folder, first }, Instant::now());
-    let mut pauses = Pauses::default();
-    for (at, stage) in (1..).zip(stages) {
-        let number = format!("{at}/{}", stages.len());
-        let pause = shell.carry_out(start, &number, stage, Secrets::default())?;
-        pauses.note(stage.watch.as_ref(), pause);
-    }
-    Ok(pauses)
+    Shell { folder, first }.all(stages)
 }
 
 /// How long a line may be silent before somebody wonders.
 const SILENT: Duration = Duration::from_secs(20);
 
 impl Shell<'_> {
+    /// Does every step. Stops after the first stage in which one has failed. Returns how long components had nobody who leads.
+    pub(super) fn all(&self, stages: &[Stage]) -> Result<Pauses, Failure> {
+        let (mut pauses, start) = (Pauses::default(), Instant::now());
+        for (at, stage) in (1..).zip(stages) {
+            let number = format!("{at}/{}", stages.len());
+            let pause = self.carry_out(start, &number, stage, Secrets::default())?;
+            pauses.note(stage.watch.as_ref(), pause);
+        }
+        Ok(pauses)
+    }
+
     /// What a line prints, or why it failed. It has to end soon.
     pub(in crate::commands) fn ask(&self, line: &str) -> Result<String, String> {
         let folder = quoted(&["cd", self.folder.as_str()]);
@@ -79,7 +83,7 @@ impl Shell<'_> {
             let (seconds, says) = (start.elapsed().as_secs(), &step.says);
             eprint(&format!("{seconds:>5} s  {number:>7}  {says}\n"));
         }
-        let (reasons, pause) = watching(stage.watch.as_ref(), || {
+        let (reasons, pause) = watching(self, stage.watch.as_ref(), || {
             each(&stage.steps, |step| self.run(step, secrets).err())
         });
         let failures = stage.steps.iter().zip(reasons);

@@ -16,7 +16,6 @@ use super::steps::{Alarms, Known, Places, Stage, stages};
 use super::{Rollout, certificates, membership};
 use crate::commands::diff::danger::dangers;
 use crate::commands::diff::{Deed, Stale, Turn, by_hand, by_program, compose_files, order};
-use crate::commands::status;
 use crate::outcome::Failure;
 use crate::remote::each;
 use crate::sync::Comparison;
@@ -123,7 +122,7 @@ impl Rollout<'_> {
         }
         let before = comparison.before(&format!("{}/{NAME}", self.compiled.name));
         let before = Record::parse(&before.unwrap_or_default());
-        let mut first = membership::leaves(self.plan, &before);
+        let mut first = membership::leaves(&Hosts, self.plan, |group| before.members_of(group));
         first.push(self.pass.orders(&Hosts, self.plan));
         first.retain(|stage| !stage.steps.is_empty());
         let known = Known {
@@ -192,7 +191,7 @@ impl Rollout<'_> {
         let mut lines =
             running.filter_map(|(workload, member)| Hosts::alarms(self.plan, workload, member));
         lines.find_map(|line| {
-            let fires = status::ask(&line, None, &BTreeSet::new()).ok()?;
+            let fires = self.shell().ask(&line).ok()?;
             let known = fires.lines().map(str::to_owned).collect();
             Some(Alarms { line, known })
         })
@@ -226,9 +225,7 @@ impl Rollout<'_> {
             Some((member.name.to_string(), line))
         });
         let asked: Vec<(String, String)> = asked.collect();
-        let leads = each(&asked, |(_, line)| {
-            status::ask(line, None, &BTreeSet::new()).is_ok()
-        });
+        let leads = each(&asked, |(_, line)| self.shell().ask(line).is_ok());
         let leading = asked.into_iter().zip(leads).filter(|(_, leads)| *leads);
         leading.map(|((name, _), _)| name).collect()
     }

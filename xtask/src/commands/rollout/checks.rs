@@ -17,6 +17,22 @@ pub(in crate::commands) fn checks(
     plan: &Plan,
     component: &Name,
 ) -> Vec<String> {
+    lines(target, plan, component, str::to_owned)
+}
+
+/// The same while some members run an older release, which may not tell the number at the end of its row in a table.
+pub(super) fn among_older(target: &dyn Target, plan: &Plan, component: &Name) -> Vec<String> {
+    lines(target, plan, component, |expect| {
+        format!("{expect}\n").replace(" 0 |\n", " … |\n")
+    })
+}
+
+fn lines(
+    target: &dyn Target,
+    plan: &Plan,
+    component: &Name,
+    expected: fn(&str) -> String,
+) -> Vec<String> {
     let index = Index::of(plan);
     let shown = Shown::of(plan);
     let mut own = plan.workloads.iter();
@@ -45,7 +61,7 @@ pub(in crate::commands) fn checks(
         });
         // Some programs do not end their last line.
         let typed: Vec<String> = acts.collect::<Option<_>>()?;
-        Some(shown.line(longest, &typed.join("; echo; "), expect))
+        Some(shown.line(longest, &typed.join("; echo; "), &expected(expect)))
     });
     lines.collect()
 }
@@ -54,13 +70,15 @@ pub(in crate::commands) fn checks(
 mod tests {
     use std::process::Command;
 
+    use lurus_spec::targets::hosts::Hosts;
+
     /// Whether a line of the functions succeeds, and what it prints. `ssh` answers for each host as its file in a folder says.
     fn run(line: &str, hosts: &[(&str, &str)]) -> (bool, String) {
         let folder = tempfile::tempdir().unwrap();
         for (host, answer) in hosts {
             std::fs::write(folder.path().join(host), answer).unwrap();
         }
-        let double = "ssh() { [ \"$1\" != -C ] || shift; case $* in *inspect* | *' ps '*) cat \"$1\" 2>/dev/null ;; *load*) echo \"$1 gets $(cat)\" ;; *save*) echo \"that of $1\" ;; esac; }";
+        let double = "ssh() { [ \"$1\" != -C ] || shift; case $* in *inspect* | *' ps '* | *' list') cat \"$1\" 2>/dev/null ;; *load*) echo \"$1 gets $(cat)\" ;; *save*) echo \"that of $1\" ;; esac; }";
         let script = format!("{}\n{double}\n{line}", include_str!("shown.sh"));
         let output = Command::new("sh")
             .args(["-c", &script])
@@ -101,6 +119,25 @@ mod tests {
         assert!(!is_ready("running", "pg-20:running::0"));
         assert!(is_ready("running|exited", "pg-2:exited::0"));
         assert!(!is_ready("running|exited", "pg-2:exited::1"));
+    }
+
+    #[test]
+    fn an_older_member_need_not_tell_its_lag() {
+        let compiled = lurus_spec::compile(&released::clusters()[0]).unwrap();
+        let (plan, pg) = (&compiled.plans["hosts"], "pg".parse().unwrap());
+        let table = "| pg-1 | a | Leader | running | 1 | |\n| pg-2 | a | Sync Standby | streaming | 1 | unknown |\n| pg-3 | a | Replica | streaming | 1 | 0 |";
+        let is_whole = |lines: Vec<String>| {
+            let line = lines[0].replacen("3600", "0", 1);
+            run(&line, &[("node-1", table)]).0
+        };
+        assert!(is_whole(super::among_older(&Hosts, plan, &pg)));
+        assert!(!is_whole(super::checks(&Hosts, plan, &pg)));
+    }
+
+    #[test]
+    fn a_member_that_stays_unwell_is_left_to_the_engine() {
+        assert!(run("sleep() { :; }; soon 'test -e well || ! touch well'", &[]).0);
+        assert!(!run("sleep() { :; }; soon false", &[]).0);
     }
 
     #[test]

@@ -1,97 +1,139 @@
-//! The rollout of a cluster on K3S: what the book says about its start, and then the check of each component.
+//! The rollout of a cluster on K3S.
 //!
-//! In: a plan. Out: stages. Each line may be repeated, so the first start and every later change are the same ones: hosts that have what
-//! they need are left as they are, and Kubernetes replaces the members that differ.
+//! In: the hosts as they answered. Out: the stages of [`nodes`] and then those of [`pods`], or why nothing may begin. Kubernetes is
+//! asked what the manifests would change, so it does not matter who has applied the older ones.
+
+mod nodes;
+mod pods;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use camino::Utf8Path;
 use lurus_spec::plan::Plan;
-use lurus_spec::targets::Target;
-use lurus_spec::targets::encryption::{self, States};
+use lurus_spec::targets::encryption;
 use lurus_spec::targets::k3s::K3s;
 
+use self::pods::Pods;
 use super::carry_out::Shell;
-use super::checks::checks;
-use super::encryption::Pass;
-use super::steps::{Stage, Step};
+use super::steps::Alarms;
+use super::there::There;
+use super::{Arguments, Rollout, refuse};
+use crate::commands::status::{self, Survey};
 use crate::outcome::Failure;
+use crate::remote::each;
 
-/// Each line is a shell of its own, and the first ones write this file.
-const CREDENTIALS: &str = "[ ! -e kubeconfig ] || export KUBECONFIG=\"$PWD/kubeconfig\"\n";
-
-/// How far the pods are encrypted. Without credentials, K3S is not installed yet.
-pub(super) fn states(root: &Utf8Path, plan: &Plan) -> Result<States, Failure> {
-    if !root.join("kubeconfig").exists() && std::env::var_os("KUBECONFIG").is_none() {
-        return Ok(States::new());
-    }
-    let shell = Shell {
-        folder: root,
-        first: CREDENTIALS.to_owned(),
-    };
-    let answer = shell.ask(&encryption::of_pods(plan)).map_err(|why| {
-        Failure::Machine(format!(
-            "nothing was changed: Kubernetes does not answer: {why}; see `kubectl get nodes`, or delete `kubeconfig` and unset KUBECONFIG if the hosts are fresh"
-        ))
-    })?;
-    Ok(encryption::states(plan, &answer))
-}
-
-pub(super) fn stages(plan: &Plan, pass: &Pass) -> Vec<Stage> {
-    let first = [pass.questions(&K3s, plan), pass.orders(&K3s, plan)].into_iter();
-    let first = first.flat_map(|stage| stage.steps);
-    let first = first.map(|step| (step.says, step.lines));
-    let steps = Target::start(&K3s, plan).into_iter();
-    // What this program does, it has done before.
-    let steps = steps.filter(|step| !step.command.starts_with("cargo xtask "));
-    let steps = steps.map(|step| {
-        let says = step.says.to_string();
-        let first = says.split(['.', ':']).next().unwrap_or_default();
-        (first.to_owned(), vec![format!("set -e\n{}", step.command)])
-    });
-    let order = plan.order.iter().map(|turn| &turn.component);
-    let checks = order.map(|component| {
-        let says = format!("{component} is whole");
-        (says, checks(&K3s, plan, component))
-    });
-    let all = first.chain(steps).chain(checks);
-    let all = all.filter(|(_, lines)| !lines.is_empty());
-    let all = all.map(|(says, lines)| {
-        let lines = lines.into_iter();
-        let lines = lines.map(|line| format!("{CREDENTIALS}{line}"));
-        Stage::of(vec![Step {
-            says,
-            lines: lines.collect(),
-        }])
-    });
-    all.collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use std::process::Command;
-
-    use lurus_spec::plan::Platform as _;
-
-    use super::*;
-
-    #[test]
-    fn hosts_come_first_then_manifests_and_then_each_check() {
-        let mut clusters = released::clusters();
-        clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-        let compiled = lurus_spec::compile(&clusters[0]).unwrap();
-        let stages = stages(&compiled.plans[K3s.name()], &Pass::default());
-        let steps: Vec<&Step> = stages.iter().flat_map(|stage| &stage.steps).collect();
-        let at = |text: &str| {
-            let mut steps = steps.iter();
-            let found = steps.position(|step| step.lines.iter().any(|line| line.contains(text)));
-            found.unwrap_or_else(|| panic!("no step has {text}"))
+impl Rollout<'_> {
+    /// Makes sure that `kubectl` reaches the Kubernetes of these hosts, if they have one. Returns how far its pods are encrypted.
+    pub(super) fn meet_kubernetes(
+        &self,
+        hosts: &BTreeMap<String, There>,
+    ) -> Result<String, Failure> {
+        let nodes = K3s::nodes(self.plan);
+        let Some(server) = nodes::running_server(&nodes, hosts) else {
+            return Ok(String::new());
         };
-        assert!(at("get.k3s.io") < at("kubectl apply -k"));
-        assert!(at("kubectl apply -k") < at("patronictl"));
-        for step in steps {
-            for line in &step.lines {
-                let read = Command::new("sh").args(["-nc", line]).status().unwrap();
-                assert!(read.success(), "{}: {line}", step.says);
-            }
+        if nodes.first() != Some(server) {
+            refuse(vec![format!(
+                "{0} has no K3S, and would create a second cluster beside that of {1}: let it join by hand, with `server: https://{2}:6443` in place of `cluster-init` in its configuration",
+                nodes[0].host, server.host, server.address
+            )])?;
         }
+        let silent = |why: String| {
+            Failure::Machine(format!(
+                "nothing was changed: Kubernetes does not answer: {why}; see `ssh {} sudo k3s kubectl get nodes`",
+                server.host
+            ))
+        };
+        if !self.root.join("kubeconfig").exists() {
+            self.shell()
+                .ask(&K3s::credentials(server))
+                .map_err(silent)?;
+        }
+        let addresses = "kubectl get nodes -o 'jsonpath={.items[*].status.addresses[*].address}'";
+        let addresses = self.shell().ask(addresses).map_err(silent)?;
+        let own = server.address.to_string();
+        if !addresses.split_whitespace().any(|address| address == own) {
+            refuse(vec![format!(
+                "the file `kubeconfig` leads to a Kubernetes without {} at {own}: move the file away if it belongs to another cluster; a server cannot change its address, as `cargo xtask diff` explains",
+                server.host
+            )])?;
+        }
+        let states = self.shell().ask(&encryption::of_pods(self.plan));
+        states.map_err(silent)
     }
+
+    /// Brings hosts and pods to the files of this rollout.
+    pub(super) fn change_pods(
+        &self,
+        arguments: &Arguments,
+        hosts: &BTreeMap<String, There>,
+    ) -> Result<(), Failure> {
+        let shell = self.shell();
+        let ask = |line: &str, _: Option<&Utf8Path>| shell.ask(line);
+        let runs = nodes::running_server(&K3s::nodes(self.plan), hosts).is_some();
+        let generated = &self.workspace.generated;
+        let ask = runs.then_some(&ask as _);
+        let survey = status::survey(generated, self.compiled, self.plan, ask)?;
+        let pods = Pods {
+            compiled: self.compiled,
+            plan: self.plan,
+            survey: &survey,
+            pass: self.pass,
+            leaders: &leaders(self.plan, &survey, &shell),
+            alarms: alarms(self.plan, &survey, &shell).filter(|_| !self.pass.turns_clients()),
+        };
+        let mut found = survey.refused.clone();
+        if !survey.other_values.is_empty() {
+            found.push(format!(
+                "Kubernetes has other values of {}: if they were changed here, `cargo xtask secrets rotate {folder} --on k3s` changes them there; else copy generated/{folder}/.env from the machine that has the secrets of this cluster",
+                survey.other_values.join(", "),
+                folder = self.plan.folder
+            ));
+        }
+        if !arguments.anyway {
+            found.extend(survey.broken.iter().map(|how| {
+                format!("{how}; mend that first, or add `--anyway` if this rollout is the cure")
+            }));
+            let by_hand = pods.by_hand().into_iter().filter(|_| !self.pass.moves());
+            found.extend(by_hand.map(|step| {
+                format!("a person is needed for {step}; add `--anyway` for all other steps")
+            }));
+        }
+        refuse(found)?;
+        let mut stages = vec![self.pass.questions(&K3s, self.plan)];
+        stages.extend(nodes::systems(self.compiled, self.plan, hosts));
+        let changed: Vec<_> = pods.concerned().collect();
+        stages.extend(nodes::images(self.plan, &changed, hosts, self.images));
+        stages.extend(pods.stages());
+        for stage in &mut stages {
+            stage.steps.retain(|step| !step.lines.is_empty());
+        }
+        stages.retain(|stage| !stage.steps.is_empty());
+        self.carry_out(arguments, hosts, &stages)
+    }
+}
+
+/// The members that others follow.
+fn leaders(plan: &Plan, survey: &Survey, shell: &Shell<'_>) -> BTreeSet<String> {
+    let asked = plan.members().filter_map(|(group, member)| {
+        survey.of("Pod", group.name.as_str()).next()?;
+        Some((member.name.to_string(), K3s::leads(plan, group, member)?))
+    });
+    let asked: Vec<(String, String)> = asked.collect();
+    let leading = each(&asked, |(name, line)| {
+        shell.ask(line).ok().map(|_| name.clone())
+    });
+    leading.into_iter().flatten().collect()
+}
+
+/// The alerts that fire now, if a member that watches others answers.
+fn alarms(plan: &Plan, survey: &Survey, shell: &Shell<'_>) -> Option<Alarms> {
+    plan.members().find_map(|(group, member)| {
+        survey.of("Pod", group.name.as_str()).next()?;
+        let line = K3s::alarms(plan, group, member)?;
+        let known = shell.ask(&line).ok()?.lines().map(str::to_owned).collect();
+        Some(Alarms { line, known })
+    })
 }

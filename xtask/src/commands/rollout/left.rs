@@ -10,7 +10,6 @@ use lurus_spec::targets::hosts::quoted;
 use super::Rollout;
 use super::steps::{Stage, Step};
 use super::there::There;
-use crate::commands::status;
 use crate::remote::each;
 
 impl Rollout<'_> {
@@ -33,7 +32,7 @@ impl Rollout<'_> {
         let file = format!("{cluster}/docker-compose.yml");
         let runs = each(&gone, |host| {
             let typed = quoted(&[&format!("test -e {file} && hostname -I")]);
-            let answer = status::ask(&format!("ssh {host} {typed}"), None, &BTreeSet::new());
+            let answer = self.shell().ask(&format!("ssh {host} {typed}"));
             // A host with another name is still one of the cluster.
             answer.is_ok_and(|own| {
                 let mut own = own.split_whitespace();

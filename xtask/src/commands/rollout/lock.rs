@@ -1,6 +1,6 @@
 //! The lock on each host that keeps two people from rolling out at the same time.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use camino::Utf8Path;
 use fs_err as fs;
@@ -8,7 +8,6 @@ use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::there::There;
 use super::{Rollout, refuse};
-use crate::commands::status;
 use crate::outcome::Failure;
 use crate::remote::each;
 use crate::terminal::{WARNING, eprint};
@@ -30,7 +29,7 @@ impl Rollout<'_> {
                 "l={folder}; {again}mkdir -p \"$(dirname \"$l\")\" && mkdir \"$l\" 2>/dev/null && printf '%s\\n' {by} > \"$l/by\" || {{ cat \"$l/by\"; exit 1; }}"
             );
             let line = format!("ssh {host} {}", quoted(&[&typed]));
-            status::ask(&line, None, &BTreeSet::new()).map_err(|why| (host.as_str(), why))
+            self.shell().ask(&line).map_err(|why| (host.as_str(), why))
         });
         let refused = taken.iter().filter_map(|taken| taken.as_ref().err());
         let refused: Vec<String> = refused
@@ -48,11 +47,7 @@ impl Rollout<'_> {
         let folder = format!("{}/lock", Hosts::rollout_folder(self.plan));
         let hosts: Vec<&str> = hosts.collect();
         let freed = each(&hosts, |host| {
-            status::ask(
-                &format!("ssh {host} rm -rf {folder}"),
-                None,
-                &BTreeSet::new(),
-            )
+            self.shell().ask(&format!("ssh {host} rm -rf {folder}"))
         });
         for (host, why) in hosts
             .iter()

@@ -20,4 +20,7 @@ done
 say certificates
 # Until a rollout is done, members may not have read the newer ones.
 ({ cd "$2/before/provided" || cd "$1/provided"; } && find . -name '*.crt' -exec sha256sum {} +) 2>/dev/null
+say k3s; k3s --version 2>/dev/null
+say images; ! command -v k3s >/dev/null || sudo -n k3s ctr images list --quiet </dev/null 2>/dev/null
+say done; ls "$2/done" 2>/dev/null
 say end

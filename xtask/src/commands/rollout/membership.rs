@@ -4,8 +4,7 @@
 
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Act, Member, Plan, Workload};
-use lurus_spec::record::Record;
-use lurus_spec::targets::Target as _;
+use lurus_spec::targets::Target;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::encryption::ordered_line;
@@ -28,16 +27,21 @@ pub(super) fn joins(plan: &Plan, workload: &Workload, member: &Member) -> Option
     ])
 }
 
-/// The stages that take members out of their groups, the last one first, while all of them still run.
-pub(super) fn leaves(plan: &Plan, before: &Record) -> Vec<Stage> {
+/// The stages that take members out of their groups, the last one first, while all of them still run. `before` counts the members
+/// that a group has.
+pub(super) fn leaves(
+    target: &dyn Target,
+    plan: &Plan,
+    before: impl Fn(&Workload) -> usize,
+) -> Vec<Stage> {
     let all = plan.workloads.iter().flat_map(|workload| {
-        let gone = workload.members.len() + 1..=before.members_of(workload);
+        let gone = workload.members.len() + 1..=before(workload);
         gone.rev().filter_map(move |number| {
             let name: Name = format!("{}-{number}", workload.name).parse().ok()?;
             let order = workload.membership.as_ref()?.leaving(&name);
             Some(Stage::of(vec![Step {
                 says: format!("{name} leaves {}", workload.component),
-                lines: vec![ordered_line(&Hosts, plan, &order)],
+                lines: vec![ordered_line(target, plan, &order)],
             }]))
         })
     });

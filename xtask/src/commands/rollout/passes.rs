@@ -10,24 +10,14 @@ use lurus_spec::targets::encryption::states;
 
 use super::encryption::{self, Between, Pass};
 use super::there::There;
-use super::{Arguments, Rollout, agreed, carry_out, kubernetes, must_agree, refuse};
+use super::{Arguments, Rollout, must_agree, refuse};
 use crate::outcome::Failure;
 use crate::target::On;
 use crate::terminal::{GOOD, print};
 
 impl Rollout<'_> {
     pub(super) fn run(&self, arguments: &Arguments) -> Result<(), Failure> {
-        if arguments.on == On::K3s {
-            let running = kubernetes::states(self.root, self.plan)?;
-            let passes = encryption::passes(self.plan, &running, &BTreeMap::new());
-            return self.in_passes(arguments, &passes, |rollout, arguments| {
-                let stages = kubernetes::stages(rollout.plan, rollout.pass);
-                agreed(&arguments.cluster, &stages, arguments, || {
-                    carry_out::carry_out(rollout.root, &stages)
-                })
-            });
-        }
-        let (_copies, hosts) = self.ask()?;
+        let (_copies, hosts) = self.ask(arguments.on)?;
         if arguments.unlock {
             self.unlock(hosts.keys().map(String::as_str))?;
             let by = hosts.values().map(|there| there.lock.as_str());
@@ -38,11 +28,21 @@ impl Rollout<'_> {
             });
         }
         self.judge(&hosts, arguments.anyway)?;
-        let answers = hosts.values().map(|there| there.encryption.as_str());
-        let running = states(self.plan, &answers.collect::<Vec<_>>().join("\n"));
+        let change = |rollout: &Rollout<'_>, arguments: &Arguments, hosts: &_| match arguments.on {
+            On::K3s => rollout.change_pods(arguments, hosts),
+            On::Hosts | On::Local => rollout.change(arguments, hosts),
+        };
+        let answer = match arguments.on {
+            On::K3s => self.meet_kubernetes(&hosts)?,
+            On::Hosts | On::Local => {
+                let answers = hosts.values().map(|there| there.encryption.as_str());
+                answers.collect::<Vec<_>>().join("\n")
+            }
+        };
+        let running = states(self.plan, &answer);
         let mut passes = encryption::passes(self.plan, &running, &self.begun(&hosts));
         let Some(first) = passes.first() else {
-            return self.change(arguments, &hosts);
+            return change(self, arguments, &hosts);
         };
         // Other changes come first and alone, unless a step is under way.
         let is_calm = running.values().all(|states| states.len() == 1);
@@ -50,9 +50,9 @@ impl Rollout<'_> {
             passes.insert(0, first.before());
         }
         self.in_passes(arguments, &passes, |rollout, arguments| {
-            let (_copies, hosts) = rollout.ask()?;
+            let (_copies, hosts) = rollout.ask(arguments.on)?;
             rollout.judge(&hosts, arguments.anyway)?;
-            rollout.change(arguments, &hosts)
+            change(rollout, arguments, &hosts)
         })
     }
 
@@ -99,14 +99,16 @@ impl Rollout<'_> {
                 description,
             } = &pass.written(self.workspace, cluster)?;
             let compiled = &description.compiled[0];
+            let mut plan = compiled.plans[arguments.on.name()].clone();
+            (self.narrow)(&mut plan);
             let rollout = Rollout {
-                images: self.images,
                 pass,
                 workspace,
                 description,
                 compiled,
-                plan: &compiled.plans[arguments.on.name()],
+                plan: &plan,
                 root: workspace.generated.parent().unwrap_or(self.root),
+                ..*self
             };
             pass.begins()?;
             work(&rollout, &agreed)?;

@@ -4,13 +4,12 @@
 //! such members than before, from one good answer to the next.
 
 use std::collections::BTreeMap;
-use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use super::carry_out::Shell;
 use super::steps::Watch;
-use crate::commands::status;
 use crate::remote::each;
 
 /// The shortest time between two questions.
@@ -36,7 +35,7 @@ impl Pauses {
         let pauses = self.0.iter().map(|(component, pause)| {
             let seconds = pause.as_secs_f64();
             match *pause {
-                Duration::ZERO => format!("{component} always had one"),
+                Duration::ZERO => format!("{component} none seen"),
                 _ => format!("{component} {seconds:.1} s"),
             }
         });
@@ -49,14 +48,16 @@ impl Pauses {
 }
 
 /// Does the work, and returns how long fewer members led than before it.
-pub(super) fn watching<R>(watch: Option<&Watch>, work: impl FnOnce() -> R) -> (R, Duration) {
+pub(super) fn watching<R>(
+    shell: &Shell<'_>,
+    watch: Option<&Watch>,
+    work: impl FnOnce() -> R,
+) -> (R, Duration) {
     let Some(watch) = watch else {
         return (work(), Duration::ZERO);
     };
     let leading = || {
-        let answers = each(&watch.lines, |line| {
-            status::ask(line, None, &BTreeSet::new()).is_ok()
-        });
+        let answers = each(&watch.lines, |line| shell.ask(line).is_ok());
         answers.into_iter().filter(|leads| *leads).count()
     };
     during(&leading, work)

@@ -103,7 +103,9 @@ fn others<'t>(there: &'t There, secrets: &str) -> Vec<&'t str> {
 /// Members that run and do not work.
 fn broken(host: &str, there: &There) -> Vec<String> {
     let made = there.made.iter();
-    let running = made.filter(|made| made.container.state != "exited");
+    // An interrupted rollout leaves one that is on its way, and the next one waits for it.
+    let running =
+        made.filter(|made| made.container.state != "exited" && made.container.health != "starting");
     let broken = running.filter_map(|made| {
         let how = made.container.shortfall(ServiceKind::Server)?;
         let name = &made.container.service;

@@ -40,6 +40,15 @@ ready() {
     return 1
 }
 
+# soon COMMAND: succeeds if a member passes its health check within a few seconds. The engine would not run it before ten have passed.
+soon() {
+    for _ in 1 2 3 4 5 6 7 8; do
+        sleep 1
+        if (eval "$1") >/dev/null 2>&1; then return; fi
+    done
+    return 1
+}
+
 # calm COMMAND [ALERT…]: fails if the command names an alert that is not among these. Whoever watches may be away for a moment.
 calm() {
     typed=$1
@@ -124,4 +133,22 @@ once() {
     ssh "$2" "docker ps -q -f $label.project=$1 -f $label.service=$3 -f $label.oneoff=True | xargs -r docker stop" || return
     wait
     return $code
+}
+
+# The credentials that a rollout has copied from K3S come before all others.
+kubectl() {
+    if [ -e kubeconfig ]; then command kubectl --kubeconfig kubeconfig "$@"; else command kubectl "$@"; fi
+}
+
+# replaced NAMESPACE GROUP POD: gives a member of a StatefulSet a new pod unless it has today's, and waits until that is ready.
+replaced() {
+    of_group="-n $1 statefulset/$2" of_pod="-n $1 pod/$3"
+    generation=$(kubectl get $of_group -o 'jsonpath={.metadata.generation}') || return
+    kubectl wait $of_group --timeout=1m "--for=jsonpath={.status.observedGeneration}=$generation" || return
+    today=$(kubectl get $of_group -o 'jsonpath={.status.updateRevision}') || return
+    revision='{.metadata.labels.controller-revision-hash}'
+    has=$(kubectl get $of_pod --ignore-not-found -o "jsonpath=$revision") || return
+    [ "${has:-$today}" = "$today" ] || kubectl delete $of_pod --ignore-not-found --timeout=15m || return
+    state='{.status.conditions[?(@.type=="Ready")].status} {.metadata.deletionTimestamp} {.status.containerStatuses[*].state.waiting.message}'
+    shown 900 "kubectl get $of_pod -o 'jsonpath=$3: $revision $state'" "1 $3: $today True"
 }

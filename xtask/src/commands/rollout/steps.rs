@@ -11,7 +11,7 @@ use lurus_spec::plan::{Kind, Member, Plan, Workload};
 use lurus_spec::record::{NAME, Record};
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
-use super::checks::checks;
+use super::checks::{among_older, checks};
 use super::membership;
 use super::there::There;
 use crate::commands::diff::Deed;
@@ -29,6 +29,10 @@ impl Stage {
     pub(in crate::commands) fn of(steps: Vec<Step>) -> Self {
         Self { steps, watch: None }
     }
+
+    pub(super) fn alone(says: String, lines: Vec<String>) -> Self {
+        Self::of(vec![Step { says, lines }])
+    }
 }
 
 /// Lines that succeed for the members that others follow.
@@ -43,6 +47,15 @@ pub(super) struct Watch {
 pub(super) struct Alarms {
     pub(super) line: String,
     pub(super) known: Vec<String>,
+}
+
+impl Alarms {
+    /// The line that fails if another alert fires.
+    pub(super) fn calm(&self) -> String {
+        let known = self.known.iter().map(String::as_str);
+        let words = ["calm", self.line.as_str()].into_iter();
+        quoted(&words.chain(known).collect::<Vec<_>>())
+    }
 }
 
 /// Something that is done on one host. It may be repeated.
@@ -65,8 +78,12 @@ pub(in crate::commands) fn ready(
     let project = plan.identity().project();
     let ready = quoted(&[&["ready", states, &project, host], members].concat());
     let sleep = (settles > 0).then(|| format!("sleep {settles}"));
-    std::iter::once(ready).chain(sleep).collect()
+    let ready = (!members.is_empty()).then_some(ready);
+    ready.into_iter().chain(sleep).collect()
 }
+
+/// The states of a member that is ready. A task may still run, because it waits for members that start later.
+const ANY: &str = "running|exited";
 
 /// What is known about a cluster before its hosts change.
 #[derive(Debug)]
@@ -104,6 +121,8 @@ struct Builder<'p, 't> {
     stages: Vec<Stage>,
     /// Hosts that have their new files in place.
     taken: BTreeSet<String>,
+    /// The members that start anew, by host.
+    started: BTreeMap<String, Vec<String>>,
     /// Components whose settings change first: until all members have them, only the first line of their check holds.
     unsettled: BTreeSet<Name>,
     /// Whether hosts that had no engine have their images.
@@ -123,6 +142,7 @@ pub(super) fn stages(
         known,
         stages: Vec::new(),
         taken: BTreeSet::new(),
+        started: BTreeMap::new(),
         unsettled: deeds
             .iter()
             .filter_map(|deed| match deed {
@@ -158,7 +178,7 @@ pub(super) fn stages(
     stages.filter(|stage| !stage.steps.is_empty()).collect()
 }
 
-impl Builder<'_, '_> {
+impl<'p> Builder<'p, '_> {
     /// Whatever can fail while nothing has changed: files and images.
     fn prepare(&mut self, deeds: &[Deed<'_>]) {
         let send = self.hosts.iter().map(|(host, there)| {
@@ -256,7 +276,7 @@ impl Builder<'_, '_> {
         Hosts::roll(self.plan, host, &format!("{word} {}", members.join(" ")))
     }
 
-    fn member(&self, name: &str) -> Option<(&Workload, &Member)> {
+    fn member(&self, name: &str) -> Option<(&'p Workload, &'p Member)> {
         let mut members = self.plan.members();
         members.find(|(_, member)| member.name.as_str() == name)
     }
@@ -455,8 +475,23 @@ impl Builder<'_, '_> {
                 .filter(|(_, member)| there.is_some_and(|there| there.runs(member.name.as_str())));
             let settles = replaced.map(|(workload, _)| workload.settles.as_secs());
             let settles = settles.max().unwrap_or_default();
-            // A task may wait for members that start later.
-            lines.extend(ready(self.plan, host, &names, "running|exited", settles));
+            let is_new = there.is_none_or(|there| names.iter().all(|name| !there.runs(name)));
+            // Clients need a moment to find a member without data again. Those of a store are safe by its own check.
+            let has_data = own.iter().any(|(workload, _)| !workload.volumes.is_empty());
+            let mut waited = Vec::new();
+            for (workload, member) in &own {
+                let name = member.name.as_str();
+                match Hosts::is_well(self.plan, workload, member).filter(|_| is_new || has_data) {
+                    Some(asks) => {
+                        let ready = ready(self.plan, host, &[name], ANY, 0).concat();
+                        lines.push(format!("{} || {ready}", quoted(&["soon", &asks])));
+                    }
+                    None => waited.push(name),
+                }
+            }
+            lines.extend(ready(self.plan, host, &waited, ANY, settles));
+            let started = self.started.entry(host.to_owned()).or_default();
+            started.extend(names.iter().map(|name| (*name).to_owned()));
         }
         Step {
             says: format!("{} on {host}", members.join(", ")),
@@ -478,22 +513,25 @@ impl Builder<'_, '_> {
         if watches != is_end {
             return;
         }
-        let mut lines = checks(&Hosts, self.plan, component);
+        let made = self.hosts.values().flat_map(|there| &there.made);
+        let mut made =
+            made.filter_map(|made| Some((self.member(&made.container.service)?.0, made)));
+        let is_upgraded = made.any(|(group, made)| {
+            &group.component == component && group.image.to_string() != made.image
+        });
+        let lines = if is_upgraded { among_older } else { checks };
+        let mut lines = lines(&Hosts, self.plan, component);
         if self.unsettled.contains(component) {
             lines.truncate(1);
         }
-        lines.extend(self.known.alarms.as_ref().map(|alarms| {
-            let known = alarms.known.iter().map(String::as_str);
-            let words = ["calm", alarms.line.as_str()].into_iter();
-            quoted(&words.chain(known).collect::<Vec<_>>())
-        }));
+        lines.extend(self.known.alarms.as_ref().map(Alarms::calm));
         if !lines.is_empty() {
             self.alone(format!("{component} is whole"), lines);
         }
     }
 
     fn alone(&mut self, says: String, lines: Vec<String>) {
-        self.stages.push(Stage::of(vec![Step { says, lines }]));
+        self.stages.push(Stage::alone(says, lines));
     }
 
     /// Removes what is not described any more, and forgets the older files.
@@ -532,6 +570,10 @@ impl Builder<'_, '_> {
             {
                 lines.push(Hosts::rest(&self.plan.cluster, host));
             }
+            // The engine may not know yet what their own checks have said.
+            let started = self.started.get(*host).into_iter().flatten();
+            let started: Vec<&str> = started.map(String::as_str).collect();
+            lines.extend(ready(self.plan, host, &started, ANY, 0));
             lines.push(Hosts::roll(self.plan, host, "done"));
             Step {
                 says: format!("{host} has the new files"),

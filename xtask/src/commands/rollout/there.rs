@@ -12,10 +12,8 @@ use lurus_spec::targets::compose::{ComposeFile, Made, answers, digests};
 use lurus_spec::targets::encryption;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
+use super::carry_out::Shell;
 use crate::outcome::Failure;
-
-/// Runs a line in a shell, with a file as its input. Returns what it printed, or why it failed.
-pub(super) type Ask<'a> = dyn Fn(&str, Option<&Utf8Path>) -> Result<String, String> + Sync + 'a;
 
 /// The name of the compose file of a host.
 const COMPOSE: &str = "docker-compose.yml";
@@ -44,6 +42,12 @@ pub(super) struct There {
     pub(super) certificates: BTreeMap<String, String>,
     /// What its engine says about the encryption of its members.
     pub(super) encryption: String,
+    /// What `k3s --version` prints; empty without K3S.
+    pub(super) k3s: String,
+    /// The images that K3S has.
+    pub(super) images: Vec<String>,
+    /// What rollouts have done for K3S, each with the digest of its files.
+    pub(super) done: BTreeSet<String>,
     /// The folder with copies of the files that its members were made from.
     pub(super) runs: Utf8PathBuf,
     /// Whether an earlier rollout was not done.
@@ -58,18 +62,26 @@ pub(super) struct There {
 }
 
 impl There {
+    /// Asks a host about its system.
+    pub(super) fn look(
+        plan: &Plan,
+        host: &str,
+        look: &Utf8Path,
+        shell: &Shell<'_>,
+    ) -> Result<Self, String> {
+        let (cluster, state) = (&plan.cluster, Hosts::rollout_folder(plan));
+        Self::read(&shell.ask(&format!("ssh {host} sh -s {cluster} {state} < {look}"))?)
+    }
+
     /// Asks a host, and copies its files, without secrets, to a folder of its own in `copies`.
     pub(super) fn ask(
         plan: &Plan,
         host: &str,
         copies: &Utf8Path,
         look: &Utf8Path,
-        ask: &Ask<'_>,
+        shell: &Shell<'_>,
     ) -> Result<Self, String> {
-        let cluster = plan.cluster.as_str();
-        let state = Hosts::rollout_folder(plan);
-        let said = ask(&format!("ssh {host} sh -s {cluster} {state}"), Some(look))?;
-        let mut there = Self::read(&said)?;
+        let mut there = Self::look(plan, host, look, shell)?;
         let folder = copies.join(host);
         let [before, now] = Hosts::folders(plan);
         let failed = |failure: Failure| match failure {
@@ -86,7 +98,7 @@ impl There {
             "ssh {host} {} > {packed} && {{ [ ! -s {packed} ] || tar -C {folder} -xf {packed}; }}",
             quoted(&[&pack])
         );
-        ask(&fetch, None)?;
+        shell.ask(&fetch)?;
         there.is_unfinished = folder.join(&before).exists();
         there.runs = match there.is_unfinished {
             true => folder.join(&before),
@@ -103,9 +115,9 @@ impl There {
         there.described = read(&folder.join(&now))?;
         there.before = read(&there.runs)?;
         if there.has_engine {
-            let answer = ask(&Hosts::state(plan, host, &[]), None)?;
+            let answer = shell.ask(&Hosts::state(plan, host, &[]))?;
             let states = quoted(&["ssh", host, &encryption::of_containers(plan.identity())]);
-            there.encryption = ask(&states, None)?;
+            there.encryption = shell.ask(&states)?;
             let answers = answers(&answer);
             let answer = |name: &str| answers.get(name).copied().and_then(Result::ok);
             there.made = Made::read(answer("containers").unwrap_or_default());
@@ -156,6 +168,9 @@ impl There {
             project: part("project").to_owned(),
             room: part("room").parse().ok().map(|kib: u64| kib / 1024),
             lock: part("lock").to_owned(),
+            k3s: part("k3s").to_owned(),
+            images: part("images").lines().map(str::to_owned).collect(),
+            done: part("done").lines().map(str::to_owned).collect(),
             renewed: part("renewed").lines().map(str::to_owned).collect(),
             secrets: secrets
                 .map(|(name, digest)| (name.to_owned(), digest.to_owned()))

@@ -5,6 +5,7 @@
 
 mod field;
 mod pod;
+pub(super) mod survey;
 #[cfg(test)]
 mod tests;
 

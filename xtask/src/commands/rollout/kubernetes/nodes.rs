@@ -1,0 +1,176 @@
+//! What hosts need before they run pods: a packet filter, K3S with its settings, and images.
+//!
+//! In: the hosts as they answered. Out: stages. Each host notes what is done, with the digest of its files: files alone do not tell
+//! whether K3S has read them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lurus_spec::Compiled;
+use lurus_spec::file_tree::digest;
+use lurus_spec::plan::{Plan, Workload};
+use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::k3s::{K3s, Node};
+
+use crate::commands::images::Kept;
+use crate::commands::rollout::steps::{Stage, Step};
+use crate::commands::rollout::there::There;
+
+/// The first server on which K3S is installed.
+pub(super) fn running_server<'n>(
+    nodes: &'n [Node],
+    hosts: &BTreeMap<String, There>,
+) -> Option<&'n Node> {
+    let mut servers = nodes.iter().filter(|node| node.is_server);
+    servers.find(|node| {
+        hosts
+            .get(&node.host)
+            .is_some_and(|there| !there.k3s.is_empty())
+    })
+}
+
+/// A piece of work that a host notes.
+struct Note {
+    what: String,
+    /// The digest of all that the work depends on.
+    version: String,
+}
+
+impl Note {
+    fn new(what: &str, text: &str) -> Self {
+        Self {
+            what: what.to_owned(),
+            version: digest(text.as_bytes())[..16].to_owned(),
+        }
+    }
+
+    fn is_on(&self, there: &There) -> bool {
+        there
+            .done
+            .contains(&format!("{}.{}", self.what, self.version))
+    }
+
+    fn line(&self, plan: &Plan, host: &str) -> String {
+        let (folder, Self { what, version }) = (Hosts::rollout_folder(plan), self);
+        format!(
+            "ssh {host} 'mkdir -p {folder}/done && cd {folder}/done && rm -f {what}.* && touch {what}.{version}'"
+        )
+    }
+}
+
+/// The stages that set up hosts. Hosts change one after the other, servers first; only new agents start together.
+pub(super) fn systems(
+    compiled: &Compiled,
+    plan: &Plan,
+    hosts: &BTreeMap<String, There>,
+) -> Vec<Stage> {
+    let nodes = K3s::nodes(plan);
+    let release = K3s::release(plan);
+    // For each host, the texts of its packet filter and those for K3S.
+    let mut texts: BTreeMap<&str, [String; 2]> = BTreeMap::new();
+    let place = format!("{}/k3s/bootstrap/", compiled.name);
+    for (path, file) in compiled.tree.iter() {
+        let own = path.as_str().strip_prefix(&place);
+        if let Some((host, path)) = own.and_then(|own| own.split_once('/')) {
+            texts.entry(host).or_default()[usize::from(path.contains("rancher"))] += &file.text;
+        }
+    }
+    let (mut filters, mut fresh_filters) = (Vec::new(), Vec::new());
+    let (mut installs, mut fresh_agents) = (Vec::new(), Vec::new());
+    for node in &nodes {
+        let host = node.host.as_str();
+        let (Some(there), Some([filter, settings])) = (hosts.get(host), texts.get(host)) else {
+            continue;
+        };
+        let is_fresh = there.k3s.is_empty();
+        let note = Note::new("filter", filter);
+        if !note.is_on(there) {
+            let mut lines = K3s::filter(plan, node);
+            lines.push(note.line(plan, host));
+            let says = format!("the packet filter of {host}");
+            match is_fresh {
+                true => fresh_filters.push(Step { says, lines }),
+                false => filters.push(Stage::alone(says, lines)),
+            }
+        }
+        let note = Note::new("k3s", settings);
+        if !note.is_on(there) || !there.k3s.contains(&format!(" {release} ")) {
+            let mut lines = K3s::settings(plan, node);
+            lines.push(K3s::install(plan, node));
+            lines.extend((node == &nodes[0] && is_fresh).then(|| K3s::credentials(node)));
+            // A server that starts does not answer at once.
+            lines.push("shown 300 'kubectl get --raw /readyz' '1 ok'".to_owned());
+            lines.extend(K3s::joined(node));
+            lines.push(note.line(plan, host));
+            let says = match is_fresh {
+                true => format!("{host} installs K3S {release} from get.k3s.io"),
+                false => format!("K3S {release} starts anew on {host}; its pods run on"),
+            };
+            match is_fresh && !node.is_server {
+                true => fresh_agents.push(Step { says, lines }),
+                false => installs.push(Stage::alone(says, lines)),
+            }
+        }
+    }
+    let mut stages = vec![Stage::of(fresh_filters)];
+    stages.extend(filters);
+    if !(installs.is_empty() && fresh_agents.is_empty()) {
+        let says = "the token with which hosts join".to_owned();
+        stages.push(Stage::alone(says, vec![K3s::token(&nodes[0])]));
+    }
+    stages.extend(installs);
+    stages.push(Stage::of(fresh_agents));
+    stages
+}
+
+/// The stages that bring the images of these groups to the hosts that lack them. What has a recipe is built once, on this machine.
+pub(super) fn images(
+    plan: &Plan,
+    groups: &[&Workload],
+    hosts: &BTreeMap<String, There>,
+    saved: &Kept,
+) -> [Stage; 2] {
+    let recipes = K3s::builds(plan);
+    let mut builds = BTreeMap::new();
+    let mut brought: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+    for group in groups {
+        let image = group.image.to_string();
+        // The same name may stand for another recipe.
+        let recipe = group.build.as_ref().map(|build| &build.recipe);
+        let note = recipe.map(|recipe| Note::new(&digest(image.as_bytes())[..16], recipe));
+        for host in group.members.iter().map(|member| member.host.as_str()) {
+            let Some(there) = hosts.get(host) else {
+                continue;
+            };
+            // K3S writes out the registry.
+            let is_named = |known: &String| format!("/{known}").ends_with(&format!("/{image}"));
+            if there.images.iter().any(is_named) && note.iter().all(|note| note.is_on(there)) {
+                continue;
+            }
+            let import = K3s::import(host);
+            let line = match (saved.0.get(&image), recipes.get(&image)) {
+                (Some((_, file)), _) => format!("{import} < {}", quoted(&[file.as_str()])),
+                (None, Some(build)) => {
+                    builds.insert(image.clone(), build.clone());
+                    format!("docker save {image} | {import}")
+                }
+                (None, None) => format!("ssh {host} sudo k3s crictl pull {image}"),
+            };
+            let noted = note
+                .iter()
+                .map(|note| format!(" && {}", note.line(plan, host)));
+            brought
+                .entry(host)
+                .or_default()
+                .insert(line + &noted.collect::<String>());
+        }
+    }
+    let builds = builds.into_iter().map(|(image, line)| Step {
+        says: format!("this machine builds {image}"),
+        lines: vec![line],
+    });
+    let brought = brought.into_iter().map(|(host, lines)| Step {
+        says: format!("{host} gets the images that it lacks"),
+        lines: lines.into_iter().collect(),
+    });
+    [Stage::of(builds.collect()), Stage::of(brought.collect())]
+}
