@@ -28,7 +28,7 @@ passes() {
 # captured COMMAND…: runs it, and prints which passwords the network shows meanwhile, and whether it shows a row.
 captured() {
     local dump name value
-    ip netns exec lurus-switch timeout 30m tcpdump --packet-buffered -Z root -i net10-0-9 -w "$work/capture" >/dev/null 2>&1 &
+    ip netns exec "${LURUS_HOSTS:-lurus}-switch" timeout 30m tcpdump --packet-buffered -Z root -i net10-0-9 -w "$work/capture" >/dev/null 2>&1 &
     dump=$!
     "$@" >&2
     kill "$dump"

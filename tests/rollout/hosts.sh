@@ -16,37 +16,7 @@ trap finish EXIT
 
 fail() { echo "FAILED: $*" >&2; exit 1; }
 
-# double NAME: makes a program of this name from standard input, for this machine and the hosts.
-double() {
-    { echo '#!/bin/bash'; cat; } >"$doubles/$1"
-    chmod +x "$doubles/$1"
-}
-
-mkdir "$doubles"
-double ssh <<END
-while [[ \$1 == -* ]]; do if [ "\$1" = -o ]; then shift; fi; shift; done
-host=\$1
-shift
-exec "$make" exec "\$host" env HOME=/root USER=root "PATH=$doubles:\$PATH" sh -c "cd; \$*"
-END
-double sudo <<'END'
-[ "$1" != -n ] || shift
-exec "$@"
-END
-# Every package is there, so that nothing is installed.
-double dpkg-query <<<'echo installed'
-double systemctl <<'END'
-case $* in
-    is-active*) exit 3 ;;
-    *nftables*) nft -f /etc/nftables.conf ;;
-esac
-END
-double systemd-tmpfiles <<<'true'
-# Other settings are those of this machine.
-double sysctl <<'END'
-PATH=${PATH#*:}
-grep -h ^net /etc/sysctl.d/60-*.conf | sysctl -q -p -
-END
+sh xtask/e2e/src/hosts/doubles.sh "$doubles" "$make"
 export PATH=$doubles:$PATH
 
 # A copy, so that the sources may change while the test runs. FRESH names one that is built already.

@@ -24,6 +24,7 @@ const LAN: NetworkRef = NetworkRef::new("lan");
 const IMAGES: &str = concat!(
     include_str!("../../xtask/lurus/template/spec/images.toml"),
     "nats = \"nats:2.14.10-alpine\"\npgbouncer = \"edoburu/pgbouncer:v1.26.1-p0\"\n",
+    "k3s = \"rancher/k3s:v1.35.10-k3s1\"\n",
 );
 
 fn main() -> ExitCode {
@@ -37,6 +38,9 @@ fn cluster() -> Cluster {
     let stage = std::env::var("STAGE").unwrap_or_default();
     if let Some(state) = Encryption::named(&stage) {
         return stores().encryption(state);
+    }
+    if let Some(stage) = stage.strip_prefix("pods-") {
+        return pods(stage);
     }
     let stage: usize = stage.parse().unwrap_or_default();
     // First a setting, then two more hosts, then another image, and then three hosts again.
@@ -90,6 +94,34 @@ fn stores() -> Cluster {
     cluster
 }
 
+/// The stores on Kubernetes: on three hosts, with other settings, on five, on three again, and encrypted.
+fn pods(stage: &str) -> Cluster {
+    let on = |count| NODES.into_iter().take(count);
+    let mut cluster = Cluster::new("pods", inventory(5, ""))
+        .network(LAN)
+        .trusts(LAN)
+        .target("k3s");
+    if stage == "4" {
+        cluster = cluster.encryption(Encryption::Required);
+    }
+    cluster.omit(TargetFeature::Hosts, "local");
+    let etcd = cluster.add(Etcd::new("etcd").on(on(3)));
+    let mut postgres = Patroni::new("pg").on(on(3)).etcd(&etcd).loop_wait("2s");
+    if stage != "0" {
+        postgres = postgres
+            .parameter("max_files_per_process", 2000)
+            .parameter("max_worker_processes", 12);
+    }
+    let postgres = cluster.add(postgres.database("app"));
+    cluster.add(HaProxy::new("haproxy").on(on(3)).postgres(&postgres));
+    cluster.add(PgBouncer::new("pgbouncer").on(on(3)).postgres(&postgres));
+    cluster.add(RedisCluster::new("redis").on(on(3)).shards(3).replicas(1));
+    let stream = Stream::new("WRITES").subject("writes").max_bytes("64MiB");
+    let servers = on(if stage == "2" { 5 } else { 3 });
+    cluster.add(Nats::new("nats").on(servers).stream(stream));
+    cluster
+}
+
 /// So many hosts on one network. `haproxy` is an older image, or empty.
 fn inventory(count: usize, haproxy: &str) -> Inventory {
     let network = Network::new(name!("lan"), cidr!("10.0.9.0/24"), ip!("10.0.9.1"));
@@ -106,7 +138,7 @@ fn inventory(count: usize, haproxy: &str) -> Inventory {
         .zip(addresses)
         .map(|(node, address)| {
             let name = node.name().parse().expect("the name of a host");
-            Host::new(name, 4, size!("8GiB"), size!("100GiB"))
+            Host::new(name, 4, size!("16GiB"), size!("100GiB"))
                 .at(name!("lan"), address)
                 .disk_kind(DiskKind::Ssd)
         });

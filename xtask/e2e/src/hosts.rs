@@ -1,5 +1,5 @@
-//! The steps of a run on real hosts: start each host from its own folder in the order of the runbook, use every service, check
-//! every port, change a value as the runbook says, then disconnect and kill one host after the other under load, and count the
+//! The steps of a run on real hosts: start the cluster by a rollout, use every service, check every port, change a
+//! value by another rollout, then disconnect and kill one host after the other under load, and count the
 //! results.
 //!
 //! In: a compiled cluster. Out: progress on standard error, tables and the count on standard output, and whether every check passed.
@@ -12,34 +12,28 @@ mod doors;
 mod fault;
 mod part;
 mod program;
-mod rolling;
+mod rollout;
 mod site;
-mod start;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
-use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
-use camino::Utf8PathBuf;
+use camino::{Utf8Path, Utf8PathBuf};
 use clap::Parser;
-use fs_err as fs;
-use futures_util::future::try_join_all;
 use lurus_commands::tool::{Arguments, Files, Shown};
 use lurus_spec::Compiled;
-use lurus_spec::plan::{Plan, Platform as _, ProcedureKind, StartStep};
+use lurus_spec::plan::{Plan, Platform as _};
 use lurus_spec::targets::hosts::Hosts;
-use tokio::sync::Mutex;
 
 use self::agent::{Ask, Listed, Post, Remote};
 use self::book::Desk;
-use self::change::{Change, changed, copy, upgraded};
+use self::change::{Change, Described, changed, upgraded};
 use self::fault::Fault;
 use self::part::Part;
 use self::program::Program;
 use self::site::{CLIENT, Site, named};
-use crate::book::{Step, steps};
 use crate::compose::{Inside, LeftOut, Project};
 use crate::contract::Clients;
 use crate::drill::{Bounds, INTERVAL, interruptible, read};
@@ -85,28 +79,26 @@ pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Argument
         Some(None) | None => program::built_in()?,
     };
     let directory = tempfile::Builder::new().prefix("lurus-e2e-").tempdir()?;
-    let own = files.at(Utf8PathBuf::try_from(directory.path().to_owned())?);
-    let cluster = own.write(compiled)?;
-    own.fill_in(compiled)?;
-    let folder = cluster.join(Hosts.name());
+    let root = Utf8PathBuf::try_from(directory.path().to_owned())?;
+    let cluster = files.clusters(Some(compiled.name.as_str()))?.swap_remove(0);
+    let today = Described::write(files, cluster, &root.join("today"), None)?;
+    let folder = today.hosts.clone();
     // The clients of the test get the same secrets and certificates as an operator.
-    fs::copy(cluster.join(".env"), folder.join(".env"))?;
-    if cluster.join(PROVIDED).exists() {
-        copy(&cluster.join(PROVIDED), &folder.join(PROVIDED))?;
-    }
-    let mut change = None;
-    if let Some(from) = &arguments.from {
+    today.share_secrets(&folder)?;
+    // An upgrade and a changed value recreate members in the same way, so only one of them is tested.
+    let (first, change) = if let Some(from) = &arguments.from {
         let from = from.join(compiled.known_as()).join(Hosts.name());
-        change = Some(upgraded(compiled, plan, &from, &cluster, &folder)?);
-    } else if part.has(own.change().component) {
-        // An upgrade and a changed value recreate members in the same way, so only one of them is tested.
-        change = changed(&own, compiled, plan, &cluster, &folder)?;
-    }
-    if let Some(change) = &mut change {
-        change.rounds.retain(|round| part.has(&round.component));
-    }
-    part.cut(&folder)?;
-    images::build(&folder)?;
+        let older = root.join("older");
+        let change = upgraded(today, plan, &from, &older)?;
+        (First::Older(older), Some(change))
+    } else if part.has(files.change().component) {
+        let change = changed(&today, compiled, plan, &root.join("changed"))?;
+        (First::Today(today), change)
+    } else {
+        (First::Today(today), None)
+    };
+    part.cut(&root, &folder)?;
+    images::build(&root)?;
 
     let clients = Clients::parse(
         &read(folder.join("clients.json").as_ref())?,
@@ -116,14 +108,11 @@ pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Argument
     // The agents on the hosts run this same program. This link leads to it even if cargo has replaced its file in the meantime.
     std::fs::copy("/proc/self/exe", folder.join(AGENT)).context("cannot copy this program")?;
     let secrets = EnvFile::parse(&read(folder.join(".env").as_ref())?)?;
-    let folder = folder.into_std_path_buf();
-    let hosts = site.hosts.keys().cloned();
     let mut field = Field {
-        services: service::services(&clients, &secrets, &folder, OBSERVER)?,
-        desk: Desk::new(folder.join(TOOLS), &program, Shown::of(plan))?,
+        services: service::services(&clients, &secrets, folder.as_ref(), OBSERVER)?,
+        desk: Desk::new(root.join(TOOLS), &program, Shown::of(plan)).await?,
         program: Program(program.clone()),
         unseen: options.unseen.iter().cloned().collect(),
-        waiting: hosts.map(|host| (host, Mutex::default())).collect(),
         virtual_addresses: clients.floating.values().flatten().copied().collect(),
         cluster: compiled.known_as().to_owned(),
         plan: plan.clone(),
@@ -132,13 +121,13 @@ pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Argument
         options,
         clients,
         site,
-        change,
+        root,
         projects: BTreeMap::new(),
         lanes: Vec::new(),
         roles: Vec::new(),
         score: Score::default(),
     };
-    let outcome = interruptible(field.run()).await;
+    let outcome = interruptible(field.run(first, change)).await;
     if let Err(why) = outcome {
         field.score.abort(&why);
     }
@@ -173,6 +162,14 @@ const AGENT: &str = "lurus-e2e";
 /// The time limit for setting up a host.
 const SET_UP: Duration = Duration::from_secs(60);
 
+/// What the hosts start with.
+#[expect(clippy::large_enum_variant, reason = "there is only one")]
+enum First {
+    Today(Described),
+    /// The folder with the older files of each host.
+    Older(Utf8PathBuf),
+}
+
 /// The state of a run.
 struct Field {
     /// The cluster's name on its hosts.
@@ -180,8 +177,10 @@ struct Field {
     plan: Plan,
     /// The components that are started.
     part: Part,
-    /// The folder that the hosts can read, with a folder for each host.
-    folder: PathBuf,
+    /// The folder that the hosts can read.
+    root: Utf8PathBuf,
+    /// The folder in it with what clients know.
+    folder: Utf8PathBuf,
     options: Options,
     /// Services whose ports the test does not check.
     unseen: BTreeSet<String>,
@@ -189,13 +188,9 @@ struct Field {
     clients: Clients,
     site: Site,
     virtual_addresses: Vec<IpAddr>,
-    /// The change to make while the cluster serves.
-    change: Option<Change>,
     services: Vec<Service>,
     /// Runs the commands of the runbook.
     desk: Desk,
-    /// One lock per host, held while waiting until everything on the host is ready.
-    waiting: BTreeMap<String, Mutex<()>>,
     /// The project of each host, by its name.
     projects: BTreeMap<String, Project>,
     lanes: Vec<Lane>,
@@ -216,8 +211,8 @@ impl Inside for Engines<'_> {
 }
 
 impl Field {
-    async fn run(&mut self) -> Result<()> {
-        self.come_up().await?;
+    async fn run(&mut self, first: First, change: Option<Change>) -> Result<()> {
+        self.come_up(&first).await?;
         self.exercise().await?;
         self.knock().await?;
         self.open_lanes().await?;
@@ -226,7 +221,7 @@ impl Field {
             let roles = agent::ask(&post, &Ask::Roles(place)).await?;
             self.roles.push(roles);
         }
-        if let Some(change) = self.change.take() {
+        if let Some(change) = change {
             self.make(&change).await?;
         }
         if self.options.no_faults {
@@ -240,13 +235,13 @@ impl Field {
         Ok(())
     }
 
-    /// Creates the hosts, and starts each one from its own folder.
-    async fn come_up(&mut self) -> Result<()> {
+    /// Creates the hosts, and starts the cluster on them.
+    async fn come_up(&mut self, first: &First) -> Result<()> {
         eprintln!("creating hosts");
         self.program.call(&["down"]).await?;
         let step = "first start";
         let start = Instant::now();
-        let folder = &self.folder;
+        let folder = self.root.as_std_path();
         let hosts = self.site.hosts.iter().map(|(name, own)| named(name, own));
         let hosts: Vec<String> = hosts.collect();
         self.program.up(&[], folder, &hosts).await?;
@@ -255,21 +250,19 @@ impl Field {
         let event = "the hosts are running";
         self.score.happened(step, event, start, SET_UP);
 
-        eprintln!("setting up the systems of the hosts");
-        try_join_all(self.site.hosts.keys().map(|host| self.set_up(host))).await?;
-        try_join_all(self.site.hosts.keys().map(|host| self.boot(host))).await?;
-
         eprintln!("starting the members");
         let start = Instant::now();
-        let home = self.home();
-        self.open_projects(|_| home.clone()).await?;
         let bound = self.options.bounds.up;
-        self.start_in_order().await?;
+        match first {
+            First::Today(today) => {
+                self.roll_out(today).await?;
+                self.check_components().await;
+            }
+            First::Older(older) => self.start_older(older).await?,
+        }
         for (host, project) in &self.projects {
-            let ready = project.all_ready().await;
-            ready.with_context(|| {
-                format!("{host} has members that the start order does not include")
-            })?;
+            let what = format!("{host} is ready");
+            patience::until(&what, bound, INTERVAL, async || project.all_ready().await).await?;
         }
         let event = "every service is ready";
         self.score.happened(step, event, start, bound);
@@ -283,10 +276,10 @@ impl Field {
         self.await_holder(left, None).await.map(drop)
     }
 
-    /// Reads the services of each host from its compose file, in the folder that `place` returns.
-    async fn open_projects(&mut self, place: impl Fn(&str) -> PathBuf) -> Result<()> {
+    /// Reads the services of each host from its compose file, below this folder.
+    async fn open_projects(&mut self, hosts: &Utf8Path) -> Result<()> {
         for host in self.site.hosts.keys() {
-            let folder = place(host);
+            let folder = hosts.join(host).into_std_path_buf();
             let mut project = Project::open(
                 self.program.engine(host),
                 self.plan.identity().project(),
@@ -307,47 +300,14 @@ impl Field {
         Ok(())
     }
 
-    /// Prepares a host as a deployment does before the first start: copies its folder and the files of its system.
-    async fn set_up(&self, host: &str) -> Result<()> {
-        self.bring(&self.folder, host).await?;
-        self.place_system(host, &self.home()).await
-    }
-
-    /// Copies the system files of a host from `folder` to their places.
-    async fn place_system(&self, host: &str, folder: &Path) -> Result<()> {
-        let script = r#"cp -r "$1/system/etc" / && nft -c -f /etc/nftables.conf"#;
-        let folder = folder.display().to_string();
-        let words = ["sh", "-ec", script, "sh", &folder];
-        self.program.exec(host, &words).await.map(drop)
-    }
-
-    /// Does what a host's system does when it boots: loads the packet filter and the kernel settings, and starts its own
-    /// services. Only network settings are loaded, because others would change the machine that runs the hosts.
+    /// Does what a host's system does when it boots: loads the packet filter and the kernel settings, and starts its own services.
     async fn boot(&self, host: &str) -> Result<()> {
-        let script = r#"nft -f /etc/nftables.conf
-            grep -h ^net /etc/sysctl.d/60-*.conf | sysctl -q -p -
-            for unit; do pkill -HUP -x "$unit" || "$unit"; done"#;
-        let mut words = vec!["sh", "-ec", script, "sh"];
         let services = self.plan.host_services.iter();
-        let units: BTreeSet<&str> = services.map(|service| service.unit).collect();
-        words.extend(units);
-        self.program.exec(host, &words).await.map(drop)
-    }
-
-    /// The components that are started, in this order.
-    fn turns(&self) -> impl Iterator<Item = &StartStep> {
-        let turns = self.plan.order.iter();
-        turns.filter(|turn| self.part.has(turn.component.as_str()))
-    }
-
-    /// The steps of a component's procedures of one kind.
-    fn steps(&self, component: &str, kind: ProcedureKind) -> Vec<Step> {
-        steps(&Hosts, &self.plan, component, kind)
-    }
-
-    /// The path of a host's folder on the host.
-    fn home(&self) -> PathBuf {
-        PathBuf::from("/root").join(&self.cluster)
+        let services = services.filter(|service| service.member.host.as_str() == host);
+        let units = services.map(|service| format!(" && systemctl start {}", service.unit));
+        let units: String = units.collect();
+        let line = format!("ssh {host} 'systemctl start nftables && sysctl --system{units}'");
+        self.desk.types(&line).await.map(drop)
     }
 
     /// Uses every service once: data services from a host, the edge from outside through the virtual address.
@@ -503,7 +463,7 @@ impl Field {
 
     fn post_of(&self, host: &str, own: &[IpAddr], through: Option<&IpAddr>) -> Post {
         let folder = &self.folder;
-        let path = |name: &str| folder.join(name).display().to_string();
+        let path = |name: &str| folder.join(name).into_string();
         let mut words = vec![path(AGENT), ON_HOST.to_owned()];
         let mut say = |name: &str, value: String| words.extend([format!("--{name}"), value]);
         say("host", host.to_owned());

@@ -39,8 +39,6 @@ pub enum Ask {
     Leader(usize),
     /// Return the addresses of the roles that an operator moves back after a failure.
     Roles(usize),
-    /// Return the members that should take over, one for each role at one of these addresses.
-    Heirs { place: usize, host: Vec<IpAddr> },
     /// Move the roles back to these addresses.
     GiveBack {
         place: usize,
@@ -208,9 +206,6 @@ impl Desk {
                 Ok(service) => json!(service.masters_at().await?),
                 Err(_) => json!([]),
             },
-            Ask::Heirs { place, host } => {
-                json!(self.service(place)?.placed()?.heirs(&host).await?)
-            }
             Ask::GiveBack { place, roles } => {
                 let service = self.service(place)?.placed()?;
                 service.give_back(&roles).await?;

@@ -118,7 +118,7 @@ impl Field {
     }
 
     /// Moves roles back as the runbook says, because the next lost host may be the one that has collected them.
-    async fn give_back(&mut self, step: &str) -> Result<()> {
+    pub(super) async fn give_back(&mut self, step: &str) -> Result<()> {
         let post = self.first_post(None)?;
         for place in 0..self.services.len() {
             let roles = self.roles[place].clone();

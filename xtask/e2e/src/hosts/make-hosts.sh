@@ -6,8 +6,9 @@
 # its cables lead to bridges in a namespace that stands for the switch.
 set -euo pipefail
 
-state=/var/lib/lurus-hosts # one folder per host: disk, engine, addresses, and the process that is its PID 1
-switch=lurus-switch
+site=${LURUS_HOSTS:-lurus} # hosts of another name may run at the same time, with the same addresses
+state=/var/lib/$site-hosts # one folder per host: disk, engine, addresses, and the process that is its PID 1
+switch=$site-switch
 
 fail() { echo "make-hosts: $*" >&2; exit 1; }
 
@@ -16,7 +17,7 @@ running() {
     local pid
     pid=$(cat "$state/$1/pid" 2>/dev/null) || return 1
     # A number may have been given to another process since.
-    [ "$(readlink "/proc/$pid/ns/net" 2>/dev/null)" = "net:[$(stat -Lc %i "/run/netns/lurus-$1" 2>/dev/null)]" ] && echo "$pid"
+    [ "$(readlink "/proc/$pid/ns/net" 2>/dev/null)" = "net:[$(stat -Lc %i "/run/netns/$site-$1" 2>/dev/null)]" ] && echo "$pid"
 }
 
 # One line per cable: the bridge, the port on it, the interface on the host, the address.
@@ -30,16 +31,16 @@ cables() {
 
 plug() {
     local bridge port interface address
-    ip netns add "lurus-$1"
-    ip -n "lurus-$1" link set lo up
+    ip netns add "$site-$1"
+    ip -n "$site-$1" link set lo up
     while read -r bridge port interface address; do
         # The name of an interface has at most 15 characters.
         bridge=${bridge//./-} bridge=${bridge:0:15}
         if ip -n "$switch" link add "$bridge" type bridge 2>/dev/null; then ip -n "$switch" link set "$bridge" up; fi
-        ip -n "$switch" link add "$port" type veth peer name "$interface" netns "lurus-$1"
+        ip -n "$switch" link add "$port" type veth peer name "$interface" netns "$site-$1"
         ip -n "$switch" link set "$port" master "$bridge" up
-        ip -n "lurus-$1" address add "$address/24" broadcast + dev "$interface"
-        ip -n "lurus-$1" link set "$interface" up
+        ip -n "$site-$1" address add "$address/24" broadcast + dev "$interface"
+        ip -n "$site-$1" link set "$interface" up
     done < <(cables "$1")
 }
 
@@ -65,7 +66,7 @@ share_images() {
 
 # The first process of a host, in new namespaces.
 first_process() {
-    local name=$1 own=$2 engine=$3 share=$4 root=$2/root
+    local name=$1 own=$2 engine=$3 share=$4 group=$5 root=$2/root
     mount --types overlay overlay --options "lowerdir=/,upperdir=$own/disk,workdir=$own/work" "$root"
     mount --types proc proc "$root/proc"
     mount --rbind /sys "$root/sys"
@@ -87,7 +88,7 @@ first_process() {
     mount --make-rshared /
     touch /run/booted
     if [ "$engine" = yes ]; then
-        dockerd --cgroup-parent "/lurus-hosts-$name" --exec-opt native.cgroupdriver=cgroupfs >/var/log/dockerd.log 2>&1 &
+        dockerd --cgroup-parent "/$group" --exec-opt native.cgroupdriver=cgroupfs >/var/log/dockerd.log 2>&1 &
     fi
     # Waits for orphans, as the first process of a system does.
     while true; do sleep infinity & wait || true; done
@@ -100,9 +101,9 @@ start() {
     plug "$1"
     (
         # shellcheck disable=SC2016
-        BODY=$(declare -f first_process) exec nsenter --net="/run/netns/lurus-$1" \
+        BODY=$(declare -f first_process) exec nsenter --net="/run/netns/$site-$1" \
             setsid unshare --mount --uts --ipc --pid --fork --kill-child bash -euo pipefail -c \
-            'eval "$BODY"; first_process "$@"' "$1" "$1" "$state/$1" "$engine" "$(cat "$state/$1/share")"
+            'eval "$BODY"; first_process "$@"' "$1" "$1" "$state/$1" "$engine" "$(cat "$state/$1/share")" "$site-hosts-$1"
     ) </dev/null >"$state/$1/log" 2>&1 &
     for _ in $(seq 100); do
         # The child of `unshare` is the host's first process.
@@ -129,8 +130,8 @@ kill_host() {
         kill -KILL "$pid"
         while [ -e "/proc/$pid" ]; do sleep 0.05; done
     fi
-    ip netns delete "lurus-$1" 2>/dev/null || true
-    find /sys/fs/cgroup -depth -type d -path "*/lurus-hosts-$1*" -exec rmdir {} + 2>/dev/null || true
+    ip netns delete "$site-$1" 2>/dev/null || true
+    find /sys/fs/cgroup -depth -type d -path "*/$site-hosts-$1*" -exec rmdir {} + 2>/dev/null || true
 }
 
 # A port that does not forward: the cable stays in, and no packet arrives.

@@ -42,12 +42,12 @@ impl Part {
         self.0.is_empty() || self.0.contains(component)
     }
 
-    /// Removes the other components from every compose file below `folder`, and from the data for clients.
-    pub(super) fn cut(&self, folder: &Utf8Path) -> Result<()> {
+    /// Removes the other components from every compose file below `root`, and from the data for clients in `folder`.
+    pub(super) fn cut(&self, root: &Utf8Path, folder: &Utf8Path) -> Result<()> {
         if self.0.is_empty() {
             return Ok(());
         }
-        for entry in walkdir::WalkDir::new(folder) {
+        for entry in walkdir::WalkDir::new(root) {
             let entry = entry?;
             if entry.file_name() == COMPOSE {
                 let text = fs::read_to_string(entry.path())?;

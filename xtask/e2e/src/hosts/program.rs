@@ -11,7 +11,7 @@
 //! | `kill NAME`, `start NAME` | turns the host off without a shutdown; starts it with the same disk, and returns when its engine answers |
 //! | `down` | removes every host with its disk |
 //!
-//! A host does not need a service manager: at boot the test does its work. The program cannot ask for a password, because it runs in
+//! A host does not need a service manager: `doubles.sh` does its work. The program cannot ask for a password, because it runs in
 //! the background of the terminal.
 
 use std::fs::Permissions;

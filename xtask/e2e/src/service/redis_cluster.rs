@@ -9,7 +9,7 @@
 
 mod view;
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
@@ -126,21 +126,6 @@ impl RedisCluster {
     pub async fn masters_at(&self) -> Result<Vec<SocketAddr>> {
         let masters = self.masters().await?.into_iter();
         Ok(masters.map(|node| node.address).collect())
-    }
-
-    /// A replica on another host for each master at one of these addresses.
-    pub async fn heirs(&self, host: &[IpAddr]) -> Result<Vec<SocketAddr>> {
-        let nodes = self.nodes().await?;
-        let led = nodes.iter().filter(|node| node.master);
-        let led = led.filter(|node| host.contains(&node.address.ip()));
-        let heirs = led.map(|master| {
-            let mut heirs = nodes.iter().filter(|node| {
-                node.follows.as_ref() == Some(&master.id) && !host.contains(&node.address.ip())
-            });
-            let heir = heirs.next().map(|heir| heir.address);
-            heir.with_context(|| format!("{} has no replica on another host", master.address))
-        });
-        heirs.collect()
     }
 
     /// Makes the members at these addresses masters again if they are replicas now. An operator does this after a failure,

@@ -1,0 +1,111 @@
+#!/usr/bin/env bash
+# Stands for K3S on the hosts of `kubernetes.sh`, which reach no internet: it reads the same configuration, and starts the programs of
+# Kubernetes itself, from the folder that KUBERNETES names. Unlike K3S it has one server that counts, routes in place of flannel, no
+# Traefik, and nothing that enforces network policies.
+set -euo pipefail
+export PATH=$KUBERNETES/bin:$PATH
+own=/var/lib/rancher/k3s socket=/run/k3s/containerd.sock credentials=/etc/rancher/k3s/k3s.yaml
+
+setting() { sed -n "s/^$1: \"\\?\\([^\"]*\\)\"\\?\$/\\1/p" /etc/rancher/k3s/config.yaml; }
+listed() { sed -n "/^$1:/,/^[a-z]/s/^  - //p" /etc/rancher/k3s/config.yaml; }
+
+# daemon PROGRAM ARGUMENT…: starts it anew.
+daemon() {
+    local name=$1 old
+    if old=$(cat "/run/k3s/$name.pid" 2>/dev/null) && kill -KILL "$old"; then sleep 1; fi
+    # shellcheck disable=SC2016
+    setsid -f sh -c 'echo $$ >"/run/k3s/$0.pid"; exec "$0" "$@"' "$@" >>"/var/log/$name.log" 2>&1 </dev/null
+}
+
+server() {
+    local services dns
+    services=$(setting service-cidr) dns=$(setting cluster-dns)
+    [ -e $own/key ] || openssl req -x509 -newkey rsa:2048 -nodes -keyout $own/key -out $own/certificate -subj /CN=kubernetes \
+        -addext "subjectAltName=IP:$address,IP:${services%.*}.1,DNS:kubernetes.default.svc" 2>/dev/null
+    echo "$token,admin,admin,system:masters" >$own/tokens
+    daemon etcd --data-dir $own/etcd --unsafe-no-fsync --log-level error
+    daemon kube-apiserver --etcd-servers http://127.0.0.1:2379 --advertise-address "$address" --service-cluster-ip-range "$services" \
+        --tls-cert-file $own/certificate --tls-private-key-file $own/key --token-auth-file $own/tokens --authorization-mode RBAC \
+        --service-account-key-file $own/key --service-account-signing-key-file $own/key --service-account-issuer https://kubernetes \
+        --allow-privileged --kubelet-preferred-address-types InternalIP
+    until kubectl --kubeconfig $own/kubeconfig get --raw /readyz >/dev/null 2>&1; do sleep 1; done
+    daemon kube-controller-manager --kubeconfig $own/kubeconfig --leader-elect=false --root-ca-file $own/certificate \
+        --service-account-private-key-file $own/key
+    daemon kube-scheduler --kubeconfig $own/kubeconfig --leader-elect=false
+    # The server of names has a network of its own, as a pod would, so that the packet filter of the host does not count for it.
+    if ip netns add dns 2>/dev/null; then
+        ip link add dns type veth peer name eth0 netns dns
+        ip address add 169.254.0.1/32 dev dns
+        ip link set dns up
+        ip route add "$dns" dev dns
+        printf '%s\n' 'link set lo up' "address add $dns/32 dev eth0" 'link set eth0 up' 'route add default via 169.254.0.1 dev eth0 onlink' | ip -n dns -batch -
+    fi
+    printf '. {\n kubernetes %s in-addr.arpa {\n kubeconfig %s here\n }\n}\n' "$(setting cluster-domain)" $own/kubeconfig >$own/Corefile
+    daemon nsenter --net=/run/netns/dns coredns -conf $own/Corefile
+}
+
+agent() {
+    local other name
+    # Each host has the network of pods that ends as its address does.
+    for other in $(seq 11 19); do
+        [ "$other" = "${address##*.}" ] || ip route replace "10.42.$other.0/24" via "${address%.*}.$other"
+    done
+    [ "$first" = "$address" ] || ip route replace 10.43.0.0/16 via "$first"
+    [ "$first" != "$address" ] || ip route replace 10.43.0.0/16 dev eth0
+    echo 1 >/proc/sys/net/ipv4/ip_forward
+    mkdir -p /etc/cni/net.d
+    cat >/etc/cni/net.d/10-pods.conflist <<END
+{"cniVersion": "0.4.0", "name": "pods", "plugins": [{"type": "bridge", "bridge": "cni0", "isDefaultGateway": true, "hairpinMode": true,
+ "ipam": {"type": "host-local", "subnet": "10.42.${address##*.}.0/24"}}]}
+END
+    # The only folder of a host that is no overlay.
+    cat >$own/containerd.toml <<END
+version = 2
+root = "/var/lib/docker/containerd"
+grpc.address = "$socket"
+[plugins."io.containerd.grpc.v1.cri"]
+sandbox_image = "docker.io/library/pause:test"
+restrict_oom_score_adj = true
+cni.bin_dir = "/usr/lib/cni"
+END
+    [ -e $socket ] || daemon containerd --config $own/containerd.toml
+    until [ -e $socket ]; do sleep 0.2; done
+    "$0" ctr images import "$KUBERNETES/pause.tar" >/dev/null
+    # These settings are those of the machine that all hosts are.
+    for name in vm/overcommit_memory:1 kernel/panic:10 kernel/panic_on_oops:1; do
+        echo "${name#*:}" >"$own/${name#*/}"
+        mountpoint -q "/proc/sys/${name%:*}" || mount --bind "$own/${name#*/}" "/proc/sys/${name%:*}"
+    done
+    mkdir -p /var/lib/docker/kubelet
+    # shellcheck disable=SC2046
+    daemon kubelet --kubeconfig $own/kubeconfig --container-runtime-endpoint unix://$socket --root-dir /var/lib/docker/kubelet \
+        --hostname-override "$(setting node-name)" --node-ip "$address" --node-labels "$(listed node-label | paste -s -d ,)" \
+        $(listed kubelet-arg | sed 's/^/--/') --cluster-dns 10.43.0.10 --cluster-domain cluster.local --resolv-conf '' \
+        --cgroups-per-qos=false --enforce-node-allocatable '' --fail-swap-on=false --eviction-hard '' --image-gc-high-threshold 100 \
+        --local-storage-capacity-isolation=false --housekeeping-interval 1m
+    daemon kube-proxy --kubeconfig $own/kubeconfig --hostname-override "$(setting node-name)" --cluster-cidr 10.42.0.0/16 --conntrack-max-per-core 0
+}
+
+start() {
+    address=$(setting node-ip) token=$(cat "$(setting token-file)")
+    first=${address%.*}.11
+    mkdir -p $own /run/k3s
+    cat >$own/kubeconfig <<END
+{"apiVersion": "v1", "kind": "Config", "current-context": "here", "contexts": [{"name": "here", "context": {"cluster": "here", "user": "admin"}}],
+ "clusters": [{"name": "here", "cluster": {"server": "https://$first:6443", "insecure-skip-tls-verify": true}}],
+ "users": [{"name": "admin", "user": {"token": "$token"}}]}
+END
+    if [ "$(setting cluster-init)" = true ]; then
+        sed "s/$first/127.0.0.1/" $own/kubeconfig >$credentials
+        server
+    fi
+    agent
+    echo "$INSTALL_K3S_VERSION" >$own/release
+}
+
+case $1 in
+    --version) release=$(cat $own/release) && echo "k3s version $release (0)" ;;
+    ctr) exec ctr --address $socket --namespace k8s.io "${@:2}" ;;
+    server | agent) start ;;
+    *) echo "k3s $1: there is no internet" >&2 && exit 1 ;;
+esac

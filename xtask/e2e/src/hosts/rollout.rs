@@ -1,0 +1,166 @@
+//! Starts and changes the cluster as its operators do: by `rollout`.
+//!
+//! In: a description, and the folder of its files. Out: checks and measured times.
+
+use std::time::Instant;
+
+use anyhow::{Context as _, Result, ensure};
+use futures_util::future::try_join_all;
+use lurus_spec::plan::{Plan, ProcedureKind};
+use lurus_spec::targets::hosts::Hosts;
+
+use super::change::{Change, Described};
+use super::{COMPOSE, Field};
+use crate::book::{Step, steps};
+use crate::drill::INTERVAL;
+use crate::{lane, patience};
+
+impl Field {
+    /// Brings the hosts to a description, but for what this test does not start or cannot see.
+    pub(super) async fn roll_out(&mut self, described: &Described) -> Result<()> {
+        self.open_projects(&described.hosts).await?;
+        let runs = |member: &str| self.projects.values().any(|project| project.has(member));
+        let members = self.plan.members().map(|(_, member)| member.name.as_str());
+        let absent: Vec<&str> = members.filter(|member| !runs(member)).collect();
+        let components = self.plan.order.iter().map(|turn| turn.component.as_str());
+        let unchecked: Vec<&str> = components
+            .filter(|own| self.unchecked(own).is_some())
+            .collect();
+        let part = &self.part;
+        let narrow = |plan: &mut Plan| {
+            plan.order.retain(|turn| part.has(turn.component.as_str()));
+            plan.operations
+                .retain(|own, _| !unchecked.contains(&own.as_str()));
+            plan.workloads.retain(|group| {
+                let mut members = group.members.iter();
+                members.any(|member| !absent.contains(&member.name.as_str()))
+            });
+            // Alerts would fire for whatever is absent.
+            for group in plan.workloads.iter_mut().filter(|_| !absent.is_empty()) {
+                group.alarms = None;
+            }
+        };
+        let Described { files, cluster, .. } = described;
+        let tools = self.desk.tools();
+        Ok(tokio::task::block_in_place(|| {
+            files.roll_out(cluster, tools, &narrow)
+        })?)
+    }
+
+    /// Starts the hosts from the files of an older release, which may know no rollout: everything at once.
+    pub(super) async fn start_older(&mut self, older: &camino::Utf8Path) -> Result<()> {
+        self.open_projects(older).await?;
+        let home = self.plan.cluster.as_str();
+        let hosts = self.projects.iter().map(async |(host, project)| {
+            let copy = format!("cp -a {older}/{host} {home} && cp -r {home}/system/etc /");
+            self.desk.types(&format!("ssh {host} '{copy}'")).await?;
+            self.boot(host).await?;
+            let services = project.layout().services().map(|(name, _)| name);
+            let services: Vec<&str> = services.filter(|name| project.has(name)).collect();
+            let up = format!(
+                "docker compose -f {home}/{COMPOSE} up -d {}",
+                services.join(" ")
+            );
+            self.desk.types(&format!("ssh {host} {up}")).await
+        });
+        try_join_all(hosts).await.map(drop)
+    }
+
+    /// Runs the check of each component as the book has it, also the steps that a rollout leaves to people.
+    pub(super) async fn check_components(&mut self) {
+        for turn in &self.plan.order {
+            let component = turn.component.as_str();
+            if !self.part.has(component) {
+                continue;
+            }
+            if let Some(why) = self.unchecked(component) {
+                self.score
+                    .leave_out(&format!("the check of {component}"), why);
+                continue;
+            }
+            let outcome = self.complete(component).await;
+            let title = format!("{component}: its check passes");
+            self.score.check(component, &title, outcome);
+        }
+    }
+
+    /// Repeats the steps of a check until they succeed.
+    async fn complete(&self, component: &str) -> Result<()> {
+        for step in self.check(component) {
+            let what = format!("{component}: {}", step.says.trim_end_matches(':'));
+            let bound = match step.runs_tasks() {
+                true => self.options.bounds.up,
+                false => self.options.bounds.others * 4,
+            };
+            patience::until(&what, bound, INTERVAL, async || self.desk.does(&step).await).await?;
+        }
+        Ok(())
+    }
+
+    fn check(&self, component: &str) -> Vec<Step> {
+        steps(&Hosts, &self.plan, component, ProcedureKind::Check)
+    }
+
+    /// Why the check of a component cannot succeed in this test.
+    fn unchecked(&self, component: &str) -> Option<&'static str> {
+        let runs = |member: &str| self.projects.values().any(|project| project.has(member));
+        let members = self.plan.members();
+        let mut members = members.filter(|(own, _)| self.part.has(own.component.as_str()));
+        let lacks_some = members.any(|(_, member)| !runs(member.name.as_str()));
+        let mut turns = self.plan.order.iter();
+        let watches = turns.any(|turn| turn.component.as_str() == component && turn.watches);
+        let check = self.check(component);
+        let asked = || check.iter().flat_map(|step| &step.lines);
+        let is_member = |name: &str| {
+            self.plan
+                .members()
+                .any(|(_, own)| own.name.as_str() == name)
+        };
+        if watches && lacks_some {
+            Some("it checks every service, but some images are not available")
+        } else if asked().any(|line| is_member(&line.member) && !runs(&line.member)) {
+            Some("its images are not available")
+        } else if asked().any(|line| self.unseen.contains(&line.member)) {
+            Some("its ports are excluded on the command line")
+        } else {
+            None
+        }
+    }
+
+    /// Applies a change while clients write.
+    pub(super) async fn make(&mut self, change: &Change) -> Result<()> {
+        let bounds = self.options.bounds;
+        let step = change.says;
+        eprintln!("{step}");
+        self.wait_whole(bounds.rejoin, None).await?;
+        for line in &change.shown {
+            let printed = self.desk.types(&line.types).await?;
+            ensure!(
+                printed.trim() != change.answer,
+                "{} has the new value before the change",
+                line.member
+            );
+        }
+        lane::start(&mut self.lanes, "the change", bounds.others).await?;
+        let first = Instant::now();
+        self.roll_out(&change.after).await.context(step)?;
+        self.score
+            .check("", &format!("the rollout ends ({step})"), Ok(()));
+        let done = Instant::now();
+        for line in &change.shown {
+            let printed = self.desk.types(&line.types).await;
+            let title = format!("{} has the new value ({step})", line.member);
+            let outcome = printed.and_then(|printed| {
+                ensure!(printed.trim() == change.answer, "it has {}", printed.trim());
+                Ok(())
+            });
+            self.score.check("", &title, outcome);
+        }
+        lane::recover(&self.lanes, done, bounds.others, &mut self.score, step).await;
+        lane::stop(&mut self.lanes).await?;
+        let pause = ("during the change", (first, Instant::now()));
+        self.judge_pauses(None, step, &[pause]);
+        self.read_back(step).await;
+        self.give_back(step).await
+    }
+}
