@@ -65,6 +65,7 @@ echo "== three servers again"
 describe pods-3
 "${rollout[@]}" --yes
 [ "$(servers)" = '"cluster_size":3' ] || fail "NATS still counts servers that have left"
+[ "$(kube get nodes -o name | wc -l)" = 3 ] || fail "Kubernetes still has hosts that have left"
 changed
 
 echo "== new secrets"

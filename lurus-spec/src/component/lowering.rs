@@ -169,6 +169,7 @@ impl<'a> Lowering<'a> {
             settles: Duration::secs(0),
             leads: None,
             alarms: None,
+            tries: None,
             stop: Stop {
                 signal: None,
                 grace: Duration::secs(10),

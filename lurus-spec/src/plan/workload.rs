@@ -78,6 +78,9 @@ pub struct Workload {
     pub leads: Option<Vec<Text>>,
     /// A command that prints the name of each critical alert that fires, one per line. `None` if the program does not watch others.
     pub alarms: Option<Vec<Text>>,
+    /// A command that reads the files of a member as its program would, starts nothing, and fails if they are wrong. `None` if the
+    /// program has none.
+    pub tries: Option<Vec<String>>,
     /// How a member is stopped.
     pub stop: Stop,
     /// Resource limits of a member.

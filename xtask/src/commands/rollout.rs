@@ -370,7 +370,7 @@ impl Rollout<'_> {
         }
         found.extend(locks.into_iter().map(|lock| {
             format!(
-                "{lock} rolls out {0} at this moment; if that has ended, `cargo xtask rollout {0} --unlock` removes the lock",
+                "{0} is being rolled out by {lock}; if that has ended, `cargo xtask rollout {0} --unlock` removes the lock",
                 self.plan.folder
             )
         }));
@@ -410,7 +410,7 @@ fn agreed(
     let start = Instant::now();
     let pauses = work().map_err(|failure| match failure {
         Failure::Machine(why) => Failure::Machine(format!(
-            "{why}\nwhatever has not changed yet runs as before; mend the cause, and repeat the command, which goes on"
+            "{why}\nthe steps before it are done, and clients are served by the members that it does not name\nto go on, mend the cause and repeat the command; to go back, roll out the commit that ran before with `--anyway`, unless `diff` has said `no way back`"
         )),
         other @ (Failure::Usage(_) | Failure::Refused) => other,
     })?;
@@ -456,6 +456,13 @@ fn text(cluster: &str, stages: &[Stage]) -> String {
                 String::new()
             };
             out += &format!("{number:>5}  {}\n", step.says);
+        }
+        if let Some(watch) = stage.watch.as_ref().filter(|watch| watch.is_leader) {
+            let component = &watch.component;
+            out += &format!(
+                "{:>9}another member takes the lead: writes to {component} wait a few seconds\n",
+                ""
+            );
         }
     }
     out

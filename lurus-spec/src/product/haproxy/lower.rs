@@ -119,6 +119,11 @@ pub(super) fn lower(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Workload>
                 Cost::signal("USR2"),
             )],
         }],
+        tries: Some(
+            ["haproxy", "-c", "-f", "/etc/haproxy/haproxy.cfg"]
+                .map(str::to_owned)
+                .to_vec(),
+        ),
         health: Some(Health::http(STATS, "/healthz", Duration::secs(10))),
         stop: Stop {
             // The image's default signal waits for sessions to end, and those of a connection pool never end.

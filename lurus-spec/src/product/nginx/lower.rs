@@ -129,6 +129,7 @@ pub(super) fn lower(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Workload> {
             )],
         }],
         provided: provided.collect(),
+        tries: Some(["nginx", "-t"].map(str::to_owned).to_vec()),
         health: Some(Health::http(STATUS, HEALTHY, Duration::secs(10))),
         stop: Stop {
             // SIGTERM would interrupt running requests.

@@ -81,7 +81,6 @@ impl Target for Hosts {
     }
 
     fn start(&self, plan: &Plan) -> Vec<BookStep> {
-        let cluster = &plan.cluster;
         let workloads = || plan.workloads.iter();
         let members = workloads().flat_map(|workload| &workload.members);
         let hosts: BTreeSet<&str> = members.map(|member| member.host.as_str()).collect();
@@ -107,19 +106,17 @@ impl Target for Hosts {
             ),
             BookStep::rollout(plan, ""),
             BookStep::new(
-                "Copy each host's folder to that host:",
-                "把各主机的目录分发过去：",
+                "The rest of this chapter is for a change that the command refuses, and for hosts on which nothing may start yet, as when a lost site comes back. Copy each host's folder to that host:",
+                "本章其余内容用于该命令拒绝的变更，以及暂时不能启动任何成员的主机（例如恢复丢失的站点时）。把各主机的目录分发过去：",
                 format!(
                     "for host in {}; do {}; done",
                     hosts.join(" "),
                     Hosts::bring(plan, "$host")
                 ),
             ),
-            first(cluster),
         ];
-        // Hosts must be set up before members start.
-        steps.splice(3..3, system::start(plan));
-        steps.extend(change(plan));
+        steps.extend(system::start(plan));
+        steps.push(by_hand(plan));
         steps
     }
 
@@ -281,42 +278,17 @@ fn compose(cluster: &Name) -> String {
     format!("docker compose -f {cluster}/docker-compose.yml")
 }
 
-/// How to start members for the first time.
-fn first(cluster: &Name) -> BookStep {
-    let all = format!("ssh HOST {} up -d", compose(cluster));
-    BookStep::new(
-        format!(
-            "Start the components one by one, in their [order](#order). For each component, run the first line on each of its hosts, then the second line, which ends once everything on the host is ready. Then complete the component's [check](#check). Replace `HOST`, and replace `MEMBERS` with the members that the order lists for the host. If you are in a hurry, run `{all}` for each host to start everything at once. The result is the same, but you cannot see which step keeps the others waiting:"
-        ),
-        format!(
-            "按[顺序](#order)逐个启动组件：先在该组件的每台主机上执行第一行，再执行第二行（主机上的一切就绪后才会结束），然后完成该组件的[检查](#check)。`HOST` 由你替换，`MEMBERS` 替换为顺序中为该主机列出的成员。如果着急，可以对每台主机执行 `{all}` 一次启动全部，结果相同，只是无法看出是哪一步让其他步骤等待："
-        ),
-        format!(
-            "{}\n{}",
-            Hosts::up(cluster, "HOST", "MEMBERS"),
-            Hosts::ready(cluster, "HOST")
-        ),
-    )
-}
-
-/// How to apply a change to running hosts, how to see that it is complete, and what to remove at the end.
-fn change(plan: &Plan) -> [BookStep; 2] {
+/// How to start or change members without a rollout.
+fn by_hand(plan: &Plan) -> BookStep {
     let cluster = &plan.cluster;
-    [
-        BookStep::new(
-            "Apply later changes in the same order, one host at a time. `cargo xtask diff` lists the components that a change recreates, in order, with their members on each host, and the other costs of each changed file. If it prints commands below a step, run them in place of the second line here. For each component, begin with the hosts where none of its members leads, as its [check](#check) shows. On each host, first give the roles that its members lead to other hosts ([switch over](#switchover)). Then run these lines, complete the check, and [give back](#fail-back) the roles that belong there. Only then continue with the next host. Replace `HOST` and `MEMBERS`:",
-            "之后的变更按同样的顺序进行，每次一台主机：`cargo xtask diff` 会按顺序列出变更所重建的组件及其在每台主机上的成员，以及每个变更文件的其他代价；如果某一步下面给出了命令，就用它们代替此处的第二行。对每个组件，先从没有其主节点的主机开始（见其[检查](#check)）；在每台主机上，先把其成员的主节点角色移走（[主动切换](#switchover)），再执行以下各行，完成检查，然后把属于这里的角色[切回](#fail-back)。之后才能继续下一台主机。`HOST` 和 `MEMBERS` 由你替换：",
-            format!(
-                "{}\n{}\n{}",
-                Hosts::bring(plan, "HOST"),
-                Hosts::up(cluster, "HOST", "MEMBERS"),
-                Hosts::ready(cluster, "HOST")
-            ),
-        ),
-        BookStep::new(
-            "At the end, run this on each host, even if nothing was recreated there. It removes containers that are no longer described. If the change is complete, it changes nothing else. Tasks run again, which does no harm:",
-            "最后在每台主机上执行：它会移除不再描述的内容，包括没有重建任何成员的主机。如果变更已经完成，则不会改变其他任何东西；任务会再运行一次，这没有影响：",
+    BookStep::new(
+        "The usual commands start `MEMBERS` on `HOST`, and wait until they are ready. `cargo xtask diff` lists them in their [order](#order), and prints what differs from these lines. Take one host at a time, leaders last, and complete the [check](#check) in between. The last line is for each host at the very end: it removes what is no longer described:",
+        "以下通常的命令在 `HOST` 上启动 `MEMBERS`，并等待其就绪。`cargo xtask diff` 会按[顺序](#order)列出成员，以及与这些命令不同之处。每次一台主机，主节点最后，其间完成[检查](#check)。最后一行在全部结束时对每台主机执行：它会移除不再描述的内容：",
+        [
+            Hosts::up(cluster, "HOST", "MEMBERS"),
+            Hosts::ready(cluster, "HOST"),
             Hosts::rest(cluster, "HOST"),
-        ),
-    ]
+        ]
+        .join("\n"),
+    )
 }

@@ -32,8 +32,8 @@ insert rule inet {table} input ct original ip daddr THERE ip protocol tcp reject
             format!("ssh HOST sudo ip address add NEW_ADDRESS/24 dev INTERFACE\n{both}"),
         ),
         BookStep::new(
-            "First complete the steps below that components require before the first host moves. Then move one host at a time, with everything on it. Give the roles that its members lead to other hosts ([switch over](#switchover)), and stop its members. Copy the new files, and set up its system as at the [start](#start), with `--limit HOST`. Run the rules above again, now with the new range for `HERE` and the old one for `THERE`, and start everything. Continue with the next host only when all checks are complete:",
-            "先完成下文各组件要求在第一台主机迁移之前做的事。然后逐台迁移主机及其上的全部成员：移走其成员的主节点角色（[主动切换](#switchover)）并停止它们，送去新文件，再按[启动](#start)一节设置其系统，并加上 `--limit HOST`。再次执行上面的规则，此时 `HERE` 为新网段，`THERE` 为旧网段，然后启动全部成员。所有检查完成之后，才能处理下一台主机：",
+            "First complete the steps below that components require before the first host moves. Then move one host at a time, with everything on it. Give the roles that its members lead to other hosts ([switch over](#switchover)), and stop its members. Copy the new files, and set up its system as at the [start](#start). Run the rules above again, now with the new range for `HERE` and the old one for `THERE`, and start everything. Continue with the next host only when all checks are complete:",
+            "先完成下文各组件要求在第一台主机迁移之前做的事。然后逐台迁移主机及其上的全部成员：移走其成员的主节点角色（[主动切换](#switchover)）并停止它们，送去新文件，再按[启动](#start)一节设置其系统。再次执行上面的规则，此时 `HERE` 为新网段，`THERE` 为旧网段，然后启动全部成员。所有检查完成之后，才能处理下一台主机：",
             format!(
                 "ssh HOST {compose} stop\n{}\nssh HOST {compose} up -d\n{}",
                 Hosts::bring(plan, "HOST"),

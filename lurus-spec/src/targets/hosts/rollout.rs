@@ -77,6 +77,33 @@ impl Hosts {
         format!("ssh {host} {sudo}sh {script} {words}")
     }
 
+    /// The command with which a member's program reads the files that [`send`](Self::send) brought; `None` if it cannot.
+    pub fn tries(plan: &Plan, workload: &Workload, member: &Member) -> Option<String> {
+        let (program, words) = workload.tries.as_ref()?.split_first()?;
+        let file = format!("{}/next/docker-compose.yml", Hosts::rollout_folder(plan));
+        let run = [
+            "docker",
+            "compose",
+            "-f",
+            &file,
+            "run",
+            "--rm",
+            "--no-deps",
+            "-T",
+        ];
+        let own = ["--entrypoint", program, member.name.as_str()];
+        let line = shell::line(
+            run.into_iter()
+                .chain(own)
+                .chain(words.iter().map(String::as_str)),
+        );
+        Some(shell::remote(
+            member.host.as_str(),
+            &line,
+            shell::Terminal::None,
+        ))
+    }
+
     /// The command that starts members anew although their containers are as described, and notes it for whoever repeats the rollout.
     pub fn renew(plan: &Plan, host: &str, members: &str) -> String {
         let (cluster, notes) = (&plan.cluster, Hosts::rollout_folder(plan));

@@ -36,10 +36,11 @@ pub(super) fn start(plan: &Plan) -> Vec<BookStep> {
         ),
         BookStep::rollout(plan, " --on k3s"),
         BookStep::new(
-            "Copy the packet filter to each host. It keeps SSH open; to be sure of that, it takes itself back after a minute \
+            "The rest of this chapter is for hosts on which nothing may start yet, as when a lost site comes back. Copy the packet \
+             filter to each host. It keeps SSH open; to be sure of that, it takes itself back after a minute \
              unless the last line confirms it. Between hosts it lets in only the ports that K3S needs; traffic for pods does \
              not pass through it. Disable `ufw` and `firewalld`, because they drop traffic that this filter lets in:",
-            "把数据包过滤规则分发到各主机，SSH 会保持开放；为保险起见，若一分钟内没有最后一行命令的确认，规则会自动撤回。主机之间只放行 K3S \
+            "本章其余内容用于暂时不能启动任何成员的主机（例如恢复丢失的站点时）。把数据包过滤规则分发到各主机，SSH 会保持开放；为保险起见，若一分钟内没有最后一行命令的确认，规则会自动撤回。主机之间只放行 K3S \
              所需的端口；发往 Pod 的流量不经过它。`ufw` 和 `firewalld` 会丢弃此处放行的流量，请停用它们：",
             each(&all, |node| K3s::filter(plan, node)),
         ),

@@ -103,15 +103,40 @@ impl Rollout<'_> {
         }
         refuse(found)?;
         let mut stages = vec![self.pass.questions(&K3s, self.plan)];
-        stages.extend(nodes::systems(self.compiled, self.plan, hosts));
+        let [systems, mut filters] = nodes::systems(self.compiled, self.plan, hosts);
+        let gone = if runs { self.gone(hosts) } else { Vec::new() };
+        // New hosts have to be let in before they join, and those that leave until they have left.
+        if gone.is_empty() || hosts.values().any(|there| there.k3s.is_empty()) {
+            stages.append(&mut filters);
+        }
+        stages.extend(systems);
         let changed: Vec<_> = pods.concerned().collect();
         stages.extend(nodes::images(self.plan, &changed, hosts, self.images));
         stages.extend(pods.stages());
+        stages.extend(gone.iter().map(|host| nodes::leaves(self.plan, host)));
+        stages.extend(filters);
         for stage in &mut stages {
             stage.steps.retain(|step| !step.lines.is_empty());
         }
         stages.retain(|stage| !stage.steps.is_empty());
         self.carry_out(arguments, hosts, &stages)
+    }
+
+    /// The nodes that a rollout has set up, and that have no members any more.
+    fn gone(&self, hosts: &BTreeMap<String, There>) -> Vec<String> {
+        let names = self
+            .shell()
+            .ask("kubectl get nodes -o 'jsonpath={.items[*].metadata.name}'");
+        let names = names.unwrap_or_default();
+        let others: Vec<&str> = names
+            .split_whitespace()
+            .filter(|name| !hosts.contains_key(*name))
+            .collect();
+        let ours = each(&others, |host| {
+            let answer = self.shell().ask(&nodes::is_ours(self.plan, host));
+            answer.ok().map(|_| (*host).to_owned())
+        });
+        ours.into_iter().flatten().collect()
     }
 }
 

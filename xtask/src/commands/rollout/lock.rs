@@ -16,7 +16,9 @@ impl Rollout<'_> {
     /// Keeps others from rolling out at the same time.
     pub(super) fn lock(&self, hosts: &BTreeMap<String, There>) -> Result<(), Failure> {
         let folder = format!("{}/lock", Hosts::rollout_folder(self.plan));
-        let by = quoted(&[&me()]);
+        let commit = self.shell().ask("git rev-parse --short HEAD");
+        let commit = commit.map(|commit| format!(", with commit {},", commit.trim()));
+        let by = quoted(&[&me(), &commit.unwrap_or_default()]);
         let names: Vec<(&String, &There)> = hosts.iter().collect();
         let taken = each(&names, |(host, there)| {
             // Of a run on this machine that does not live any more.
@@ -26,7 +28,7 @@ impl Rollout<'_> {
                 "rm -rf \"$l\"; "
             };
             let typed = format!(
-                "l={folder}; {again}mkdir -p \"$(dirname \"$l\")\" && mkdir \"$l\" 2>/dev/null && printf '%s\\n' {by} > \"$l/by\" || {{ cat \"$l/by\"; exit 1; }}"
+                "l={folder}; {again}mkdir -p \"$(dirname \"$l\")\" && mkdir \"$l\" 2>/dev/null && printf '%s%s since %s\\n' {by} \"$(date -u '+%F %R UTC')\" > \"$l/by\" || {{ cat \"$l/by\"; exit 1; }}"
             );
             let line = format!("ssh {host} {}", quoted(&[&typed]));
             self.shell().ask(&line).map_err(|why| (host.as_str(), why))
@@ -74,10 +76,23 @@ fn me() -> String {
 /// Whether a lock is of this user and machine, and its process has ended.
 pub(super) fn is_own(lock: &str) -> bool {
     let me = me();
-    let (who, process) = lock.rsplit_once(" (process ").unwrap_or((lock, ""));
+    let (who, process) = lock.split_once(" (process ").unwrap_or((lock, ""));
     let is_same = me
         .rsplit_once(" (process ")
         .is_some_and(|(me, _)| me == who);
-    let process = process.trim_end_matches(')');
+    let process = process.split(')').next().unwrap_or_default();
     is_same && !process.is_empty() && !Utf8Path::new("/proc").join(process).exists()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_lock_whose_process_has_ended_here_is_taken_over() {
+        let lock = format!("{}, with commit 1f2e3d4, since 2026-12-25 23:00 UTC", me());
+        let ended = lock.replace(&format!("process {}", std::process::id()), "process 0");
+        assert!(!is_own(&lock) && is_own(&ended));
+        assert!(!is_own(&format!("other-{ended}")));
+    }
 }

@@ -23,7 +23,7 @@ impl Rollout<'_> {
             let by = hosts.values().map(|there| there.lock.as_str());
             let by: BTreeSet<&str> = by.filter(|by| !by.is_empty()).collect();
             return print(&match by.first() {
-                Some(by) => format!("{GOOD}unlocked:{GOOD:#} {by} had locked it\n"),
+                Some(by) => format!("{GOOD}unlocked:{GOOD:#} it was locked by {by}\n"),
                 None => "nobody had locked it\n".to_owned(),
             });
         }

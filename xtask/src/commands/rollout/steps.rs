@@ -40,6 +40,8 @@ impl Stage {
 pub(super) struct Watch {
     pub(super) component: String,
     pub(super) lines: Vec<String>,
+    /// Whether the stage replaces such a member.
+    pub(super) is_leader: bool,
 }
 
 /// The alerts that fire before a rollout, and the line that asks for them.
@@ -195,6 +197,18 @@ impl<'p> Builder<'p, '_> {
         let send = send.collect();
         self.stages.push(Stage::of(send));
         self.images(deeds, true);
+        // Where a member does not run yet, the system may lack what its program looks for.
+        let changed: BTreeSet<&Name> = deeds.iter().filter_map(Deed::component).collect();
+        let tried = self.plan.members().filter_map(|(workload, member)| {
+            let (name, there) = (&member.name, self.hosts.get(member.host.as_str())?);
+            let is_meant = changed.contains(&workload.component) && there.runs(name.as_str());
+            Some(Step {
+                says: format!("{name} tries its new files"),
+                lines: vec![Hosts::tries(self.plan, workload, member).filter(|_| is_meant)?],
+            })
+        });
+        let tried = tried.collect();
+        self.stages.push(Stage::of(tried));
     }
 
     /// Brings the images of members that start anew to the hosts that lack them: those that had an engine before, or the others. What
@@ -383,7 +397,11 @@ impl<'p> Builder<'p, '_> {
                 .iter()
                 .map(|(host, members)| self.started(host, members));
             let steps = steps.collect();
-            let watch = self.watch(component);
+            let mut members = batch.iter().flat_map(|(_, members)| members);
+            let watch = self.watch(
+                component,
+                members.any(|one| self.known.leaders.contains(one)),
+            );
             self.stages.push(Stage { steps, watch });
             self.check(component, false);
         }
@@ -411,7 +429,7 @@ impl<'p> Builder<'p, '_> {
     }
 
     /// How to see who leads a component.
-    fn watch(&self, component: &Name) -> Option<Watch> {
+    fn watch(&self, component: &Name, is_leader: bool) -> Option<Watch> {
         let own = self.own(component);
         let members =
             own.flat_map(|workload| workload.members.iter().map(move |one| (workload, one)));
@@ -420,6 +438,7 @@ impl<'p> Builder<'p, '_> {
         (!lines.is_empty()).then(|| Watch {
             component: component.to_string(),
             lines,
+            is_leader,
         })
     }
 
@@ -710,6 +729,20 @@ mod tests {
             &["pg-1, pg-exporter-1 on node-1"],
         ];
         check("pg", &["pg-1", "pg-2", "pg-3"], "pg-1", &expected);
+    }
+
+    #[test]
+    fn a_program_reads_its_new_files_before_anything_changes() {
+        let stages = started("nginx", &["nginx-1", "nginx-2"], "");
+        let tried = ["nginx-1 tries its new files", "nginx-2 tries its new files"];
+        let at = |first: &str| {
+            stages
+                .iter()
+                .position(|says| says[0].contains(first))
+                .unwrap()
+        };
+        assert_eq!(stages[at("tries")], tried);
+        assert!(at("tries") < at(" on node-"), "{stages:#?}");
     }
 
     #[test]

@@ -57,12 +57,13 @@ impl Note {
     }
 }
 
-/// The stages that set up hosts. Hosts change one after the other, servers first; only new agents start together.
+/// The stages that set up hosts. Hosts change one after the other, servers first; only new agents start together. The second list has
+/// the new packet filters of hosts that run.
 pub(super) fn systems(
     compiled: &Compiled,
     plan: &Plan,
     hosts: &BTreeMap<String, There>,
-) -> Vec<Stage> {
+) -> [Vec<Stage>; 2] {
     let nodes = K3s::nodes(plan);
     let release = K3s::release(plan);
     // For each host, the texts of its packet filter and those for K3S.
@@ -112,14 +113,39 @@ pub(super) fn systems(
         }
     }
     let mut stages = vec![Stage::of(fresh_filters)];
-    stages.extend(filters);
     if !(installs.is_empty() && fresh_agents.is_empty()) {
         let says = "the token with which hosts join".to_owned();
         stages.push(Stage::alone(says, vec![K3s::token(&nodes[0])]));
     }
     stages.extend(installs);
     stages.push(Stage::of(fresh_agents));
-    stages
+    [stages, filters]
+}
+
+/// The line that succeeds if a rollout has set up this host. Other nodes are not ours to remove.
+pub(super) fn is_ours(plan: &Plan, host: &str) -> String {
+    quoted(&[
+        "ssh",
+        host,
+        "test",
+        "-d",
+        &format!("{}/done", Hosts::rollout_folder(plan)),
+    ])
+}
+
+/// The stage in which a host that has no members any more leaves Kubernetes.
+pub(super) fn leaves(plan: &Plan, host: &str) -> Stage {
+    let stop = "for unit in k3s k3s-agent; do ! systemctl cat $unit >/dev/null 2>&1 || sudo systemctl disable --now $unit; done";
+    let lines = vec![
+        format!("kubectl drain --ignore-daemonsets --delete-emptydir-data --timeout=15m {host}"),
+        quoted(&["ssh", host, stop]),
+        format!("kubectl delete node {host}"),
+        format!("ssh {host} rm -r {}/done", Hosts::rollout_folder(plan)),
+    ];
+    Stage::alone(
+        format!("{host} leaves Kubernetes, and keeps its volumes"),
+        lines,
+    )
 }
 
 /// The stages that bring the images of these groups to the hosts that lack them. What has a recipe is built once, on this machine.

@@ -202,6 +202,7 @@ impl<'p> Pods<'p> {
         let watch = Watch {
             component: group.component.to_string(),
             lines: asked.collect(),
+            is_leader: self.leaders.contains(member.name.as_str()),
         };
         Stage {
             watch: Some(watch).filter(|watch| !watch.lines.is_empty()),

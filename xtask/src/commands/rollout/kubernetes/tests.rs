@@ -59,22 +59,25 @@ fn hosts(plan: &Plan, done: &[Stage]) -> BTreeMap<String, There> {
 fn hosts_are_set_up_once_and_start_anew_only_for_their_own_change() {
     let compiled = compiled();
     let plan = &compiled.plans[K3s.name()];
-    let first = nodes::systems(&compiled, plan, &hosts(plan, &[]));
+    let first = nodes::systems(&compiled, plan, &hosts(plan, &[])).concat();
     let says = said(&first);
     assert_eq!(says[3], "the token with which hosts join");
     assert!(says[4].starts_with("node-1 installs K3S"), "{says:?}");
     assert_eq!(lines(&first).matches("> kubeconfig").count(), 1);
 
     let mut hosts = hosts(plan, &first);
-    assert_eq!(said(&nodes::systems(&compiled, plan, &hosts)), [""; 0]);
+    assert_eq!(
+        said(&nodes::systems(&compiled, plan, &hosts).concat()),
+        [""; 0]
+    );
     let [second, third] = ["node-2", "node-3"].map(str::to_owned);
     hosts.entry(second).or_default().k3s = "k3s version v1.20.1+k3s1 (0)".to_owned();
     let done = &mut hosts.entry(third).or_default().done;
     done.retain(|note| !note.starts_with("filter."));
-    let says = said(&nodes::systems(&compiled, plan, &hosts));
-    assert_eq!(says[0], "the packet filter of node-3");
+    let says = said(&nodes::systems(&compiled, plan, &hosts).concat());
+    assert_eq!(says[2], "the packet filter of node-3");
     assert!(
-        says[2].contains("starts anew on node-2") && says.len() == 3,
+        says[1].contains("starts anew on node-2") && says.len() == 3,
         "{says:?}"
     );
 }
