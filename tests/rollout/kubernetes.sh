@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Takes three fresh hosts to a cluster on Kubernetes with `rollout --on k3s` alone, and then changes it while a client writes: settings,
-# with a run that is killed in the middle, and a host more. No acknowledged write may be lost. Needs root, Docker, psql, nft, containerd,
-# the plugins of CNI in /usr/lib/cni, and in the folder KUBERNETES a `bin` with the programs of Kubernetes, etcd and CoreDNS.
+# with a run that is killed in the middle, more and fewer hosts, secrets, and TLS. No acknowledged write may be lost. Needs root, Docker,
+# psql, nft, containerd, the plugins of CNI in /usr/lib/cni, and in KUBERNETES/bin the programs of Kubernetes 1.34, etcd and CoreDNS.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/hosts.sh
@@ -29,7 +29,6 @@ END
 docker save pause:test >"$KUBERNETES/pause.tar"
 "$make" up --bare --share "$work" node-1=10.0.9.11 node-2=10.0.9.12 node-3=10.0.9.13
 rollout=(lurus rollout pods --on k3s --images "$work/images")
-${STOP:-}
 
 echo "== three fresh hosts"
 "${rollout[@]}" --yes
@@ -70,6 +69,8 @@ changed
 
 echo "== new secrets"
 lurus secrets rotate pods REDIS_PASSWORD NATS_APP_PASSWORD PG_REPLICATION_PASSWORD --on k3s --yes
+# It runs on no other target.
+lurus secrets pods --allow-danger >/dev/null
 changed
 
 echo "== TLS"

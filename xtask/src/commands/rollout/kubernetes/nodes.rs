@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::Compiled;
 use lurus_spec::file_tree::digest;
-use lurus_spec::plan::{Plan, Workload};
+use lurus_spec::plan::{Kind, Plan, Workload};
 use lurus_spec::targets::hosts::{Hosts, quoted};
 use lurus_spec::targets::k3s::{K3s, Node};
 
@@ -148,7 +148,8 @@ pub(super) fn leaves(plan: &Plan, host: &str) -> Stage {
     )
 }
 
-/// The stages that bring the images of these groups to the hosts that lack them. What has a recipe is built once, on this machine.
+/// The stages that bring the images of these groups to the hosts that lack them, and those of all tasks, which may run on any host. What
+/// has a recipe is built once, on this machine.
 pub(super) fn images(
     plan: &Plan,
     groups: &[&Workload],
@@ -158,17 +159,27 @@ pub(super) fn images(
     let recipes = K3s::builds(plan);
     let mut builds = BTreeMap::new();
     let mut brought: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
-    for group in groups {
+    let is_task = |group: &Workload| group.kind != Kind::Service;
+    let tasks = plan.workloads.iter().filter(|group| is_task(group));
+    for group in groups.iter().copied().chain(tasks) {
         let image = group.image.to_string();
         // The same name may stand for another recipe.
         let recipe = group.build.as_ref().map(|build| &build.recipe);
         let note = recipe.map(|recipe| Note::new(&digest(image.as_bytes())[..16], recipe));
-        for host in group.members.iter().map(|member| member.host.as_str()) {
-            let Some(there) = hosts.get(host) else {
-                continue;
-            };
-            // K3S writes out the registry.
-            let is_named = |known: &String| format!("/{known}").ends_with(&format!("/{image}"));
+        let own: BTreeSet<&str> = group
+            .members
+            .iter()
+            .map(|member| member.host.as_str())
+            .collect();
+        // K3S writes out the registry, and has no tag beside a digest.
+        let end = image
+            .find('@')
+            .map_or_else(|| format!("/{image}"), |at| image[at..].to_owned());
+        let is_named = |known: &String| format!("/{known}").ends_with(&end);
+        for (host, there) in hosts
+            .iter()
+            .filter(|(host, _)| is_task(group) || own.contains(host.as_str()))
+        {
             if there.images.iter().any(is_named) && note.iter().all(|note| note.is_on(there)) {
                 continue;
             }

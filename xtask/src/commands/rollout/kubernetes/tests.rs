@@ -88,8 +88,10 @@ fn an_image_is_built_once_and_brought_again_only_for_another_recipe() {
     let plan = &compiled.plans[K3s.name()];
     let mut pg = plan.workload(&"pg".parse().unwrap()).unwrap().clone();
     let first = nodes::images(plan, &[&pg], &hosts(plan, &[]), &Kept::default());
+    let own = ["build -t", "save"].map(|verb| format!("docker {verb} {} ", pg.image));
     let count = |stages: &[Stage]| {
-        ["docker build", "images import"].map(|text| lines(stages).matches(text).count())
+        own.each_ref()
+            .map(|text| lines(stages).matches(text).count())
     };
     assert_eq!(count(&first), [1, 3]);
     let mut hosts = hosts(plan, &first);
@@ -104,6 +106,25 @@ fn an_image_is_built_once_and_brought_again_only_for_another_recipe() {
     assert_eq!(
         count(&nodes::images(plan, &[&pg], &hosts, &Kept::default())),
         [1, 3]
+    );
+}
+
+#[test]
+fn every_host_gets_the_images_of_tasks() {
+    let compiled = compiled();
+    let plan = &compiled.plans[K3s.name()];
+    let task = plan.workload(&"redis-form".parse().unwrap()).unwrap();
+    let lines = lines(&nodes::images(
+        plan,
+        &[],
+        &hosts(plan, &[]),
+        &Kept::default(),
+    ));
+    assert_eq!(
+        lines
+            .matches(&format!("crictl pull {}", task.image))
+            .count(),
+        3
     );
 }
 
