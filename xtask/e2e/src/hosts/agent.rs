@@ -18,7 +18,7 @@ use tokio::process::{Child, ChildStdin, ChildStdout};
 
 use super::program::Program;
 use crate::compose::Inside;
-use crate::contract::Clients;
+use crate::contract::{AddressedMember, Clients};
 use crate::drill::read;
 use crate::env_file::EnvFile;
 use crate::ledger::Answer;
@@ -123,6 +123,13 @@ pub(crate) async fn run(options: Options) -> Result<ExitCode> {
     let mut clients = Clients::parse(&text, &options.cluster)?;
     if let Some(through) = options.through {
         clients.come_in_through(through);
+    }
+    // Packet filters let other hosts reach the replicas only if a member reads from them.
+    for postgres in &mut clients.postgres {
+        let is_own = |member: &AddressedMember| options.own.contains(&member.address.socket().ip());
+        if postgres.read.iter().any(is_own) {
+            postgres.read.retain(is_own);
+        }
     }
     let secrets = EnvFile::parse(&read(&options.env_file)?)?;
     let directory = options.clients.parent().unwrap_or(Path::new(""));
