@@ -123,7 +123,9 @@ fn what_pods_mount_and_refer_to_is_there() {
             for mount in list(&container["volumeMounts"]) {
                 assert!(known.contains(text(&mount["name"])));
                 if let Some(path) = mount["subPathExpr"].as_str() {
-                    assert_eq!(path, "$(LURUS_NAME)");
+                    // A folder would be empty once the ConfigMap has changed.
+                    let file = path.strip_prefix("$(LURUS_NAME)/").expect("a file");
+                    assert!(text(&mount["mountPath"]).ends_with(file), "{mount}");
                     assert!(has_name, "{}", name(set));
                 }
             }

@@ -686,9 +686,21 @@ spec:
                 - ALL
           volumeMounts:
             - name: config-0
-              mountPath: /etc/nats
+              mountPath: /etc/nats/ask.sh
               readOnly: true
-              subPathExpr: "$(LURUS_NAME)"
+              subPathExpr: "$(LURUS_NAME)/ask.sh"
+            - name: config-0
+              mountPath: /etc/nats/nats.conf
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/nats.conf"
+            - name: config-0
+              mountPath: /etc/nats/route.sh
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/route.sh"
+            - name: config-0
+              mountPath: /etc/nats/start.sh
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/start.sh"
             - name: data
               mountPath: /var/tmp
             - name: scratch-0

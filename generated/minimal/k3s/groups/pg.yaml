@@ -2005,9 +2005,57 @@ spec:
                 - ALL
           volumeMounts:
             - name: config-0
-              mountPath: /etc/patroni
+              mountPath: /etc/patroni/cluster.sql
               readOnly: true
-              subPathExpr: "$(LURUS_NAME)"
+              subPathExpr: "$(LURUS_NAME)/cluster.sql"
+            - name: config-0
+              mountPath: /etc/patroni/contents.json
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/contents.json"
+            - name: config-0
+              mountPath: /etc/patroni/database.sql
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/database.sql"
+            - name: config-0
+              mountPath: /etc/patroni/differences.sh
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/differences.sh"
+            - name: config-0
+              mountPath: /etc/patroni/keep.sh
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/keep.sh"
+            - name: config-0
+              mountPath: /etc/patroni/member.sh
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/member.sh"
+            - name: config-0
+              mountPath: /etc/patroni/own.sh
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/own.sh"
+            - name: config-0
+              mountPath: /etc/patroni/patroni.yml
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/patroni.yml"
+            - name: config-0
+              mountPath: /etc/patroni/post_bootstrap.sh
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/post_bootstrap.sh"
+            - name: config-0
+              mountPath: /etc/patroni/room.sh
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/room.sh"
+            - name: config-0
+              mountPath: /etc/patroni/settings.sql
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/settings.sql"
+            - name: config-0
+              mountPath: /etc/patroni/start.sh
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/start.sh"
+            - name: config-0
+              mountPath: /etc/patroni/tell.sh
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/tell.sh"
             - name: config-1
               mountPath: /etc/pgbackrest
               readOnly: true

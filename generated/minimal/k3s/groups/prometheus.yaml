@@ -1685,9 +1685,9 @@ spec:
                 - ALL
           volumeMounts:
             - name: config-0
-              mountPath: /etc/prometheus
+              mountPath: /etc/prometheus/prometheus.yml
               readOnly: true
-              subPathExpr: "$(LURUS_NAME)"
+              subPathExpr: "$(LURUS_NAME)/prometheus.yml"
             - name: config-1
               mountPath: /etc/prometheus-rules
               readOnly: true

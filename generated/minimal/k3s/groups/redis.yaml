@@ -737,9 +737,21 @@ spec:
                 - ALL
           volumeMounts:
             - name: config-0
-              mountPath: /etc/redis
+              mountPath: /etc/redis/compare.sh
               readOnly: true
-              subPathExpr: "$(LURUS_NAME)"
+              subPathExpr: "$(LURUS_NAME)/compare.sh"
+            - name: config-0
+              mountPath: /etc/redis/password.sh
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/password.sh"
+            - name: config-0
+              mountPath: /etc/redis/redis.conf
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/redis.conf"
+            - name: config-0
+              mountPath: /etc/redis/start.sh
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/start.sh"
             - name: data
               mountPath: /data
       volumes:

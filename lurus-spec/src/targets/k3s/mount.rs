@@ -1,7 +1,9 @@
 //! The directories that the pods of a group have besides their image.
 //!
 //! In: the template of a group. Out: its mounts, and its volumes other than those that each member claims for its data
-//! (`storage`). A member sees only its own files: if they differ, it mounts the folder with its name.
+//! (`storage`). A member sees only its own files: if they differ, it mounts those in the folder with its name.
+
+use std::collections::BTreeSet;
 
 use crate::literal::{AbsPath, Size};
 use crate::plan::{Member, Tls, Workload, checked};
@@ -24,10 +26,23 @@ impl Template<'_> {
         let read = |name: String, mount: &AbsPath| {
             map([("name", name), ("mountPath", mount.to_string())]).with("readOnly", true)
         };
-        let config = self.directories.iter().zip(0..).map(|(directory, number)| {
-            let own = directory.of_member;
-            let own = own.then(|| format!("$({reserved}{})", self.folder_variable().0));
-            read(format!("config-{number}"), &directory.dir.mount).with_some("subPathExpr", own)
+        let directories = self.directories.iter().zip(0..);
+        let config = directories.flat_map(|(directory, number)| {
+            let (name, mount) = (format!("config-{number}"), &directory.dir.mount);
+            if !directory.of_member {
+                return vec![read(name, mount)];
+            }
+            // File by file: Kubernetes would empty a mounted folder in the pods that run, as soon as the ConfigMap changes.
+            let paths = directory.items.keys();
+            let files = paths.filter_map(|path| Some(path.split_once('/')?.1));
+            let files = files.collect::<BTreeSet<_>>().into_iter();
+            let own = format!("$({reserved}{})", self.folder_variable().0);
+            let mounts = files.map(|file| {
+                let mount = writable(name.clone(), format!("{mount}/{file}"));
+                let mount = mount.with("readOnly", true);
+                mount.with("subPathExpr", format!("{own}/{file}"))
+            });
+            mounts.collect()
         });
         let data = workload.volumes.iter();
         let data = data.map(|volume| writable(volume.name.to_owned(), volume.mount.to_string()));
