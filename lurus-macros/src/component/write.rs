@@ -308,7 +308,9 @@ impl ComponentOption {
     fn write_records(&self, row: usize) -> TokenStream {
         let field = &self.field;
         let row = quote!(<Self as ::lurus_spec::model::Described>::OPTIONS[#row]);
-        let record = quote_spanned!(self.ty.span()=> #row.record(setting));
+        // Not with the type's span: a macro of the author's may have written the field, and could not see this variable.
+        let setting = Ident::new("setting", Span::call_site().located_at(self.ty.span()));
+        let record = quote_spanned!(self.ty.span()=> #row.record(#setting));
         match self.arity {
             Arity::Optional { .. } | Arity::Each { .. } => quote! {
                 for setting in self.#field.iter() {

@@ -24,113 +24,42 @@ use crate::product::postgres::common::{
     Contents, ParameterName, Postgres, REST, SQL, Scheme, Server, ServerParameter, SqlDatabase,
     SqlName, SqlUser, UPGRADE, archive, observe as postgres, refused, settings, tls,
 };
-use crate::product::postgres::patroni::{self, EtcdAddress, Patroni, changes};
+use crate::product::postgres::patroni::{self, EtcdAddress, Patroni, changes, with_elections};
 use crate::report::Origin;
 use crate::words::Words;
 
 pub(super) use check::{GROUPS, ONE_DATABASE};
 
-/// Citus on Patroni: one database whose tables can be distributed over groups of servers. Each group replaces a lost primary.
-///
-/// Clients connect to the coordinator's primary as to any PostgreSQL server. A table stays on the coordinator until you
-/// distribute it with `SELECT create_distributed_table(…)`.
-///
-/// Nobody can follow its changes for long, as Debezium does: a member that restarts loses the places of readers. `Patroni` keeps them.
-#[derive(Component, Clone, Debug)]
-#[component(kind = "citus")]
-pub struct Citus {
-    meta: Meta,
-    /// The etcd cluster in which members elect the primary of their group. If the platform has its own store for elections,
-    /// members use that store, unless etcd is kept.
-    #[option(default = "none", cost = "procedure", manual, call = ".etcd(&etcd)")]
-    etcd: Option<Setting<EtcdRef>>,
-    /// A member of an etcd cluster that exists already and is not described here, in place of `.etcd(…)`. Each call adds one. It is
-    /// reached without TLS and without a login. Each target has its own folder there, so a trial on a single engine never meets the
-    /// members on the hosts.
-    #[option(
-        each = "etcd_at",
-        default = "none",
-        cost = "procedure",
-        call = r#".etcd_at("10.0.5.21:2379")"#
-    )]
-    etcd_outside: Vec<Setting<EtcdAddress>>,
-    /// The database: exactly one. It is created with the cluster, and the application's role owns it.
-    #[option(
-        each = "database",
-        default = "none",
-        cost = "procedure",
-        call = r#".database("main")"#,
-        values(SqlDatabase)
-    )]
-    databases: Vec<Setting<SqlDatabase>>,
-    /// The role that applications use to log in. There is one; everybody else is a `.user(…)`. Tables that
-    /// another role made stay with it until you hand them over, as `diff` says.
-    #[option(each = "role", default = "app", cost = "procedure")]
-    roles: Vec<Setting<SqlName>>,
-    /// Somebody else who uses the database, with rights and a password of their own. Every member is recreated to get the
-    /// password.
-    #[option(
-        each = "user",
-        default = "none",
-        cost = "recreate",
-        call = r#".user(SqlUser::new("reporting").reads("main"))"#,
-        values(SqlUser)
-    )]
-    users: Vec<Setting<SqlUser>>,
-    /// A server parameter of every group, by the name that PostgreSQL gives it. The value is that of `postgresql.conf`, without
-    /// quotes.
-    #[option(
-        each = "parameter",
-        default = "none",
-        cost = "procedure",
-        manual,
-        call = r#".parameter("work_mem", "16MB")"#
-    )]
-    parameters: Vec<Setting<ServerParameter>>,
-    /// Number of worker groups, which hold the rows, from 1 to 32. Rows do not move to a new group automatically: rebalance the
-    /// tables after you add one.
-    #[option(default_value = "2", cost = "procedure", plain)]
-    workers: Option<Setting<u32>>,
-    /// Number of replicas in each group, including the coordinator's group.
-    #[option(default_value = "1", cost = "procedure", plain)]
-    replicas: Option<Setting<u32>>,
-    /// The maximum number of connections to each member, without those for replication.
-    #[option(default_value = "200", cost = "procedure", plain)]
-    max_connections: Option<Setting<u32>>,
-    /// Memory for the cache of each member, in bytes.
-    #[option(default = "a quarter of its memory", cost = "procedure")]
-    shared_buffers: Option<Setting<Size>>,
-    /// How long the lock of a primary stays valid without a renewal, in whole seconds, at least 20. A lost primary is replaced
-    /// after this time.
-    #[option(default_value = "30s", cost = "procedure")]
-    ttl: Option<Setting<Duration>>,
-    /// Time between two checks that a member makes of its group, in whole seconds, at least 1.
-    #[option(default_value = "10s", cost = "procedure")]
-    loop_wait: Option<Setting<Duration>>,
-    /// How long a member tries to reach the store and the database before it gives up, in whole seconds, at least 3.
-    #[option(default_value = "10s", cost = "procedure")]
-    retry_timeout: Option<Setting<Duration>>,
-    /// Whether a commit waits until a second member of each group that it wrote to has the data.
-    #[option(default_value = "true", cost = "procedure", plain)]
-    synchronous: Option<Setting<bool>>,
-    /// Whether writes stop when no second member can confirm them. Otherwise they continue without confirmation.
-    #[option(default_value = "false", cost = "procedure", plain)]
-    synchronous_strict: Option<Setting<bool>>,
-    /// Port of the coordinator for clients. The worker groups use the port numbers after it.
-    #[option(default_value = "5432", cost = "procedure")]
-    port: Option<Setting<Port>>,
-    /// Port on which members of the coordinator report their role and accept commands from other members. The worker groups use
-    /// the port numbers after it.
-    #[option(default_value = "8008", cost = "recreate")]
-    rest_port: Option<Setting<Port>>,
-    /// Port of the coordinator's metrics exporters, which run only if metrics are collected. The exporters of the worker groups
-    /// use the port numbers after it.
-    #[option(default_value = "9187", cost = "recreate")]
-    exporter_port: Option<Setting<Port>>,
-    /// Port on which members of the coordinator let their files be read for a backup, if something keeps backups of them. The
-    /// worker groups use the port numbers after it.
-    #[option(default_value = "8440", cost = "recreate")]
-    archive_port: Option<Setting<Port>>,
+with_elections! {
+    archive_port = "8440";
+    /// Citus on Patroni: one database whose tables can be distributed over groups of servers. Each group replaces a lost primary.
+    ///
+    /// Clients connect to the coordinator's primary as to any PostgreSQL server. A table stays on the coordinator until you
+    /// distribute it with `SELECT create_distributed_table(…)`.
+    ///
+    /// Options hold for every group. Ports are those of the coordinator, and the worker groups use the numbers after each.
+    ///
+    /// Nobody can follow its changes for long, as Debezium does: a member that restarts loses the places of readers. `Patroni` keeps them.
+    #[derive(Component, Clone, Debug)]
+    #[component(kind = "citus")]
+    pub struct Citus {
+        /// Number of worker groups, which hold the rows, from 1 to 32. Rows do not move to a new group automatically: rebalance the
+        /// tables after you add one.
+        #[option(default_value = "2", cost = "procedure", plain)]
+        workers: Option<Setting<u32>>,
+        /// Number of replicas in each group, including the coordinator's group.
+        #[option(default_value = "1", cost = "procedure", plain)]
+        replicas: Option<Setting<u32>>,
+        /// The database: exactly one. It is created with the cluster, and the application's role owns it.
+        #[option(
+            each = "database",
+            default = "none",
+            cost = "procedure",
+            call = r#".database("main")"#,
+            values(SqlDatabase)
+        )]
+        databases: Vec<Setting<SqlDatabase>>,
+    }
 }
 
 /// The maximum number of worker groups. It is above any real need, and keeps a typing error from creating thousands of members.
@@ -141,30 +70,10 @@ impl Postgres for CitusRef {
 }
 
 impl Citus {
-    /// Uses this etcd cluster to elect the primaries.
-    #[track_caller]
-    #[must_use]
-    pub fn etcd(mut self, etcd: &EtcdRef) -> Self {
-        self.etcd = Some(Setting::new(etcd.clone(), Origin::caller()));
-        self
-    }
-
-    /// Sets a server parameter of every group: `.parameter("work_mem", "16MB")`.
-    #[track_caller]
-    #[must_use]
-    pub fn parameter(
-        mut self,
-        name: impl Into<Input<ParameterName>>,
-        value: impl ToString,
-    ) -> Self {
-        settings::add(&mut self.meta, &mut self.parameters, name.into(), &value);
-        self
-    }
-
     /// What the author described on the servers.
     pub(super) fn server(&self) -> Server<'_> {
         Server {
-            contents: Contents::of(&self.meta, &self.roles, &self.databases, &self.users),
+            contents: self.contents(),
             roles: &self.roles,
             parameters: &self.parameters,
             scheme: Scheme::Elected,

@@ -11,6 +11,7 @@ pub(super) mod lower;
 mod major;
 pub(super) mod observe;
 pub(super) mod operations;
+mod options;
 mod secrets;
 mod servers;
 pub(super) mod slots;
@@ -46,115 +47,47 @@ use crate::words::Words;
 
 pub(super) use access::ACCESS;
 pub(super) use major::{FORMER, SPOKEN, TAGGED};
+pub(super) use options::with_elections;
 pub(super) use servers::{Servers, Share};
 pub(super) use slots::SLOTS;
 pub use store::EtcdAddress;
 
-/// PostgreSQL with Patroni: replicated databases that elect a new primary when the old one is lost.
-#[derive(Component, Clone, Debug)]
-#[component(kind = "patroni")]
-pub struct Patroni {
-    pub(super) meta: Meta,
-    /// The etcd cluster where members elect their primary. If the platform provides elections, members use the platform
-    /// instead, unless etcd is kept.
-    #[option(default = "none", cost = "procedure", manual, call = ".etcd(&etcd)")]
-    pub(super) etcd: Option<Setting<EtcdRef>>,
-    /// A member of an etcd cluster that exists already and is not described here, in place of `.etcd(…)`. Each call adds one. It is
-    /// reached without TLS and without a login. Each target has its own folder there, so a trial on a single engine never meets the
-    /// members on the hosts.
-    #[option(
-        each = "etcd_at",
-        default = "none",
-        cost = "procedure",
-        call = r#".etcd_at("10.0.5.21:2379")"#
-    )]
-    pub(super) etcd_outside: Vec<Setting<EtcdAddress>>,
-    /// A database. The primary creates it within seconds, also in a cluster that runs. One that is no longer described
-    /// stays, and one with another name starts empty.
-    #[option(
-        each = "database",
-        default = "none",
-        cost = "reload",
-        call = r#".database("main")"#,
-        values(SqlDatabase)
-    )]
-    pub(super) databases: Vec<Setting<SqlDatabase>>,
-    /// The role that applications use to log in. There is one; everybody else is a `.user(…)`. Tables that
-    /// another role made stay with it until you hand them over, as `diff` says.
-    #[option(each = "role", default = "app", cost = "procedure")]
-    pub(super) roles: Vec<Setting<SqlName>>,
-    /// Somebody else who uses databases, with rights and a password of their own. Every member is recreated to get the
-    /// password.
-    #[option(
-        each = "user",
-        default = "none",
-        cost = "recreate",
-        call = r#".user(SqlUser::new("reporting").reads("main"))"#,
-        values(SqlUser)
-    )]
-    pub(super) users: Vec<Setting<SqlUser>>,
-    /// A server parameter, by the name that PostgreSQL gives it. The value is that of `postgresql.conf`, without quotes.
-    #[option(
-        each = "parameter",
-        default = "none",
-        cost = "procedure",
-        manual,
-        call = r#".parameter("work_mem", "16MB")"#
-    )]
-    pub(super) parameters: Vec<Setting<ServerParameter>>,
-    /// The place of somebody who reads the changes of a database, such as Debezium or a server that subscribes: a logical
-    /// replication slot, which every member has. Each call adds one.
-    #[option(
-        each = "logical_slot",
-        default = "none",
-        cost = "procedure",
-        manual,
-        call = r#".logical_slot("debezium", "main")"#
-    )]
-    pub(super) logical_slots: Vec<Setting<LogicalSlot>>,
-    /// The place of somebody who copies the log of the whole server, such as Barman: a physical replication slot, which every member
-    /// has. Each call adds one.
-    #[option(
-        each = "physical_slot",
-        default = "none",
-        cost = "procedure",
-        call = r#".physical_slot("barman")"#
-    )]
-    pub(super) physical_slots: Vec<Setting<SlotName>>,
-    /// Maximum number of simultaneous connections to each member, not counting replication.
-    #[option(default_value = "200", cost = "procedure", plain)]
-    pub(super) max_connections: Option<Setting<u32>>,
-    /// Memory for the cache of each member, in bytes.
-    #[option(default = "a quarter of its memory", cost = "procedure")]
-    pub(super) shared_buffers: Option<Setting<Size>>,
-    /// How long the primary's lock lasts when the primary does not renew it, in whole seconds, at least 20. A shorter
-    /// time replaces a lost primary sooner.
-    #[option(default_value = "30s", cost = "procedure")]
-    pub(super) ttl: Option<Setting<Duration>>,
-    /// Time between two checks of the cluster by each member, in whole seconds, at least 1.
-    #[option(default_value = "10s", cost = "procedure")]
-    pub(super) loop_wait: Option<Setting<Duration>>,
-    /// How long a member tries to reach the store and the database before it gives up, in whole seconds, at least 3.
-    #[option(default_value = "10s", cost = "procedure")]
-    pub(super) retry_timeout: Option<Setting<Duration>>,
-    /// Whether a commit is confirmed only after a second member has it, so that losing the primary loses no data.
-    #[option(default_value = "true", cost = "procedure", plain)]
-    pub(super) synchronous: Option<Setting<bool>>,
-    /// Whether writes stop when no second member can confirm them. Otherwise they continue without confirmation.
-    #[option(default_value = "false", cost = "procedure", plain)]
-    pub(super) synchronous_strict: Option<Setting<bool>>,
-    /// Port for clients.
-    #[option(default_value = "5432", cost = "procedure")]
-    pub(super) port: Option<Setting<Port>>,
-    /// Port on which a member reports its role and accepts commands from other members.
-    #[option(default_value = "8008", cost = "recreate")]
-    pub(super) rest_port: Option<Setting<Port>>,
-    /// Port of the metrics exporters. One runs beside each member if the cluster collects metrics.
-    #[option(default_value = "9187", cost = "recreate")]
-    pub(super) exporter_port: Option<Setting<Port>>,
-    /// Port on which a member lets its files be read for a backup, if something keeps backups of it.
-    #[option(default_value = "8432", cost = "recreate")]
-    pub(super) archive_port: Option<Setting<Port>>,
+with_elections! {
+    archive_port = "8432";
+    /// PostgreSQL with Patroni: replicated databases that elect a new primary when the old one is lost.
+    #[derive(Component, Clone, Debug)]
+    #[component(kind = "patroni")]
+    pub struct Patroni {
+        /// The place of somebody who reads the changes of a database, such as Debezium or a server that subscribes: a logical
+        /// replication slot, which every member has. Each call adds one.
+        #[option(
+            each = "logical_slot",
+            default = "none",
+            cost = "procedure",
+            manual,
+            call = r#".logical_slot("debezium", "main")"#
+        )]
+        pub(super) logical_slots: Vec<Setting<LogicalSlot>>,
+        /// The place of somebody who copies the log of the whole server, such as Barman: a physical replication slot, which every member
+        /// has. Each call adds one.
+        #[option(
+            each = "physical_slot",
+            default = "none",
+            cost = "procedure",
+            call = r#".physical_slot("barman")"#
+        )]
+        pub(super) physical_slots: Vec<Setting<SlotName>>,
+        /// A database. The primary creates it within seconds, also in a cluster that runs. One that is no longer described
+        /// stays, and one with another name starts empty.
+        #[option(
+            each = "database",
+            default = "none",
+            cost = "reload",
+            call = r#".database("main")"#,
+            values(SqlDatabase)
+        )]
+        pub(super) databases: Vec<Setting<SqlDatabase>>,
+    }
 }
 
 /// Maximum number of connections that Patroni itself opens to its member.
@@ -168,26 +101,6 @@ impl Patroni {
     /// The group of exporters.
     fn exporter(&self) -> Name {
         self.meta.derive("exporter")
-    }
-
-    /// Elects the primary in this etcd cluster.
-    #[track_caller]
-    #[must_use]
-    pub fn etcd(mut self, etcd: &EtcdRef) -> Self {
-        self.etcd = Some(Setting::new(etcd.clone(), Origin::caller()));
-        self
-    }
-
-    /// Sets a server parameter: `.parameter("work_mem", "16MB")`.
-    #[track_caller]
-    #[must_use]
-    pub fn parameter(
-        mut self,
-        name: impl Into<Input<ParameterName>>,
-        value: impl ToString,
-    ) -> Self {
-        settings::add(&mut self.meta, &mut self.parameters, name.into(), &value);
-        self
     }
 
     /// Keeps the place of somebody who reads the changes of a database: `.logical_slot("debezium", "orders")`.
@@ -251,10 +164,6 @@ impl Patroni {
                 ..endpoint
             }
         })
-    }
-
-    pub(super) fn contents(&self) -> Contents<'_> {
-        Contents::of(&self.meta, &self.roles, &self.databases, &self.users)
     }
 
     /// What the author described on the servers.

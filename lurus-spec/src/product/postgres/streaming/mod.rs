@@ -29,68 +29,35 @@ use crate::product::postgres::common::leftover::LEFTOVERS;
 use crate::product::postgres::common::{
     Contents, Limits, PRIMARY, ParameterName, Postgres, Promises, REPLICA, SQL, Scheme, Server,
     ServerParameter, SqlDatabase, SqlName, SqlUser, UPGRADE, archive, observe as postgres, refused,
-    settings, tls,
+    settings, tls, with_servers,
 };
 use crate::report::Origin;
 use crate::words::Words;
 
 pub(super) use check::HOLDER;
 
-/// PostgreSQL with streaming replication and manual failover. It needs no separate store for leader election, but an
-/// operator has to act when its primary is lost.
-#[derive(Component, Clone, Debug)]
-#[component(kind = "postgres-streaming")]
-pub struct Streaming {
-    meta: Meta,
-    /// The host whose member accepts writes. Change it only as part of a manual switchover, which the book of the cluster
-    /// describes.
-    #[option(default = "its first host", cost = "procedure", plain)]
-    primary: Option<Setting<HostRef>>,
-    /// A database. The primary creates it within seconds, also in a cluster that runs. One that is no longer described
-    /// stays, and one with another name starts empty.
-    #[option(
-        each = "database",
-        default = "none",
-        cost = "reload",
-        call = r#".database("main")"#,
-        values(SqlDatabase)
-    )]
-    databases: Vec<Setting<SqlDatabase>>,
-    /// The role that applications log in with. There is one; everybody else is a `.user(…)`. Tables that
-    /// another role made stay with it until you hand them over, as `diff` says.
-    #[option(each = "role", default = "app", cost = "procedure")]
-    roles: Vec<Setting<SqlName>>,
-    /// Somebody else who uses databases, with rights and a password of their own. Every member is recreated to get the
-    /// password.
-    #[option(
-        each = "user",
-        default = "none",
-        cost = "recreate",
-        call = r#".user(SqlUser::new("reporting").reads("main"))"#,
-        values(SqlUser)
-    )]
-    users: Vec<Setting<SqlUser>>,
-    /// A server parameter, by the name that PostgreSQL gives it. The value is that of `postgresql.conf`, without quotes.
-    #[option(
-        each = "parameter",
-        default = "none",
-        cost = "procedure",
-        manual,
-        call = r#".parameter("work_mem", "16MB")"#
-    )]
-    parameters: Vec<Setting<ServerParameter>>,
-    /// Maximum number of simultaneous connections to each member, not counting replication.
-    #[option(default_value = "200", cost = "procedure", plain)]
-    max_connections: Option<Setting<u32>>,
-    /// Port for clients.
-    #[option(default_value = "5432", cost = "procedure")]
-    port: Option<Setting<Port>>,
-    /// Port of the metrics exporters. If the cluster collects metrics, one runs next to each member.
-    #[option(default_value = "9187", cost = "recreate")]
-    exporter_port: Option<Setting<Port>>,
-    /// Port on which a member lets its files be read for a backup, if something keeps backups of it.
-    #[option(default_value = "8432", cost = "recreate")]
-    archive_port: Option<Setting<Port>>,
+with_servers! {
+    archive_port = "8432";
+    /// PostgreSQL with streaming replication and manual failover. It needs no separate store for leader election, but an
+    /// operator has to act when its primary is lost.
+    #[derive(Component, Clone, Debug)]
+    #[component(kind = "postgres-streaming")]
+    pub struct Streaming {
+        /// The host whose member accepts writes. Change it only as part of a manual switchover, which the book of the cluster
+        /// describes.
+        #[option(default = "its first host", cost = "procedure", plain)]
+        primary: Option<Setting<HostRef>>,
+        /// A database. The primary creates it within seconds, also in a cluster that runs. One that is no longer described
+        /// stays, and one with another name starts empty.
+        #[option(
+            each = "database",
+            default = "none",
+            cost = "reload",
+            call = r#".database("main")"#,
+            values(SqlDatabase)
+        )]
+        databases: Vec<Setting<SqlDatabase>>,
+    }
 }
 
 impl Postgres for StreamingRef {
@@ -98,10 +65,6 @@ impl Postgres for StreamingRef {
 }
 
 impl Streaming {
-    fn contents(&self) -> Contents<'_> {
-        Contents::of(&self.meta, &self.roles, &self.databases, &self.users)
-    }
-
     /// What the author described on the servers.
     pub(super) fn server(&self, site: &Site<'_>) -> Server<'_> {
         Server {
@@ -131,18 +94,6 @@ impl Streaming {
 
     pub(super) fn limits(&self) -> Limits {
         Limits::new(&self.meta, None, self.max_connections_or_default(), 0)
-    }
-
-    /// Sets a server parameter: `.parameter("work_mem", "16MB")`.
-    #[track_caller]
-    #[must_use]
-    pub fn parameter(
-        mut self,
-        name: impl Into<Input<ParameterName>>,
-        value: impl ToString,
-    ) -> Self {
-        settings::add(&mut self.meta, &mut self.parameters, name.into(), &value);
-        self
     }
 
     /// The group of exporters.
