@@ -32,7 +32,7 @@ use std::borrow::Cow;
 use crate::component::{Check, Rule};
 use crate::file_tree::FileTree;
 use crate::model::Upgrade;
-use crate::plan::{Act, Cost, Member, Plan, Platform};
+use crate::plan::{Act, Cost, Member, Plan, Platform, Text};
 use crate::report::Report;
 use crate::words::Words;
 
@@ -67,6 +67,12 @@ pub trait Target: Platform {
     /// commands than there are acts.
     fn commands(&self, plan: &Plan, acts: &[(&Member, &Act)]) -> Vec<String> {
         each(acts, |member, act| self.command(plan, member, act))
+    }
+
+    /// The command that runs these words of a workload in one of its members, for a program that asks again and again; `None` if
+    /// this target cannot.
+    fn asks(&self, _plan: &Plan, _member: &Member, _words: &[Text]) -> Option<String> {
+        None
     }
 
     /// Which copies of the secrets of a cluster it reads.

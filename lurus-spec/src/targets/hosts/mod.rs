@@ -24,7 +24,7 @@ use crate::component::Rule;
 use crate::file_tree::FileTree;
 use crate::literal::{Cidr, HostName, Name};
 use crate::model::{Identity, Inventory, TargetFeature};
-use crate::plan::{Act, Index, Member, Plan, Platform, Symbol};
+use crate::plan::{Act, Index, Member, Plan, Platform, Symbol, Text};
 use crate::targets::compose::{self, command};
 use crate::targets::tls::floating;
 use crate::targets::{BookStep, Kept, Names, SecretCopies, Target, each, shell};
@@ -162,6 +162,20 @@ impl Target for Hosts {
     }
 
     /// A host is told once, when it is the turn of the last of its members: those that others need are in front of them.
+    fn asks(&self, plan: &Plan, member: &Member, words: &[Text]) -> Option<String> {
+        let index = Index::of(plan);
+        let fill = |symbol: &Symbol| render::fill(&index, member, symbol);
+        let words = words.iter().map(|word| word.resolve(|symbol| fill(symbol)));
+        // Without compose, which costs a host several times as much.
+        let container = format!("{}-{}-1", plan.identity().project(), member.name);
+        let exec = ["docker".to_owned(), "exec".to_owned(), container];
+        let (host, line) = (
+            member.host.as_str(),
+            shell::line(exec.into_iter().chain(words)),
+        );
+        Some(shell::remote(host, &line, shell::Terminal::None))
+    }
+
     fn commands(&self, plan: &Plan, acts: &[(&Member, &Act)]) -> Vec<String> {
         let file = format!("{}/docker-compose.yml", plan.cluster);
         let at_once = compose::alike(acts).and_then(|(act, members)| {

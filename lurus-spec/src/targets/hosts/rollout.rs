@@ -6,8 +6,8 @@ use serde::Serialize;
 
 use crate::file_tree::{File, header};
 use crate::literal::HostName;
-use crate::plan::{Member, Plan, Symbol, Text, Workload};
-use crate::targets::hosts::{Hosts, baseline, render, system, task};
+use crate::plan::{Member, Plan, Workload};
+use crate::targets::hosts::{Hosts, baseline, system, task};
 use crate::targets::shell;
 use crate::template;
 
@@ -123,33 +123,6 @@ impl Hosts {
     /// The folder on a host with what a rollout needs until it is done.
     pub fn rollout_folder(plan: &Plan) -> String {
         format!(".{}", plan.identity().project())
-    }
-
-    /// The command that succeeds if other members follow this one; `None` if its group has no such member.
-    pub fn leads(plan: &Plan, workload: &Workload, member: &Member) -> Option<String> {
-        Some(Self::asks(plan, member, workload.leads.as_ref()?))
-    }
-
-    /// The command that prints which critical alerts fire; `None` if this member does not watch others.
-    pub fn alarms(plan: &Plan, workload: &Workload, member: &Member) -> Option<String> {
-        Some(Self::asks(plan, member, workload.alarms.as_ref()?))
-    }
-
-    /// The command that succeeds if a member is healthy; `None` if it has no such check.
-    pub fn is_well(plan: &Plan, workload: &Workload, member: &Member) -> Option<String> {
-        Some(Self::asks(plan, member, &workload.health.as_ref()?.command))
-    }
-
-    /// These are asked again and again, so they go to the engine without compose, which costs a host several times as much.
-    fn asks(plan: &Plan, member: &Member, words: &[Text]) -> String {
-        let index = crate::plan::Index::of(plan);
-        let fill = |symbol: &Symbol| render::fill(&index, member, symbol);
-        let words = words.iter();
-        let words = words.map(|word| word.resolve(|symbol| fill(symbol)));
-        let container = format!("{}-{}-1", plan.identity().project(), member.name);
-        let exec = ["docker".to_owned(), "exec".to_owned(), container];
-        let line = shell::line(exec.into_iter().chain(words));
-        shell::remote(member.host.as_str(), &line, shell::Terminal::None)
     }
 }
 

@@ -143,12 +143,6 @@ pub(super) fn command(
 }
 
 impl K3s {
-    /// The command that succeeds if other members follow this one; `None` if its group has no such member.
-    pub fn leads(plan: &Plan, workload: &Workload, member: &Member) -> Option<String> {
-        let words = filled(plan, workload, member, workload.leads.as_ref()?);
-        command(plan, workload, member, &Act::Run(words))
-    }
-
     /// The command that waits until every pod of a group is as described, and ready.
     pub fn rolled_out(plan: &Plan, workload: &Workload) -> String {
         let space = namespace_of(plan.identity(), workload);
@@ -157,16 +151,15 @@ impl K3s {
             workload.name
         )
     }
-
-    /// The command that prints which critical alerts fire; `None` if this member does not watch others.
-    pub fn alarms(plan: &Plan, workload: &Workload, member: &Member) -> Option<String> {
-        let words = filled(plan, workload, member, workload.alarms.as_ref()?);
-        command(plan, workload, member, &Act::Run(words))
-    }
 }
 
 /// These words as the member reads them.
-fn filled(plan: &Plan, workload: &Workload, member: &Member, words: &[Text]) -> Vec<String> {
+pub(super) fn filled(
+    plan: &Plan,
+    workload: &Workload,
+    member: &Member,
+    words: &[Text],
+) -> Vec<String> {
     let filler = Filler::of(plan);
     let words = words.iter();
     words

@@ -42,7 +42,7 @@ use crate::component::Rule;
 use crate::file_tree::FileTree;
 use crate::literal::{Cidr, Name};
 use crate::model::{Identity, Inventory, TargetFeature, Upgrade, VersionStep};
-use crate::plan::{Act, Elections, Member, Plan, Platform, PlatformService, Role};
+use crate::plan::{Act, Elections, Member, Plan, Platform, PlatformService, Role, Text};
 use crate::targets::hosts::Hosts;
 use crate::targets::{BookStep, Kept, Names, SecretCopies, Target};
 use crate::words::Words;
@@ -133,6 +133,12 @@ impl Target for K3s {
     fn command(&self, plan: &Plan, member: &Member, act: &Act) -> Option<String> {
         let (workload, member) = plan.member(&member.name)?;
         command::command(plan, workload, member, act)
+    }
+
+    fn asks(&self, plan: &Plan, member: &Member, words: &[Text]) -> Option<String> {
+        let (workload, member) = plan.member(&member.name)?;
+        let words = command::filled(plan, workload, member, words);
+        command::command(plan, workload, member, &Act::Run(words))
     }
 
     fn upgrades(&self) -> &'static [Upgrade] {

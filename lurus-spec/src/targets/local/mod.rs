@@ -14,7 +14,7 @@ use crate::component::Rule;
 use crate::file_tree::FileTree;
 use crate::literal::{Cidr, Name};
 use crate::model::{Identity, Inventory, TargetFeature};
-use crate::plan::{Act, Member, Plan, Platform, Symbol, Workload};
+use crate::plan::{Act, Member, Plan, Platform, Symbol, Text};
 use crate::targets::compose::{self, all_at_once, command, of_project};
 use crate::targets::{BookStep, Kept, Names, SecretCopies, Target, each};
 use crate::words::Words;
@@ -95,6 +95,13 @@ impl Target for Local {
         command(plan, &path(plan, WHOLE), member, act, &fill)
     }
 
+    fn asks(&self, plan: &Plan, member: &Member, words: &[Text]) -> Option<String> {
+        let engine = Engine::of(plan);
+        let words = words.iter();
+        let words = words.map(|word| word.resolve(|symbol| engine.fill(member, symbol)));
+        self.command(plan, member, &Act::Run(words.collect()))
+    }
+
     fn commands(&self, plan: &Plan, acts: &[(&Member, &Act)]) -> Vec<String> {
         let all = compose::alike(acts);
         let all = all.and_then(|(act, all)| compose::at_once(plan, &path(plan, WHOLE), &all, act));
@@ -126,14 +133,6 @@ impl Target for Local {
 }
 
 impl Local {
-    /// The command that succeeds if other members follow this one; `None` if its group has no such member.
-    pub fn leads(plan: &Plan, workload: &Workload, member: &Member) -> Option<String> {
-        let engine = Engine::of(plan);
-        let words = workload.leads.as_ref()?.iter();
-        let words = words.map(|word| word.resolve(|symbol| engine.fill(member, symbol)));
-        Local.command(plan, member, &Act::Run(words.collect()))
-    }
-
     /// The line that asks the engine what runs of a cluster, and what its compose file describes. [`compose::answers`] reads the
     /// output.
     pub fn state(plan: &Plan, file: &str) -> String {

@@ -11,6 +11,7 @@ use lurus_spec::targets::compose::{ComposeFile, Made, ServiceKind, answers, dige
 use lurus_spec::targets::local::Local;
 
 use crate::commands::rollout::encryption::Pass;
+use crate::commands::rollout::watch;
 use crate::engine::{LocalProject, containers};
 use crate::outcome::Failure;
 use crate::terminal::eprint;
@@ -31,7 +32,7 @@ pub(super) fn replace(
     for (workload, mut members) in groups {
         // Others take over only once if the member that they follow is the last.
         let leads = |member: &Member| {
-            let line = Local::leads(plan, workload, member);
+            let line = watch::leads(&Local, plan, workload, member);
             let answer = line.map(|line| project.answer(&line));
             answer.is_some_and(|answer| answer.is_ok_and(|answer| answer.status.success()))
         };
@@ -168,7 +169,7 @@ mod tests {
         );
         let leads = |group: usize| {
             let (workload, members) = &groups[group];
-            Local::leads(plan, workload, members[0])
+            watch::leads(&Local, plan, workload, members[0])
         };
         assert_eq!(leads(0), None);
         assert!(leads(1).unwrap().ends_with("http://pg-1:8008/leader"));

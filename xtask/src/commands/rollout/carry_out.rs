@@ -15,7 +15,7 @@ use camino::Utf8Path;
 use lurus_spec::targets::hosts::quoted;
 
 use super::pause::{Pauses, watching};
-use super::steps::{Stage, Step};
+use super::stage::{Stage, Step};
 use crate::commands::status;
 use crate::outcome::Failure;
 use crate::remote::{each, last_line};

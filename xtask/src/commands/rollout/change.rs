@@ -12,12 +12,13 @@ use lurus_spec::targets::Target as _;
 use lurus_spec::targets::compose::ComposeFile;
 use lurus_spec::targets::hosts::Hosts;
 
-use super::steps::{Alarms, Known, Places, Stage, stages};
+use super::stage::Stage;
+use super::steps::{Known, Places, stages};
+use super::watch::{Alarms, leaders};
 use super::{Rollout, certificates, membership};
 use crate::commands::diff::danger::dangers;
 use crate::commands::diff::{Deed, Stale, Turn, by_hand, by_program, compose_files, order};
 use crate::outcome::Failure;
-use crate::remote::each;
 use crate::sync::Comparison;
 
 impl Rollout<'_> {
@@ -129,7 +130,10 @@ impl Rollout<'_> {
             leaders: self.leaders(&concerned, &turns),
             anew: anew.into_iter().map(str::to_owned).collect(),
             images: self.images,
-            alarms: self.alarms(hosts).filter(|_| !self.pass.turns_clients()),
+            alarms: Alarms::now(&Hosts, self.plan, &self.shell(), |_, member| {
+                runs(hosts, member)
+            })
+            .filter(|_| !self.pass.turns_clients()),
             first,
             before,
         };
@@ -157,11 +161,7 @@ impl Rollout<'_> {
         steps: &BTreeMap<String, BTreeSet<Steps>>,
         hosts: &Places<'_>,
     ) -> Vec<Deed<'p>> {
-        let runs = |member: &Member| {
-            let there = hosts.get(member.host.as_str());
-            there.is_some_and(|there| there.runs(member.name.as_str()))
-        };
-        let mut lines = settings(self.plan, steps, runs);
+        let mut lines = settings(self.plan, steps, |member| runs(hosts, member));
         let mut out = Vec::new();
         for deed in deeds {
             let Some(component) = deed.component() else {
@@ -179,24 +179,6 @@ impl Rollout<'_> {
         out
     }
 
-    /// The alerts that fire now, if a member that watches others runs and answers.
-    fn alarms(&self, hosts: &Places<'_>) -> Option<Alarms> {
-        let runs = |host: &str, member: &str| {
-            let there = hosts.get(host);
-            there.is_some_and(|there| there.runs(member))
-        };
-        let members = self.plan.members();
-        let running =
-            members.filter(|(_, member)| runs(member.host.as_str(), member.name.as_str()));
-        let mut lines =
-            running.filter_map(|(workload, member)| Hosts::alarms(self.plan, workload, member));
-        lines.find_map(|line| {
-            let fires = self.shell().ask(&line).ok()?;
-            let known = fires.lines().map(str::to_owned).collect();
-            Some(Alarms { line, known })
-        })
-    }
-
     /// Of the members that are replaced, those that others follow.
     fn leaders(&self, hosts: &Places<'_>, turns: &[Turn<'_>]) -> BTreeSet<String> {
         let rounds = turns.iter().filter_map(|turn| match &turn.deed {
@@ -209,26 +191,17 @@ impl Rollout<'_> {
             | Deed::Exchange(_)
             | Deed::ShutOut(_) => None,
         });
-        let replaced = rounds.flatten().flat_map(|(host, members)| {
-            let there = hosts.get(host.as_str());
-            members
-                .iter()
-                .filter(move |member| there.is_some_and(|there| there.runs(member)))
-        });
-        let replaced: BTreeSet<&str> = replaced.map(String::as_str).collect();
-        let asked = self
-            .plan
-            .members()
-            .filter(|(_, member)| replaced.contains(member.name.as_str()));
-        let asked = asked.filter_map(|(workload, member)| {
-            let line = Hosts::leads(self.plan, workload, member)?;
-            Some((member.name.to_string(), line))
-        });
-        let asked: Vec<(String, String)> = asked.collect();
-        let leads = each(&asked, |(_, line)| self.shell().ask(line).is_ok());
-        let leading = asked.into_iter().zip(leads).filter(|(_, leads)| *leads);
-        leading.map(|((name, _), _)| name).collect()
+        let started = rounds.flatten().flat_map(|(_, members)| members);
+        let started: BTreeSet<&str> = started.map(String::as_str).collect();
+        leaders(&Hosts, self.plan, &self.shell(), |_, member| {
+            started.contains(member.name.as_str()) && runs(hosts, member)
+        })
     }
+}
+
+fn runs(hosts: &Places<'_>, member: &Member) -> bool {
+    let there = hosts.get(member.host.as_str());
+    there.is_some_and(|there| there.runs(member.name.as_str()))
 }
 
 /// Turns the order of the components around. What is done to whole hosts keeps its place before and after them.

@@ -16,7 +16,7 @@ use lurus_spec::targets::Target;
 use lurus_spec::targets::encryption::{States, ordered};
 use lurus_spec::targets::hosts::quoted;
 
-use super::steps::{Stage, Step};
+use super::stage::{Stage, Step};
 use crate::commands::secrets::{self, Absent};
 use crate::description::{self, Description, Warnings};
 use crate::outcome::Failure;

@@ -8,19 +8,18 @@ mod pods;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use camino::Utf8Path;
-use lurus_spec::plan::Plan;
+use lurus_spec::plan::{Member, Workload};
 use lurus_spec::targets::encryption;
 use lurus_spec::targets::k3s::K3s;
 
 use self::pods::Pods;
-use super::carry_out::Shell;
-use super::steps::Alarms;
 use super::there::There;
+use super::watch::{Alarms, leaders};
 use super::{Arguments, Rollout, refuse};
-use crate::commands::status::{self, Survey};
+use crate::commands::status;
 use crate::outcome::Failure;
 use crate::remote::each;
 
@@ -76,13 +75,16 @@ impl Rollout<'_> {
         let generated = &self.workspace.generated;
         let ask = runs.then_some(&ask as _);
         let survey = status::survey(generated, self.compiled, self.plan, ask)?;
+        let has_pods =
+            |group: &Workload, _: &Member| survey.of("Pod", group.name.as_str()).next().is_some();
         let pods = Pods {
             compiled: self.compiled,
             plan: self.plan,
             survey: &survey,
             pass: self.pass,
-            leaders: &leaders(self.plan, &survey, &shell),
-            alarms: alarms(self.plan, &survey, &shell).filter(|_| !self.pass.turns_clients()),
+            leaders: &leaders(&K3s, self.plan, &shell, has_pods),
+            alarms: Alarms::now(&K3s, self.plan, &shell, has_pods)
+                .filter(|_| !self.pass.turns_clients()),
         };
         let mut found = survey.refused.clone();
         if !survey.other_values.is_empty() {
@@ -138,27 +140,4 @@ impl Rollout<'_> {
         });
         ours.into_iter().flatten().collect()
     }
-}
-
-/// The members that others follow.
-fn leaders(plan: &Plan, survey: &Survey, shell: &Shell<'_>) -> BTreeSet<String> {
-    let asked = plan.members().filter_map(|(group, member)| {
-        survey.of("Pod", group.name.as_str()).next()?;
-        Some((member.name.to_string(), K3s::leads(plan, group, member)?))
-    });
-    let asked: Vec<(String, String)> = asked.collect();
-    let leading = each(&asked, |(name, line)| {
-        shell.ask(line).ok().map(|_| name.clone())
-    });
-    leading.into_iter().flatten().collect()
-}
-
-/// The alerts that fire now, if a member that watches others answers.
-fn alarms(plan: &Plan, survey: &Survey, shell: &Shell<'_>) -> Option<Alarms> {
-    plan.members().find_map(|(group, member)| {
-        survey.of("Pod", group.name.as_str()).next()?;
-        let line = K3s::alarms(plan, group, member)?;
-        let known = shell.ask(&line).ok()?.lines().map(str::to_owned).collect();
-        Some(Alarms { line, known })
-    })
 }

@@ -8,7 +8,7 @@ use lurus_spec::record::{Record, Subject};
 use lurus_spec::targets::hosts::quoted;
 
 use super::Rollout;
-use super::steps::{Stage, Step};
+use super::stage::{Stage, Step};
 use super::there::There;
 use crate::remote::each;
 

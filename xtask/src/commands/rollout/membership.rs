@@ -8,7 +8,7 @@ use lurus_spec::targets::Target;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::encryption::ordered_line;
-use super::steps::{Stage, Step};
+use super::stage::{Stage, Step};
 
 /// The lines that let a new member into a group that runs, before its first ordinary start. They begin anew if they are repeated.
 pub(super) fn joins(plan: &Plan, workload: &Workload, member: &Member) -> Option<Vec<String>> {

@@ -9,7 +9,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::carry_out::Shell;
-use super::steps::Watch;
+use super::watch::Watch;
 use crate::remote::each;
 
 /// The shortest time between two questions.
@@ -56,14 +56,34 @@ pub(super) fn watching<R>(
     let Some(watch) = watch else {
         return (work(), Duration::ZERO);
     };
-    let leading = || {
-        let answers = each(&watch.lines, |line| shell.ask(line).is_ok());
-        answers.into_iter().filter(|leads| *leads).count()
-    };
-    during(&leading, work)
+    let leads = |line: &str| shell.ask(line).is_ok();
+    during(counter(&watch.lines, &leads), work)
 }
 
-fn during<R>(leading: &(dyn Fn() -> usize + Sync), work: impl FnOnce() -> R) -> (R, Duration) {
+/// Counts the members that lead. Each question starts a program in a member, so all are only asked while a leader is missing.
+fn counter<'a>(
+    lines: &'a [String],
+    leads: &'a (dyn Fn(&str) -> bool + Sync),
+) -> impl FnMut() -> usize + Send + 'a {
+    let leading = move |asked: &[&'a str]| -> Vec<&'a str> {
+        let answers = each(asked, |line| leads(line).then_some(*line));
+        answers.into_iter().flatten().collect()
+    };
+    let all: Vec<&str> = lines.iter().map(String::as_str).collect();
+    let (mut leaders, mut most) = (Vec::new(), 1);
+    move || {
+        if leaders.len() >= most {
+            leaders = leading(&leaders);
+        }
+        if leaders.len() < most {
+            leaders = leading(&all);
+            most = most.max(leaders.len());
+        }
+        leaders.len()
+    }
+}
+
+fn during<R>(mut leading: impl FnMut() -> usize + Send, work: impl FnOnce() -> R) -> (R, Duration) {
     let usual = leading();
     let is_done = AtomicBool::new(false);
     thread::scope(|scope| {
@@ -107,13 +127,32 @@ mod tests {
     fn a_component_without_its_leader_is_noticed() {
         let leaders = AtomicUsize::new(2);
         let leading = || leaders.load(Ordering::Relaxed);
-        let ((), pause) = during(&leading, || {
+        let ((), pause) = during(leading, || {
             leaders.store(1, Ordering::Relaxed);
             thread::sleep(OFTEN * 2);
             leaders.store(2, Ordering::Relaxed);
         });
         assert!(pause >= OFTEN, "{pause:?}");
-        let ((), pause) = during(&leading, || thread::sleep(OFTEN));
+        let ((), pause) = during(leading, || thread::sleep(OFTEN));
         assert_eq!(pause, Duration::ZERO);
+    }
+
+    #[test]
+    fn followers_are_only_asked_while_a_leader_is_missing() {
+        let (leader, asked) = (AtomicUsize::new(0), AtomicUsize::new(0));
+        let leads = |line: &str| {
+            asked.fetch_add(1, Ordering::Relaxed);
+            line == leader.load(Ordering::Relaxed).to_string()
+        };
+        let lines = ["1", "2", "3"].map(str::to_owned);
+        let mut count = counter(&lines, &leads);
+        let seen = [1, 1, 2, 2, 0, 0, 3].map(|now| {
+            leader.store(now, Ordering::Relaxed);
+            (count(), asked.swap(0, Ordering::Relaxed))
+        });
+        assert_eq!(
+            seen,
+            [(1, 3), (1, 1), (1, 4), (1, 1), (0, 4), (0, 3), (1, 3)]
+        );
     }
 }

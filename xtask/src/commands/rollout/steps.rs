@@ -1,88 +1,26 @@
-//! What a rollout does, step by step, as data: a person reads the list, a script has it, and the command carries it out. A change of
-//! secrets has the same steps.
+//! The stages of a rollout on hosts with Compose.
 //!
-//! In: the order of a change, and what the hosts have. Out: stages, one after the other. The steps of one stage are done at the same
-//! time. Nothing is run here.
+//! In: the order of a change, and what the hosts have. Out: stages. Nothing is run here.
+
+mod images;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Kind, Member, Plan, Workload};
 use lurus_spec::record::{NAME, Record};
+use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::checks::{among_older, checks};
 use super::membership;
+use super::stage::{Stage, Step, ready};
 use super::there::There;
+use super::watch::{Alarms, Watch};
 use crate::commands::diff::Deed;
 use crate::commands::images::Kept;
-
-/// Steps that are done at the same time.
-#[derive(Clone, Debug, Default)]
-pub(in crate::commands) struct Stage {
-    pub(in crate::commands) steps: Vec<Step>,
-    /// Who leads the component whose members are replaced.
-    pub(super) watch: Option<Watch>,
-}
-
-impl Stage {
-    pub(in crate::commands) fn of(steps: Vec<Step>) -> Self {
-        Self { steps, watch: None }
-    }
-
-    pub(super) fn alone(says: String, lines: Vec<String>) -> Self {
-        Self::of(vec![Step { says, lines }])
-    }
-}
-
-/// Lines that succeed for the members that others follow.
-#[derive(Clone, Debug)]
-pub(super) struct Watch {
-    pub(super) component: String,
-    pub(super) lines: Vec<String>,
-    /// Whether the stage replaces such a member.
-    pub(super) is_leader: bool,
-}
-
-/// The alerts that fire before a rollout, and the line that asks for them.
-#[derive(Debug)]
-pub(super) struct Alarms {
-    pub(super) line: String,
-    pub(super) known: Vec<String>,
-}
-
-impl Alarms {
-    /// The line that fails if another alert fires.
-    pub(super) fn calm(&self) -> String {
-        let known = self.known.iter().map(String::as_str);
-        let words = ["calm", self.line.as_str()].into_iter();
-        quoted(&words.chain(known).collect::<Vec<_>>())
-    }
-}
-
-/// Something that is done on one host. It may be repeated.
-#[derive(Clone, Debug)]
-pub(in crate::commands) struct Step {
-    pub(in crate::commands) says: String,
-    /// Lines for a shell in the folder with `generated`. The step has succeeded once the last one has; each has a time limit of its own.
-    pub(in crate::commands) lines: Vec<String>,
-}
-
-/// The lines that wait until members of one host are ready, and then so many seconds until others have noticed. Without a host, they
-/// are on the engine of this machine. `states` are those in which they may be: `running|exited`.
-pub(in crate::commands) fn ready(
-    plan: &Plan,
-    host: &str,
-    members: &[&str],
-    states: &str,
-    settles: u64,
-) -> Vec<String> {
-    let project = plan.identity().project();
-    let ready = quoted(&[&["ready", states, &project, host], members].concat());
-    let sleep = (settles > 0).then(|| format!("sleep {settles}"));
-    let ready = (!members.is_empty()).then_some(ready);
-    ready.into_iter().chain(sleep).collect()
-}
 
 /// The states of a member that is ready. A task may still run, because it waits for members that start later.
 const ANY: &str = "running|exited";
@@ -105,15 +43,6 @@ pub(super) struct Known<'t> {
 
 /// The hosts, by name.
 pub(super) type Places<'t> = BTreeMap<&'t str, &'t There>;
-
-/// An image with a recipe.
-#[derive(Default)]
-struct Built<'d> {
-    /// Whether the recipe has changed.
-    is_new: bool,
-    /// The hosts that need it, each with a member that does.
-    members: Vec<(&'d str, &'d str)>,
-}
 
 /// Builds the stages.
 struct Builder<'p, 't> {
@@ -209,85 +138,6 @@ impl<'p> Builder<'p, '_> {
         });
         let tried = tried.collect();
         self.stages.push(Stage::of(tried));
-    }
-
-    /// Brings the images of members that start anew to the hosts that lack them: those that had an engine before, or the others. What
-    /// has a recipe is built on one host, and the others get it from there: the same recipe gives something else an hour later.
-    fn images(&mut self, deeds: &[Deed<'_>], had_engine: bool) {
-        let mut pulled: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-        let mut loaded: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
-        let mut built: BTreeMap<String, Built<'_>> = BTreeMap::new();
-        for deed in deeds {
-            let Deed::Start(_, round, anew) = deed else {
-                continue;
-            };
-            for (host, members) in &round.hosts {
-                let there = self.hosts.get(host.as_str()).copied();
-                if there.is_some_and(|there| there.has_engine) != had_engine {
-                    continue;
-                }
-                for name in members {
-                    let Some((workload, _)) = self.member(name) else {
-                        continue;
-                    };
-                    let image = workload.image.to_string();
-                    if !anew && there.is_some_and(|there| there.has(&image)) {
-                        continue;
-                    }
-                    if let Some((id, file)) = self.known.images.0.get(&image) {
-                        let line = quoted(&["loaded", &image, id, file.as_str(), host]);
-                        loaded.entry(host).or_default().insert(line);
-                    } else if workload.build.is_some() {
-                        let built = built.entry(image).or_default();
-                        built.is_new |= anew;
-                        built.members.push((host, name));
-                    } else {
-                        pulled.entry(host).or_default().push(name);
-                    }
-                }
-            }
-        }
-        let loaded = loaded.into_iter().map(|(host, lines)| Step {
-            says: format!("{host} gets the images that were saved"),
-            lines: lines.into_iter().collect(),
-        });
-        let pulled = pulled.into_iter().map(|(host, members)| Step {
-            says: format!("{host} gets the images that it lacks"),
-            lines: vec![self.roll(host, "images", &members)],
-        });
-        let mut steps: Vec<Step> = loaded.chain(pulled).collect();
-        let mut copies = Vec::new();
-        for (image, Built { is_new, members }) in built {
-            let mut hosts = self.hosts.iter();
-            let owner = hosts.find(|(_, there)| !is_new && there.has(&image));
-            let source = match (owner, members.first()) {
-                (Some((host, _)), _) => *host,
-                (None, Some((host, member))) => {
-                    let (says, word) = match is_new {
-                        true => (format!("{host} builds {image}"), "build"),
-                        false => (format!("{host} has {image}, or builds it"), "images"),
-                    };
-                    steps.push(Step {
-                        says,
-                        lines: vec![self.roll(host, word, &[member])],
-                    });
-                    host
-                }
-                (None, None) => continue,
-            };
-            let others: BTreeSet<&str> = members.iter().map(|(host, _)| *host).collect();
-            let others = others.into_iter().filter(|host| *host != source);
-            copies.extend(others.map(|host| Step {
-                says: format!("{host} gets {image} from {source}"),
-                lines: vec![quoted(&["copied", &image, source, host])],
-            }));
-        }
-        self.stages.push(Stage::of(steps));
-        self.stages.push(Stage::of(copies));
-    }
-
-    fn roll(&self, host: &str, word: &str, members: &[&str]) -> String {
-        Hosts::roll(self.plan, host, &format!("{word} {}", members.join(" ")))
     }
 
     fn member(&self, name: &str) -> Option<(&'p Workload, &'p Member)> {
@@ -398,7 +248,9 @@ impl<'p> Builder<'p, '_> {
                 .map(|(host, members)| self.started(host, members));
             let steps = steps.collect();
             let mut members = batch.iter().flat_map(|(_, members)| members);
-            let watch = self.watch(
+            let watch = Watch::of(
+                &Hosts,
+                self.plan,
                 component,
                 members.any(|one| self.known.leaders.contains(one)),
             );
@@ -426,20 +278,6 @@ impl<'p> Builder<'p, '_> {
             membership::joins(self.plan, workload, member).filter(|_| is_new)
         });
         joins.flatten().collect()
-    }
-
-    /// How to see who leads a component.
-    fn watch(&self, component: &Name, is_leader: bool) -> Option<Watch> {
-        let own = self.own(component);
-        let members =
-            own.flat_map(|workload| workload.members.iter().map(move |one| (workload, one)));
-        let lines = members.filter_map(|(workload, one)| Hosts::leads(self.plan, workload, one));
-        let lines: Vec<String> = lines.collect();
-        (!lines.is_empty()).then(|| Watch {
-            component: component.to_string(),
-            lines,
-            is_leader,
-        })
     }
 
     fn zone(&self, host: &str) -> Option<&Name> {
@@ -500,7 +338,8 @@ impl<'p> Builder<'p, '_> {
             let mut waited = Vec::new();
             for (workload, member) in &own {
                 let name = member.name.as_str();
-                match Hosts::is_well(self.plan, workload, member).filter(|_| is_new || has_data) {
+                let health = workload.health.as_ref().filter(|_| is_new || has_data);
+                match health.and_then(|health| Hosts.asks(self.plan, member, &health.command)) {
                     Some(asks) => {
                         let ready = ready(self.plan, host, &[name], ANY, 0).concat();
                         lines.push(format!("{} || {ready}", quoted(&["soon", &asks])));
@@ -601,212 +440,5 @@ impl<'p> Builder<'p, '_> {
         });
         let steps = steps.collect();
         self.stages.push(Stage::of(steps));
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use lurus_spec::Compiled;
-    use lurus_spec::plan::Platform as _;
-    use lurus_spec::targets::compose::Made;
-
-    use super::*;
-    use crate::commands::diff::Round;
-
-    fn compiled() -> Compiled {
-        let mut clusters = released::clusters();
-        clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-        lurus_spec::compile(&clusters[0]).unwrap()
-    }
-
-    fn known<'t>(leaders: &[&str], images: &'t Kept) -> Known<'t> {
-        Known {
-            leaders: leaders.iter().map(|&name| name.to_owned()).collect(),
-            anew: BTreeSet::new(),
-            images,
-            alarms: None,
-            first: Vec::new(),
-            before: Record::default(),
-        }
-    }
-
-    /// A host on which these members run, from this image.
-    fn there(running: &[&str], image: &str) -> There {
-        let made = running
-            .iter()
-            .flat_map(|name| Made::read(&format!("1\t{name}\trunning\tUp\t{image}\td\tf")));
-        There {
-            has_engine: true,
-            made: made.collect(),
-            ..There::default()
-        }
-    }
-
-    /// The stages that start the members of a component on three hosts, where some run already.
-    fn started(component: &str, running: &[&str], leader: &str) -> Vec<Vec<String>> {
-        let compiled = compiled();
-        let plan = &compiled.plans[Hosts.name()];
-        let component: Name = component.parse().unwrap();
-        let placed = plan.placed(&component).into_iter().map(|(host, members)| {
-            let members = members.iter().map(|member| member.name.to_string());
-            (host.to_string(), members.collect())
-        });
-        let round = Round {
-            component: component.to_string(),
-            hosts: placed.collect(),
-        };
-        let there = there(running, "i");
-        let hosts = round.hosts.clone();
-        let places: Places<'_> = hosts
-            .iter()
-            .map(|(host, _)| (host.as_str(), &there))
-            .collect();
-        let deeds = [Deed::Start(&component, round, false)];
-        let stages = stages(plan, &places, &deeds, &known(&[leader], &Kept::default()));
-        let says = stages.into_iter().map(|stage| {
-            let steps = stage.steps.into_iter();
-            steps.map(|step| step.says).collect()
-        });
-        says.collect()
-    }
-
-    /// The stages in which members start.
-    #[track_caller]
-    fn check(component: &str, running: &[&str], leader: &str, expected: &[&[&str]]) {
-        let stages = started(component, running, leader);
-        let starts = stages.iter().filter(|says| {
-            says.iter()
-                .any(|says| says.starts_with(&format!("{component}-")))
-        });
-        let starts: Vec<&Vec<String>> = starts.collect();
-        assert_eq!(starts, expected, "{stages:#?}");
-    }
-
-    #[test]
-    fn new_members_start_together_because_they_wait_for_one_another() {
-        let together = ["etcd-1 on node-1", "etcd-2 on node-2", "etcd-3 on node-3"];
-        check("etcd", &[], "", &[&together]);
-    }
-
-    #[test]
-    fn members_join_a_group_that_runs_one_after_the_other() {
-        let compiled = compiled();
-        let plan = &compiled.plans[Hosts.name()];
-        let etcd = "etcd".parse().unwrap();
-        let hosts = [2, 3].map(|at| (format!("node-{at}"), vec![format!("etcd-{at}")]));
-        let round = Round {
-            component: "etcd".to_owned(),
-            hosts: hosts.to_vec(),
-        };
-        // The second has joined before an interruption.
-        let (joined, fresh) = (there(&["etcd-2"], "i"), there(&[], "i"));
-        let places = [("node-2", &joined), ("node-3", &fresh)].into();
-        let images = Kept::default();
-        let known = Known {
-            before: Record::parse(r#"component etcd on = "node-1""#),
-            ..known(&[], &images)
-        };
-        let stages = stages(plan, &places, &[Deed::Start(&etcd, round, false)], &known);
-        let steps = stages.iter().flat_map(|stage| &stage.steps);
-        let joins: Vec<&Step> = steps.filter(|step| step.says.contains("joins")).collect();
-        assert_eq!(joins.len(), 1, "{joins:#?}");
-        let lines = joins[0].lines.join("\n");
-        let order = [
-            "member remove",
-            "volume rm",
-            "member add etcd-3",
-            "state=existing",
-        ];
-        let order = order.map(|text| lines.find(text));
-        assert!(order[0].is_some() && order.is_sorted(), "{lines}");
-    }
-
-    #[test]
-    fn the_member_that_others_follow_is_replaced_last() {
-        let expected: [&[&str]; 3] = [
-            &["pg-2, pg-exporter-2 on node-2"],
-            &["pg-3, pg-exporter-3 on node-3"],
-            &["pg-1, pg-exporter-1 on node-1"],
-        ];
-        check("pg", &["pg-1", "pg-2", "pg-3"], "pg-1", &expected);
-    }
-
-    #[test]
-    fn a_program_reads_its_new_files_before_anything_changes() {
-        let stages = started("nginx", &["nginx-1", "nginx-2"], "");
-        let tried = ["nginx-1 tries its new files", "nginx-2 tries its new files"];
-        let at = |first: &str| {
-            stages
-                .iter()
-                .position(|says| says[0].contains(first))
-                .unwrap()
-        };
-        assert_eq!(stages[at("tries")], tried);
-        assert!(at("tries") < at(" on node-"), "{stages:#?}");
-    }
-
-    #[test]
-    fn a_component_is_whole_before_its_next_member_changes() {
-        let stages = started("pg", &["pg-1", "pg-2", "pg-3"], "pg-3");
-        let whole = stages.iter().map(|stage| stage.concat());
-        let whole: Vec<String> = whole
-            .filter(|says| says.starts_with("pg"))
-            .map(|says| says.chars().take(4).collect())
-            .collect();
-        assert_eq!(whole, ["pg-1", "pg i", "pg-2", "pg i", "pg-3", "pg i"]);
-    }
-
-    /// The lines that bring images to three hosts for a member of `pg` on each, where the first has the image already.
-    fn images(is_new: bool, had_engine: bool, kept: &Kept) -> Vec<String> {
-        let compiled = compiled();
-        let plan = &compiled.plans[Hosts.name()];
-        let (component, image) = ("pg".parse().unwrap(), image(plan));
-        let hosts = [1, 2, 3].map(|at| (format!("node-{at}"), vec![format!("pg-{at}")]));
-        let [first, other] = [there(&["pg-1"], &image), there(&[], "")].map(|there| There {
-            has_engine: had_engine,
-            ..there
-        });
-        let places = [("node-1", &first), ("node-2", &other), ("node-3", &other)];
-        let round = Round {
-            component: "pg".to_owned(),
-            hosts: hosts.to_vec(),
-        };
-        let deeds = [Deed::Start(&component, round, is_new)];
-        let stages = stages(plan, &places.into(), &deeds, &known(&[], kept));
-        let lines = stages.into_iter().flat_map(|stage| stage.steps);
-        let lines = lines.flat_map(|step| step.lines);
-        let words = ["copied", "loaded", "rollout.sh build", "rollout.sh images"];
-        let lines = lines.filter(|line| words.iter().any(|word| line.contains(word)));
-        lines.map(|line| line.replace(&image, "IMAGE")).collect()
-    }
-
-    fn image(plan: &Plan) -> String {
-        plan.workload(&"pg".parse().unwrap())
-            .unwrap()
-            .image
-            .to_string()
-    }
-
-    #[test]
-    fn an_image_with_a_recipe_is_built_once() {
-        for had_engine in [true, false] {
-            let copies = ["copied IMAGE node-1 node-2", "copied IMAGE node-1 node-3"];
-            assert_eq!(images(false, had_engine, &Kept::default()), copies);
-            let lines = images(true, had_engine, &Kept::default());
-            assert!(lines[0].ends_with("rollout.sh build pg-1"), "{lines:?}");
-            assert_eq!(lines[1..], copies);
-        }
-    }
-
-    #[test]
-    fn a_saved_image_comes_from_its_file() {
-        let compiled = compiled();
-        let image = image(&compiled.plans[Hosts.name()]);
-        let kept = Kept([(image, ("1f".to_owned(), "/i.tar".into()))].into());
-        let expected = [
-            "loaded IMAGE 1f /i.tar node-2",
-            "loaded IMAGE 1f /i.tar node-3",
-        ];
-        assert_eq!(images(false, true, &kept), expected);
     }
 }

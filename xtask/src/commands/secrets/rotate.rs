@@ -33,7 +33,7 @@ use super::store::{Old, begun, ended, olds, parse};
 use super::tls::Phase;
 use super::value::judge;
 use crate::commands::rollout::carry_out::{FUNCTIONS, Secrets, Shell};
-use crate::commands::rollout::steps::{self as rollout, Stage};
+use crate::commands::rollout::stage::{self as rollout, Stage};
 use crate::engine::LocalProject;
 use crate::outcome::{Failure, Verdict};
 use crate::sync::Lock;

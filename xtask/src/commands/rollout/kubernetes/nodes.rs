@@ -12,7 +12,7 @@ use lurus_spec::targets::hosts::{Hosts, quoted};
 use lurus_spec::targets::k3s::{K3s, Node};
 
 use crate::commands::images::Kept;
-use crate::commands::rollout::steps::{Stage, Step};
+use crate::commands::rollout::stage::{Stage, Step};
 use crate::commands::rollout::there::There;
 
 /// The first server on which K3S is installed.

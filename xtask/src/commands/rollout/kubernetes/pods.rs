@@ -19,7 +19,8 @@ use crate::commands::diff::Objects;
 use crate::commands::rollout::checks::{among_older, checks};
 use crate::commands::rollout::encryption::Pass;
 use crate::commands::rollout::membership;
-use crate::commands::rollout::steps::{Alarms, Stage, Step, Watch};
+use crate::commands::rollout::stage::{Stage, Step};
+use crate::commands::rollout::watch::{Alarms, Watch};
 use crate::commands::status::Survey;
 
 /// What is known about the pods of a cluster before they change.
@@ -197,15 +198,9 @@ impl<'p> Pods<'p> {
         let settles = group.settles.as_secs();
         let sleep = (settles > 0).then(|| format!("sleep {settles}"));
         let lines = std::iter::once(quoted(&words)).chain(sleep).collect();
-        let asked = group.members.iter();
-        let asked = asked.filter_map(|one| K3s::leads(self.plan, group, one));
-        let watch = Watch {
-            component: group.component.to_string(),
-            lines: asked.collect(),
-            is_leader: self.leaders.contains(member.name.as_str()),
-        };
+        let is_leader = self.leaders.contains(member.name.as_str());
         Stage {
-            watch: Some(watch).filter(|watch| !watch.lines.is_empty()),
+            watch: Watch::of(&K3s, self.plan, &group.component, is_leader),
             ..Stage::alone(format!("{} on {}", member.name, member.host), lines)
         }
     }

@@ -1,13 +1,14 @@
 use std::process::Command;
 
 use lurus_spec::Compiled;
-use lurus_spec::plan::Platform as _;
+use lurus_spec::plan::{Plan, Platform as _};
 use serde_json::{Value, json};
 
 use super::*;
 use crate::commands::images::Kept;
 use crate::commands::rollout::encryption::Pass;
-use crate::commands::rollout::steps::Stage;
+use crate::commands::rollout::stage::Stage;
+use crate::commands::status::Survey;
 
 fn compiled() -> Compiled {
     let mut clusters = released::clusters();

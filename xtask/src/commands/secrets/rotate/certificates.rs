@@ -11,7 +11,6 @@ use lurus_spec::plan::{Act, Content, Cost, Kind, Member, Tls};
 use lurus_spec::targets::Holder;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 use lurus_spec::targets::k3s::K3s;
-use lurus_spec::targets::local::Local;
 
 use super::super::certificate::{Time, now};
 use super::super::tls::{Phase, Store};
@@ -19,7 +18,8 @@ use super::steps::Step;
 use super::{Rotation, then};
 use crate::commands::rollout::carry_out::Secrets;
 use crate::commands::rollout::checks::checks;
-use crate::commands::rollout::steps::{self as rollout, Stage, ready};
+use crate::commands::rollout::stage::{self as rollout, Stage, ready};
+use crate::commands::rollout::watch::leads;
 use crate::outcome::Failure;
 use crate::remote::each;
 use crate::sync::Lock;
@@ -384,12 +384,12 @@ impl<'a> Run<'a> {
     /// Whether others follow this member.
     fn leads(&self, turn: &Turn<'_>) -> bool {
         let engine = &self.rotation.engine;
-        let leads = match engine.on {
-            On::Local => Local::leads,
-            On::Hosts => Hosts::leads,
-            On::K3s => K3s::leads,
-        };
-        let line = leads(engine.plan, turn.holder.workload, turn.member);
+        let line = leads(
+            engine.on.target(),
+            engine.plan,
+            turn.holder.workload,
+            turn.member,
+        );
         line.is_some_and(|line| (engine.ask)(&line).is_ok())
     }
 

@@ -17,7 +17,7 @@ use lurus_spec::targets::local::Local;
 use super::steps::Step;
 use super::{On, pods};
 use crate::commands::rollout::carry_out::Shell;
-use crate::commands::rollout::steps::ready;
+use crate::commands::rollout::stage::ready;
 use crate::remote::{each, last_line};
 
 /// Runs a line in a shell. Returns what it printed, or why it failed.

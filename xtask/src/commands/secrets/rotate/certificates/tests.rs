@@ -6,6 +6,8 @@ use super::super::super::certificate::DAY;
 use super::super::super::tls::tests::{Place, of_team};
 use super::super::super::unfinished;
 use super::super::engine::Engine;
+use lurus_spec::targets::local::Local;
+
 use super::*;
 use crate::commands::rollout::carry_out::Shell;
 

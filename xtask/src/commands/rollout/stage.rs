@@ -1,0 +1,49 @@
+//! What a rollout or a change of secrets does, step by step, as data: a person reads the list, a script has it, and the command carries
+//! it out. Stages come one after the other.
+
+use lurus_spec::plan::Plan;
+use lurus_spec::targets::hosts::quoted;
+
+use super::watch::Watch;
+
+/// Steps that are done at the same time.
+#[derive(Clone, Debug, Default)]
+pub(in crate::commands) struct Stage {
+    pub(in crate::commands) steps: Vec<Step>,
+    /// Who leads the component whose members are replaced.
+    pub(super) watch: Option<Watch>,
+}
+
+impl Stage {
+    pub(in crate::commands) fn of(steps: Vec<Step>) -> Self {
+        Self { steps, watch: None }
+    }
+
+    pub(super) fn alone(says: String, lines: Vec<String>) -> Self {
+        Self::of(vec![Step { says, lines }])
+    }
+}
+
+/// Something that is done on one host. It may be repeated.
+#[derive(Clone, Debug)]
+pub(in crate::commands) struct Step {
+    pub(in crate::commands) says: String,
+    /// Lines for a shell in the folder with `generated`. The step has succeeded once the last one has; each has a time limit of its own.
+    pub(in crate::commands) lines: Vec<String>,
+}
+
+/// The lines that wait until members of one host are ready, and then so many seconds until others have noticed. Without a host, they
+/// are on the engine of this machine. `states` are those in which they may be: `running|exited`.
+pub(in crate::commands) fn ready(
+    plan: &Plan,
+    host: &str,
+    members: &[&str],
+    states: &str,
+    settles: u64,
+) -> Vec<String> {
+    let project = plan.identity().project();
+    let ready = quoted(&[&["ready", states, &project, host], members].concat());
+    let sleep = (settles > 0).then(|| format!("sleep {settles}"));
+    let ready = (!members.is_empty()).then_some(ready);
+    ready.into_iter().chain(sleep).collect()
+}

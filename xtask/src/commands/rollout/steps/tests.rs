@@ -1,0 +1,203 @@
+use lurus_spec::Compiled;
+use lurus_spec::plan::Platform as _;
+use lurus_spec::targets::compose::Made;
+
+use super::*;
+use crate::commands::diff::Round;
+
+fn compiled() -> Compiled {
+    let mut clusters = released::clusters();
+    clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
+    lurus_spec::compile(&clusters[0]).unwrap()
+}
+
+fn known<'t>(leaders: &[&str], images: &'t Kept) -> Known<'t> {
+    Known {
+        leaders: leaders.iter().map(|&name| name.to_owned()).collect(),
+        anew: BTreeSet::new(),
+        images,
+        alarms: None,
+        first: Vec::new(),
+        before: Record::default(),
+    }
+}
+
+/// A host on which these members run, from this image.
+fn there(running: &[&str], image: &str) -> There {
+    let made = running
+        .iter()
+        .flat_map(|name| Made::read(&format!("1\t{name}\trunning\tUp\t{image}\td\tf")));
+    There {
+        has_engine: true,
+        made: made.collect(),
+        ..There::default()
+    }
+}
+
+/// The stages that start the members of a component on three hosts, where some run already.
+fn started(component: &str, running: &[&str], leader: &str) -> Vec<Vec<String>> {
+    let compiled = compiled();
+    let plan = &compiled.plans[Hosts.name()];
+    let component: Name = component.parse().unwrap();
+    let placed = plan.placed(&component).into_iter().map(|(host, members)| {
+        let members = members.iter().map(|member| member.name.to_string());
+        (host.to_string(), members.collect())
+    });
+    let round = Round {
+        component: component.to_string(),
+        hosts: placed.collect(),
+    };
+    let there = there(running, "i");
+    let hosts = round.hosts.clone();
+    let places: Places<'_> = hosts
+        .iter()
+        .map(|(host, _)| (host.as_str(), &there))
+        .collect();
+    let deeds = [Deed::Start(&component, round, false)];
+    let stages = stages(plan, &places, &deeds, &known(&[leader], &Kept::default()));
+    let says = stages.into_iter().map(|stage| {
+        let steps = stage.steps.into_iter();
+        steps.map(|step| step.says).collect()
+    });
+    says.collect()
+}
+
+/// The stages in which members start.
+#[track_caller]
+fn check(component: &str, running: &[&str], leader: &str, expected: &[&[&str]]) {
+    let stages = started(component, running, leader);
+    let starts = stages.iter().filter(|says| {
+        says.iter()
+            .any(|says| says.starts_with(&format!("{component}-")))
+    });
+    let starts: Vec<&Vec<String>> = starts.collect();
+    assert_eq!(starts, expected, "{stages:#?}");
+}
+
+#[test]
+fn new_members_start_together_because_they_wait_for_one_another() {
+    let together = ["etcd-1 on node-1", "etcd-2 on node-2", "etcd-3 on node-3"];
+    check("etcd", &[], "", &[&together]);
+}
+
+#[test]
+fn members_join_a_group_that_runs_one_after_the_other() {
+    let compiled = compiled();
+    let plan = &compiled.plans[Hosts.name()];
+    let etcd = "etcd".parse().unwrap();
+    let hosts = [2, 3].map(|at| (format!("node-{at}"), vec![format!("etcd-{at}")]));
+    let round = Round {
+        component: "etcd".to_owned(),
+        hosts: hosts.to_vec(),
+    };
+    // The second has joined before an interruption.
+    let (joined, fresh) = (there(&["etcd-2"], "i"), there(&[], "i"));
+    let places = [("node-2", &joined), ("node-3", &fresh)].into();
+    let images = Kept::default();
+    let known = Known {
+        before: Record::parse(r#"component etcd on = "node-1""#),
+        ..known(&[], &images)
+    };
+    let stages = stages(plan, &places, &[Deed::Start(&etcd, round, false)], &known);
+    let steps = stages.iter().flat_map(|stage| &stage.steps);
+    let joins: Vec<&Step> = steps.filter(|step| step.says.contains("joins")).collect();
+    assert_eq!(joins.len(), 1, "{joins:#?}");
+    let lines = joins[0].lines.join("\n");
+    let order = [
+        "member remove",
+        "volume rm",
+        "member add etcd-3",
+        "state=existing",
+    ];
+    let order = order.map(|text| lines.find(text));
+    assert!(order[0].is_some() && order.is_sorted(), "{lines}");
+}
+
+#[test]
+fn the_member_that_others_follow_is_replaced_last() {
+    let expected: [&[&str]; 3] = [
+        &["pg-2, pg-exporter-2 on node-2"],
+        &["pg-3, pg-exporter-3 on node-3"],
+        &["pg-1, pg-exporter-1 on node-1"],
+    ];
+    check("pg", &["pg-1", "pg-2", "pg-3"], "pg-1", &expected);
+}
+
+#[test]
+fn a_program_reads_its_new_files_before_anything_changes() {
+    let stages = started("nginx", &["nginx-1", "nginx-2"], "");
+    let tried = ["nginx-1 tries its new files", "nginx-2 tries its new files"];
+    let at = |first: &str| {
+        stages
+            .iter()
+            .position(|says| says[0].contains(first))
+            .unwrap()
+    };
+    assert_eq!(stages[at("tries")], tried);
+    assert!(at("tries") < at(" on node-"), "{stages:#?}");
+}
+
+#[test]
+fn a_component_is_whole_before_its_next_member_changes() {
+    let stages = started("pg", &["pg-1", "pg-2", "pg-3"], "pg-3");
+    let whole = stages.iter().map(|stage| stage.concat());
+    let whole: Vec<String> = whole
+        .filter(|says| says.starts_with("pg"))
+        .map(|says| says.chars().take(4).collect())
+        .collect();
+    assert_eq!(whole, ["pg-1", "pg i", "pg-2", "pg i", "pg-3", "pg i"]);
+}
+
+/// The lines that bring images to three hosts for a member of `pg` on each, where the first has the image already.
+fn images(is_new: bool, had_engine: bool, kept: &Kept) -> Vec<String> {
+    let compiled = compiled();
+    let plan = &compiled.plans[Hosts.name()];
+    let (component, image) = ("pg".parse().unwrap(), image(plan));
+    let hosts = [1, 2, 3].map(|at| (format!("node-{at}"), vec![format!("pg-{at}")]));
+    let [first, other] = [there(&["pg-1"], &image), there(&[], "")].map(|there| There {
+        has_engine: had_engine,
+        ..there
+    });
+    let places = [("node-1", &first), ("node-2", &other), ("node-3", &other)];
+    let round = Round {
+        component: "pg".to_owned(),
+        hosts: hosts.to_vec(),
+    };
+    let deeds = [Deed::Start(&component, round, is_new)];
+    let stages = stages(plan, &places.into(), &deeds, &known(&[], kept));
+    let lines = stages.into_iter().flat_map(|stage| stage.steps);
+    let lines = lines.flat_map(|step| step.lines);
+    let words = ["copied", "loaded", "rollout.sh build", "rollout.sh images"];
+    let lines = lines.filter(|line| words.iter().any(|word| line.contains(word)));
+    lines.map(|line| line.replace(&image, "IMAGE")).collect()
+}
+
+fn image(plan: &Plan) -> String {
+    plan.workload(&"pg".parse().unwrap())
+        .unwrap()
+        .image
+        .to_string()
+}
+
+#[test]
+fn an_image_with_a_recipe_is_built_once() {
+    for had_engine in [true, false] {
+        let copies = ["copied IMAGE node-1 node-2", "copied IMAGE node-1 node-3"];
+        assert_eq!(images(false, had_engine, &Kept::default()), copies);
+        let lines = images(true, had_engine, &Kept::default());
+        assert!(lines[0].ends_with("rollout.sh build pg-1"), "{lines:?}");
+        assert_eq!(lines[1..], copies);
+    }
+}
+
+#[test]
+fn a_saved_image_comes_from_its_file() {
+    let compiled = compiled();
+    let image = image(&compiled.plans[Hosts.name()]);
+    let kept = Kept([(image, ("1f".to_owned(), "/i.tar".into()))].into());
+    let expected = [
+        "loaded IMAGE 1f /i.tar node-2",
+        "loaded IMAGE 1f /i.tar node-3",
+    ];
+    assert_eq!(images(false, true, &kept), expected);
+}
