@@ -4,16 +4,17 @@
 
 # The words before `psql`.
 within=()
-ask() { "$make" exec node-1 "${within[@]}" psql "$address" --no-psqlrc --quiet --no-align --tuples-only --command "$1"; }
+sql() { "$make" exec node-1 "${within[@]}" psql "$address" --no-psqlrc --quiet --no-align --tuples-only "$@"; }
+ask() { sql --command "$1"; }
 
-# Writes a number after the other until the file is gone, and notes those that were confirmed, each with its time.
+# Writes five rows a second until the file is gone, and connects again after each failure. Notes the rows that were confirmed: each has
+# the time of its statement, in nanoseconds.
 write() {
-    local number=0
     while [ -e "$work/writes" ]; do
-        number=$((number + 1))
-        if ask "INSERT INTO writes VALUES ($number)" 2>/dev/null; then echo "$(date +%s%N) $number"; fi
-        sleep 0.2
-    done >"$work/confirmed"
+        while [ -e "$work/writes" ] && echo 'INSERT INTO writes VALUES (extract(epoch FROM now()) * 1e9) RETURNING id;'; do
+            sleep 0.2
+        done | sql --set ON_ERROR_STOP=1 || true
+    done >"$work/confirmed" 2>/dev/null
 }
 
 # The longest time between two confirmed writes so far.
@@ -23,7 +24,7 @@ pause() { awk '{ if (last && $1 - last > most) most = $1 - last; last = $1 } END
 write_to() {
     address="$2 dbname=app user=app password=$(sed -n 's/^PG_APP_PASSWORD=//p' "$work/generated/$1/.env") connect_timeout=2"
     address+=" target_session_attrs=read-write tcp_user_timeout=2000"
-    ask 'CREATE TABLE writes (id int PRIMARY KEY)'
+    ask 'CREATE TABLE writes (id bigint PRIMARY KEY)'
     touch "$work/writes"
     write &
     writer=$!
@@ -51,7 +52,9 @@ count_writes() {
     wait "$writer"
     writer=
     ask 'SELECT id FROM writes' | sort >"$work/found"
-    lost=$(cut -d ' ' -f 2 "$work/confirmed" | sort | comm -23 - "$work/found")
+    lost=$(sort "$work/confirmed" | comm -23 - "$work/found")
     [ -z "$lost" ] || fail "confirmed writes are lost: $lost"
+    # The client has to have outlived the last change.
+    [ "$(tail -n 1 "$work/confirmed")" -gt "$((($(date +%s) - 60) * 1000000000))" ] || fail "no write was confirmed in the last minute"
     echo "$(wc -l <"$work/confirmed") confirmed writes, none lost; longest pause: $(pause)"
 }

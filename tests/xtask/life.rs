@@ -124,14 +124,14 @@ const STAGES: &[Stage] = &[
         ],
     },
     Stage {
-        title: "three shards of Redis give their keys away",
+        title: "three shards of Redis give their keys away; meanwhile, the passwords of PostgreSQL",
         cluster: || cluster(&EMPTIED),
-        steps: &[Step::Apply],
+        steps: &[Step::Apply, Step::Rotate(&["pg", "pgbouncer"])],
     },
     Stage {
-        title: "three shards of Redis; and every password",
+        title: "three shards of Redis; and every other password",
         cluster: || cluster(&FEWER),
-        steps: &[Step::Apply, Step::Rotate(&[])],
+        steps: &[Step::Apply, Step::Rotate(&["haproxy", "nats", "redis"])],
     },
     Stage {
         title: "Redis 8; PostgreSQL 17, and back to 15",

@@ -33,7 +33,7 @@ pub(super) struct Stage {
 pub(super) enum Step {
     /// Recreates the members that are not as described any more, one host after the other, and starts everything else.
     Apply,
-    /// Gives these secrets new values; all of them if none is named. What follows in the same stage is done meanwhile.
+    /// Gives the secrets of these components new values. What follows in the same stage is done meanwhile.
     Rotate(&'static [&'static str]),
     /// Runs a command in the members of a component, one after the other, until one of them prints a text.
     Run {

@@ -177,9 +177,9 @@ impl Trial {
                     self.finish(rotation.take(), &mut row).await?;
                     self.apply(plan, &before, &order, &mut row).await?;
                 }
-                Step::Rotate(names) => {
+                Step::Rotate(owners) => {
                     self.finish(rotation.take(), &mut row).await?;
-                    rotation = Some(self.rotate(names));
+                    rotation = Some(self.rotate(plan, owners));
                 }
                 Step::Run {
                     component,
@@ -232,7 +232,11 @@ impl Trial {
     }
 
     /// Begins to change secrets. The next steps go on meanwhile.
-    fn rotate(&self, names: &[&str]) -> Rotation {
+    fn rotate(&self, plan: &Plan, owners: &[&str]) -> Rotation {
+        let secrets = plan.secrets.iter();
+        let secrets = secrets.filter(|secret| owners.contains(&secret.owner.as_str()));
+        let names = secrets.map(|secret| secret.name.env_name().to_string());
+        let names: Vec<String> = names.collect();
         let (cluster, names) = (&self.course.cluster, names.join(" "));
         let line = format!("cargo xtask secrets rotate {cluster} {names} --yes");
         let desk = self.desk.clone();

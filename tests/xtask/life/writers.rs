@@ -122,7 +122,7 @@ impl Writers {
                 offers.with_context(|| format!("cannot write to {}", service.component()))?;
             lanes.extend(offers.into_iter().map(|offer| {
                 let title = format!("{} ({writer})", offer.title);
-                Lane::new(Offer { title, ..offer }, place)
+                Lane::new(Offer { title, ..offer }, place).unhurried()
             }));
         }
         lanes.iter_mut().for_each(Lane::start);

@@ -14,6 +14,7 @@ use lurus_spec::targets::compose::{Container, ServiceKind, shortfalls};
 use tokio::process::Command;
 
 use self::health::Asked;
+pub(crate) use self::health::NEVER;
 use crate::layout::Layout;
 use crate::patience;
 use crate::process;

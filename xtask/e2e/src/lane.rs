@@ -31,6 +31,8 @@ pub struct Lane {
     pub door: Option<SocketAddr>,
     /// The agent on the host of its client, if the client does not run in this process.
     pub post: Option<Post>,
+    /// The time between two writes.
+    pub pace: Duration,
     ledger: Arc<Mutex<Ledger>>,
     work: Work,
 }
@@ -59,9 +61,18 @@ impl Lane {
             key: offer.key,
             door: offer.door,
             post: None,
+            pace: offer.writer.pace(),
             ledger: Arc::default(),
             work: Work::Resting(Box::new(offer.writer)),
         }
+    }
+
+    /// The same lane with a quarter of the writes, for a test in which it writes for many minutes. At full pace, the writes are half of
+    /// what a small cluster has to do.
+    #[must_use]
+    pub fn unhurried(mut self) -> Self {
+        self.pace *= 4;
+        self
     }
 
     /// The writes and answers so far.
@@ -134,7 +145,7 @@ impl Lane {
                 let (stop, stopped) = watch::channel(false);
                 Work::Running {
                     stop,
-                    task: tokio::spawn(write(writer, Arc::clone(&self.ledger), stopped)),
+                    task: tokio::spawn(write(writer, self.pace, Arc::clone(&self.ledger), stopped)),
                 }
             }
             running @ (Work::Running { .. } | Work::Lost) => running,
@@ -159,6 +170,7 @@ impl Lane {
 
 async fn write(
     mut writer: Box<Writer>,
+    pace: Duration,
     ledger: Arc<Mutex<Ledger>>,
     stopped: watch::Receiver<bool>,
 ) -> Box<Writer> {
@@ -174,7 +186,7 @@ async fn write(
                 lock(&ledger).failed(started, why);
             }
         }
-        tokio::time::sleep(writer.pace()).await;
+        tokio::time::sleep(pace).await;
     }
     writer
 }

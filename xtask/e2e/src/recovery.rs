@@ -93,8 +93,6 @@ struct Trial {
     secrets: EnvFile,
     logs: Vec<LogStore>,
     lanes: Vec<Lane>,
-    /// The time between two writes of each lane.
-    pauses: Vec<Duration>,
     marks: Marks,
     bounds: Bounds,
     score: Score,
@@ -129,13 +127,14 @@ pub(crate) async fn run(files: &Files, arguments: &Arguments) -> Result<bool> {
     clients.clickhouse.retain(|own| claims.has(&own.component));
     let secrets = EnvFile::parse(&read(&env_file)?)?;
     let _alone = Lock::take(&Engine::here().identity().await?)?;
-    let project = Project::open_beside_others(
+    let mut project = Project::open_beside_others(
         name.clone(),
         vec![compose.clone()],
         env_file,
         &clients.groups,
     )
     .await?;
+    project.check_when_asked()?;
     let logs = clients.clickhouse.iter();
     let logs = logs.map(|entry| LogStore::new(entry, &secrets, &Trust::new(&folder)));
     let mut trial = Trial {
@@ -151,7 +150,6 @@ pub(crate) async fn run(files: &Files, arguments: &Arguments) -> Result<bool> {
         redis: clients.redis_cluster,
         secrets,
         lanes: Vec::new(),
-        pauses: Vec::new(),
         marks: Marks::default(),
         bounds: options.bounds,
         score: Score::default(),
@@ -225,10 +223,8 @@ impl Trial {
             self.score.check_all(component, service.exercise().await);
             let offers = service.lanes(Hazard::Killed).await;
             let offers = offers.with_context(|| format!("cannot write to {component}"))?;
-            for offer in offers {
-                self.pauses.push(offer.writer.pace());
-                self.lanes.push(Lane::new(offer, place));
-            }
+            let lanes = offers.into_iter().map(|offer| Lane::new(offer, place));
+            self.lanes.extend(lanes.map(Lane::unhurried));
         }
         for store in &self.logs {
             let steps = store.exercise(|service| self.project.has(service)).await;

@@ -18,6 +18,9 @@ use tempfile::NamedTempFile;
 use super::Engine;
 use crate::layout::Layout;
 
+/// An interval with which the engine makes no check during a run.
+pub(crate) const NEVER: &str = "24h";
+
 /// The time limit for one check, whatever its own limit is.
 const CHECK: Duration = Duration::from_secs(10);
 
@@ -38,7 +41,7 @@ impl Asked {
             .services()
             .filter(|(_, service)| service.is_checked());
         let services: serde_json::Map<_, _> = checked
-            .map(|(name, _)| (name.to_owned(), json!({"healthcheck": {"interval": "24h"}})))
+            .map(|(name, _)| (name.to_owned(), json!({"healthcheck": {"interval": NEVER}})))
             .collect();
         let mut overlay = tempfile::Builder::new().suffix(".yml").tempfile()?;
         write!(overlay, "{}", json!({ "services": services }))?;

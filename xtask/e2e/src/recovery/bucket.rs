@@ -91,14 +91,14 @@ impl Trial {
 
     /// How long a write to a component took, on average.
     fn write_time(&self, component: &str, during: Span) -> Option<Duration> {
-        let lanes = self.lanes.iter().zip(&self.pauses).enumerate();
-        let own = lanes.filter(|(_, (lane, _))| {
+        let lanes = self.lanes.iter().enumerate();
+        let own = lanes.filter(|(_, lane)| {
             let service = &self.services[lane.service];
             service.component() == component
         });
-        let times = own.filter_map(|(client, (_, pause))| {
+        let times = own.filter_map(|(client, lane)| {
             let pace = self.marks.pace(client, during)?;
-            Some(pace.saturating_sub(*pause))
+            Some(pace.saturating_sub(lane.pace))
         });
         let times: Vec<Duration> = times.collect();
         let count = u32::try_from(times.len()).ok()?;

@@ -32,6 +32,7 @@ use serde_json::{Value, json};
 
 use super::claims::{self, Claims, Host, Store};
 use crate::book::{Step, procedure};
+use crate::compose::NEVER;
 use crate::images;
 
 /// The argument that asks for this test.
@@ -210,7 +211,8 @@ fn part<'p>(plan: &'p Plan, clients: &Value, backups: &Name) -> BTreeSet<&'p str
     }
 }
 
-/// Keeps the services of all other components from being started.
+/// Keeps the services of all other components from being started, and the engine from checking the health of the others. Both stand in
+/// the files themselves, which the commands of the book name.
 fn leave_out(folder: &Utf8Path, part: &BTreeSet<&str>) -> Result<()> {
     for entry in folder.read_dir_utf8()? {
         let path = entry?.into_path();
@@ -225,6 +227,9 @@ fn leave_out(folder: &Utf8Path, part: &BTreeSet<&str>) -> Result<()> {
             let component = own.component();
             if component.is_none_or(|component| !part.contains(component)) {
                 service["scale"] = json!(0);
+            }
+            if own.is_checked() {
+                service["healthcheck"]["interval"] = json!(NEVER);
             }
         }
         // JSON is valid YAML.
