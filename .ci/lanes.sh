@@ -1,0 +1,59 @@
+#!/usr/bin/env bash
+# How `run` does its steps: in lanes, side by side. The first step that fails ends all of them.
+
+logs=$(mktemp -d)
+touch "$logs/passed" "$logs/groups"
+finish() {
+    local group
+    while read -r group; do kill -- "-$group" 2>/dev/null || true; done <"$logs/groups"
+    wait
+    rm -rf "$logs"
+}
+trap finish EXIT
+
+# step NAME COMMAND...: runs it, and says how long it took and what it counted. All else that it prints is shown if it fails.
+step() {
+    local name=$1 begin=$SECONDS code
+    shift
+    # As a condition, a function would go on after a failure.
+    set +e
+    (set -e; "$@") >"$logs/$name.log" 2>&1 </dev/null
+    code=$?
+    set -e
+    if [ "$code" -ne 0 ]; then
+        tail -n 300 "$logs/$name.log"
+        printf '==> %s: FAILED after %d s\n\n%d passed, 1 failed\n' "$name" $((SECONDS - begin)) "$(wc -l <"$logs/passed")"
+        exit 1
+    fi
+    echo "$name" >>"$logs/passed"
+    printf '==> %s: passed after %d s, at %d s\n' "$name" $((SECONDS - begin)) "$SECONDS"
+    sed -En 's/^((\w+: )?[0-9]+ (passed|confirmed writes), |skipped: |test result: ok. [1-9])/    &/p' "$logs/$name.log"
+}
+
+# after STEP...: waits until other lanes have passed these steps.
+after() {
+    local name
+    for name; do
+        until grep -qx "$name" "$logs/passed"; do sleep 1; done
+    done
+}
+
+# idle COMMAND...: runs it with the least share of the processors. Clusters wait much of the time, and the compiler takes what they leave.
+idle() {
+    # shellcheck disable=SC2016
+    setsid --wait sh -c 'echo $$ >>"$0"; echo 19 >/proc/self/autogroup; exec nice -n 19 "$@"' "$logs/groups" "$@"
+}
+
+# lanes FUNCTION...: runs them side by side, until all have ended or one has failed.
+lanes() {
+    local lane
+    for lane; do
+        # With job control it is the leader of a process group, which can be ended whole.
+        set -m
+        "$lane" &
+        set +m
+        echo $! >>"$logs/groups"
+    done
+    for lane; do wait -n; done
+    printf '\nall steps after %d s\n\n%d passed, 0 failed\n' "$SECONDS" "$(wc -l <"$logs/passed")"
+}
