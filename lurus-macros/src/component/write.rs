@@ -308,17 +308,17 @@ impl ComponentOption {
     fn write_records(&self, row: usize) -> TokenStream {
         let field = &self.field;
         let row = quote!(<Self as ::lurus_spec::model::Described>::OPTIONS[#row]);
-        // Not with the type's span: a macro of the author's may have written the field, and could not see this variable.
-        let setting = Ident::new("setting", Span::call_site().located_at(self.ty.span()));
+        // One identifier for both places: if a macro has written the field, the type's span sees no variable of ours.
+        let setting = Ident::new("setting", self.ty.span());
         let record = quote_spanned!(self.ty.span()=> #row.record(#setting));
         match self.arity {
             Arity::Optional { .. } | Arity::Each { .. } => quote! {
-                for setting in self.#field.iter() {
+                for #setting in self.#field.iter() {
                     records.push(#record);
                 }
             },
             Arity::Required => quote! {
-                let setting = &self.#field;
+                let #setting = &self.#field;
                 records.push(#record);
             },
         }

@@ -296,9 +296,13 @@ impl Project {
 
     /// Prints why services are not ready, and the last log lines of these services and of `suspects`.
     pub async fn autopsy(&self, suspects: &[String]) {
-        let Ok(containers) = self.containers().await else {
+        let Ok(mut containers) = self.containers().await else {
             return;
         };
+        // Without its own checks, the engine says of every container that it is starting.
+        if let Some(asked) = &self.asked {
+            asked.ask(&self.engine, &mut containers).await;
+        }
         for (service, kind) in self.kinds() {
             for container in containers.iter().filter(|own| own.service == service) {
                 if let Some(reason) = container.shortfall(kind) {

@@ -36,7 +36,7 @@ value of the description. Finally it cuts off and kills each host as a whole, wh
 hosts and outside keep working.
 
 With `-- --recovery`, only the stores and their backups are started. Clients write while a table is dropped, a database is
-damaged, the repository is away for a minute, a primary is killed during its backup, and a host is lost with everything on it.
+damaged, the repository is away for two minutes, a primary is killed during its backup, and a host is lost with everything on it.
 PostgreSQL once drops a part of its log, as it does when its disk has no more room for it. The copy of a Redis Cluster is
 restored into one with more shards. Then the backups move into a bucket, and every volume is deleted. The data comes back by
 the commands of the book, and a table compares the loss and the time with the claims of the cluster.
