@@ -161,7 +161,6 @@ impl Target for Hosts {
         Some(shell::remote(host, &line, terminal))
     }
 
-    /// A host is told once, when it is the turn of the last of its members: those that others need are in front of them.
     fn asks(&self, plan: &Plan, member: &Member, words: &[Text]) -> Option<String> {
         let index = Index::of(plan);
         let fill = |symbol: &Symbol| render::fill(&index, member, symbol);
@@ -176,6 +175,7 @@ impl Target for Hosts {
         Some(shell::remote(host, &line, shell::Terminal::None))
     }
 
+    /// A host is told once, when it is the turn of the last of its members: those that others need are in front of them.
     fn commands(&self, plan: &Plan, acts: &[(&Member, &Act)]) -> Vec<String> {
         let file = format!("{}/docker-compose.yml", plan.cluster);
         let at_once = compose::alike(acts).and_then(|(act, members)| {

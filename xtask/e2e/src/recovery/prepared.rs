@@ -211,8 +211,8 @@ fn part<'p>(plan: &'p Plan, clients: &Value, backups: &Name) -> BTreeSet<&'p str
     }
 }
 
-/// Keeps the services of all other components from being started, and the engine from checking the health of the others. Both stand in
-/// the files themselves, which the commands of the book name.
+/// Keeps the services of all other components from being started, and turns off the engine's health checks. It edits the compose files
+/// themselves, because the commands of the book name them.
 fn leave_out(folder: &Utf8Path, part: &BTreeSet<&str>) -> Result<()> {
     for entry in folder.read_dir_utf8()? {
         let path = entry?.into_path();
