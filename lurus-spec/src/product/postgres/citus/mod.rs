@@ -37,14 +37,14 @@ with_elections! {
     /// Clients connect to the coordinator's primary as to any PostgreSQL server. A table stays on the coordinator until you
     /// distribute it with `SELECT create_distributed_table(…)`.
     ///
-    /// Options hold for every group. Ports are those of the coordinator, and the worker groups use the numbers after each.
+    /// Options hold for every group.
     ///
     /// Nobody can follow its changes for long, as Debezium does: a member that restarts loses the places of readers. `Patroni` keeps them.
     #[derive(Component, Clone, Debug)]
     #[component(kind = "citus")]
     pub struct Citus {
         /// Number of worker groups, which hold the rows, from 1 to 32. Rows do not move to a new group automatically: rebalance the
-        /// tables after you add one.
+        /// tables after you add one. Each option for a port sets that of the coordinator, and worker groups use the numbers after it.
         #[option(default_value = "2", cost = "procedure", plain)]
         workers: Option<Setting<u32>>,
         /// Number of replicas in each group, including the coordinator's group.
