@@ -67,9 +67,14 @@ const SWITCH: &str =
 const ARCHIVED: &str =
     "COPY (SELECT coalesce(last_archived_wal, '') FROM pg_stat_archiver) TO STDOUT";
 
-/// Prints how many connections a backup has.
-const BACKUPS: &str = "COPY (SELECT count(*) FROM pg_stat_activity \
-    WHERE application_name LIKE 'pgBackRest%backup%') TO STDOUT";
+/// Waits until a backup has had its checkpoint, and stops the process that serves it. The server itself watches: on a busy machine a
+/// small backup is over between two questions from outside.
+const HOLD: &str = "DO $$ DECLARE served int; BEGIN FOR _ IN 1..1000 LOOP \
+    PERFORM pg_sleep(0.02), pg_stat_clear_snapshot(); \
+    SELECT pid INTO served FROM pg_stat_activity, pg_control_checkpoint() \
+    WHERE application_name LIKE 'pgBackRest%backup%' AND checkpoint_time >= date_trunc('second', backend_start); \
+    IF FOUND THEN EXECUTE format('COPY (SELECT 1 LIMIT 0) TO PROGRAM %L', 'kill -STOP ' || served); RETURN; END IF; \
+    END LOOP; RAISE 'no backup is being made'; END $$";
 
 impl Database {
     /// Whether its members choose another primary by themselves.
@@ -160,11 +165,9 @@ impl Database {
         inside.exec(member, &list).await.map(drop)
     }
 
-    /// Whether a backup is being made.
-    pub(super) async fn is_copied(&self, inside: &impl Inside, primary: &str) -> Result<()> {
-        let connections = self.sql(inside, primary, BACKUPS).await?;
-        ensure!(connections != "0", "no backup is being made");
-        Ok(())
+    /// Waits for a backup to begin, and keeps it from ending.
+    pub(super) async fn hold_backup(&self, inside: &impl Inside, primary: &str) -> Result<()> {
+        self.sql(inside, primary, HOLD).await.map(drop)
     }
 
     /// Runs a statement in the database of the clients.

@@ -187,14 +187,18 @@ impl Trial {
         let (component, primary) = (&database.0.component, self.primary(database).await?);
         let copy = self.claims.store(component)?.copy.clone();
         let killed = async {
-            let begun = async || database.is_copied(&self.project, &primary).await;
+            let begun = async || database.hold_backup(&self.project, &primary).await;
             patience::until("a backup begins", BEGINS, INTERVAL / 5, begun).await?;
             self.project.kill(from_ref(&primary)).await
         };
         let both = join(killed, self.desk.types(&copy));
         let (killed, copied) = self.marks.during(&self.lanes, both).await;
-        killed?;
-        let ending = copied.map_or("was given up", |_| "was completed all the same");
+        let said = || match &copied {
+            Ok(printed) => format!("the backup printed `{}`", printed.trim()),
+            Err(why) => format!("{why:#}"),
+        };
+        killed.with_context(said)?;
+        let ending = copied.map_or("was given up", |_| "was made of its successor");
         eprintln!("  that backup {ending}");
         let start = Instant::now();
         let what = "another member is the primary";
