@@ -137,11 +137,11 @@ pub(crate) fn last_health(container: &Container) -> Option<String> {
 }
 
 pub(crate) fn last_lines(container: &Container) -> Vec<String> {
-    let Ok(answer) = docker(["logs", "--tail", "20", &container.id]) else {
+    let Ok(answer) = docker(container.log()) else {
         return Vec::new();
     };
-    let lines = answer.out.lines().chain(answer.err.lines());
-    lines.map(str::to_owned).collect()
+    let lines = Container::in_order(&answer.out, &answer.err);
+    lines.into_iter().map(str::to_owned).collect()
 }
 
 /// Whether a docker command succeeds in time; false if docker is not installed.

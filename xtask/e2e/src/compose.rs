@@ -396,13 +396,12 @@ impl Project {
     /// Prints the last log lines of a container.
     async fn print_logs(&self, container: &Container) {
         eprintln!("    last lines of {}:", container.service);
-        let logs = ["logs", "--tail", "20", &container.id];
-        let logs = self.engine.command(&logs);
+        let logs = self.engine.command(&container.log());
         if let Ok(output) = process::output("docker logs", "docker", logs, QUERY).await {
-            for stream in [output.stdout, output.stderr] {
-                for line in String::from_utf8_lossy(&stream).lines() {
-                    eprintln!("      {line}");
-                }
+            let out = String::from_utf8_lossy(&output.stdout);
+            let errors = String::from_utf8_lossy(&output.stderr);
+            for line in Container::in_order(&out, &errors) {
+                eprintln!("      {line}");
             }
         }
     }

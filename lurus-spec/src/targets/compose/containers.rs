@@ -1,4 +1,4 @@
-//! Reads the output of `docker ps` about a project's containers.
+//! Reads what `docker ps` and `docker logs` print about a project's containers.
 
 use std::collections::BTreeMap;
 
@@ -57,6 +57,24 @@ impl Container {
             },
             exit_code: remark.parse().unwrap_or_default(),
         })
+    }
+
+    /// The arguments of `docker` that print the end of its log.
+    pub fn log(&self) -> [&str; 5] {
+        ["logs", "--timestamps", "--tail", "20", &self.id]
+    }
+
+    /// The lines of that command in the order in which they were written. Otherwise an old error would seem to be the last word.
+    pub fn in_order<'t>(out: &'t str, errors: &'t str) -> Vec<&'t str> {
+        // The engine pads its times, so they sort as text.
+        let is_time = |word: &str| word.starts_with(char::is_numeric) && word.ends_with('Z');
+        let lines = out.lines().chain(errors.lines()).map(|line| {
+            let timed = line.split_once(' ').filter(|(time, _)| is_time(time));
+            timed.unwrap_or(("", line))
+        });
+        let mut lines: Vec<(&str, &str)> = lines.collect();
+        lines.sort_by_key(|(time, _)| *time);
+        lines.into_iter().map(|(_, line)| line).collect()
     }
 
     /// The state to show for a container that is ready, such as `done`, `running` or `healthy`.
@@ -194,6 +212,16 @@ mod tests {
         let found = shortfalls(services, &Container::parse(&lines.join("\n")).unwrap());
         let found: Vec<(&str, &str)> = found.iter().map(|(name, why)| (*name, &**why)).collect();
         assert_eq!(found, expected);
+    }
+
+    #[test]
+    fn an_old_error_stands_before_later_output() {
+        let out = "2026-12-26T06:03:40.100000000Z ready\n2026-12-26T06:09:53.000000000Z done\n";
+        let errors = "2026-12-26T06:03:40.090000000Z no primary yet\n";
+        let lines = Container::in_order(out, errors);
+        assert_eq!(lines, ["no primary yet", "ready", "done"]);
+        let refused = "Error: No such container: 1";
+        assert_eq!(Container::in_order("", refused), [refused]);
     }
 
     /// As Docker 20.10 and Compose 2.26 print them, of a project with two services.
