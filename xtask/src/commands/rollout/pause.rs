@@ -1,7 +1,7 @@
 //! How long a component has nobody who leads it, which is how long its clients wait for their writes.
 //!
-//! In: lines that succeed for the members that others follow, and the work during which they are asked. Out: the longest time with fewer
-//! such members than before, from one good answer to the next.
+//! In: lines that succeed for the members that others follow, and the work during which they are asked. Out: an upper bound of the longest
+//! time without one of these members.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -36,7 +36,7 @@ impl Pauses {
             let seconds = pause.as_secs_f64();
             match *pause {
                 Duration::ZERO => format!("{component} none seen"),
-                _ => format!("{component} {seconds:.1} s"),
+                _ => format!("{component} up to {seconds:.1} s"),
             }
         });
         let pauses: Vec<String> = pauses.collect();
@@ -47,7 +47,7 @@ impl Pauses {
     }
 }
 
-/// Does the work, and returns how long fewer members led than before it.
+/// Does the work, and returns the longest time in which a leader may have been missing.
 pub(super) fn watching<R>(
     shell: &Shell<'_>,
     watch: Option<&Watch>,
@@ -57,14 +57,14 @@ pub(super) fn watching<R>(
         return (work(), Duration::ZERO);
     };
     let leads = |line: &str| shell.ask(line).is_ok();
-    during(counter(&watch.lines, &leads), work)
+    during(leaders(&watch.lines, &leads), work)
 }
 
-/// Counts the members that lead. Each question starts a program in a member, so all are only asked while a leader is missing.
-fn counter<'a>(
+/// Finds the members that lead. Each question starts a program in a member, so all are only asked while a leader is missing.
+fn leaders<'a>(
     lines: &'a [String],
     leads: &'a (dyn Fn(&str) -> bool + Sync),
-) -> impl FnMut() -> usize + Send + 'a {
+) -> impl FnMut() -> Vec<&'a str> + Send + 'a {
     let leading = move |asked: &[&'a str]| -> Vec<&'a str> {
         let answers = each(asked, |line| leads(line).then_some(*line));
         answers.into_iter().flatten().collect()
@@ -79,40 +79,48 @@ fn counter<'a>(
             leaders = leading(&all);
             most = most.max(leaders.len());
         }
-        leaders.len()
+        leaders.clone()
     }
 }
 
-fn during<R>(mut leading: impl FnMut() -> usize + Send, work: impl FnOnce() -> R) -> (R, Duration) {
-    let usual = leading();
+fn during<'a, R>(
+    mut leading: impl FnMut() -> Vec<&'a str> + Send,
+    work: impl FnOnce() -> R,
+) -> (R, Duration) {
+    let mut last = Instant::now();
+    let mut before = leading();
+    let usual = before.len();
     let is_done = AtomicBool::new(false);
     thread::scope(|scope| {
         let watcher = scope.spawn(|| {
-            let (mut last, mut longest) = (Instant::now(), Duration::ZERO);
-            let (mut late, mut was_led) = (None, true);
+            let (mut longest, mut late) = (Duration::ZERO, None);
             loop {
-                // Whoever led before the answer had come led at the time of the question.
+                // Only a question that comes after the work sees all that it did.
+                let is_over = is_done.load(Ordering::Relaxed);
                 let asked = Instant::now();
-                let is_led = leading() >= usual;
-                if !(is_led && was_led) {
-                    longest = longest.max(asked.duration_since(last));
+                let now = leading();
+                let is_led = now.len() >= usual;
+                // A new leader means that there was a pause, even if no question fell into it.
+                if !is_led || now != before {
+                    longest = longest.max(last.elapsed());
                 }
                 if is_led {
                     last = asked;
                 }
-                was_led = is_led;
-                if is_done.load(Ordering::Relaxed) {
+                before = now;
+                if is_over {
                     let late = late.get_or_insert_with(Instant::now);
                     if is_led || late.elapsed() > LATE {
                         return longest;
                     }
                 }
                 // Hosts that answer slowly are busy, and each question starts a program in every member.
-                thread::sleep(OFTEN.max(asked.elapsed() * 2));
+                thread::park_timeout(OFTEN.max(asked.elapsed() * 2));
             }
         });
         let result = work();
         is_done.store(true, Ordering::Relaxed);
+        watcher.thread().unpark();
         (result, watcher.join().unwrap_or_default())
     })
 }
@@ -126,7 +134,7 @@ mod tests {
     #[test]
     fn a_component_without_its_leader_is_noticed() {
         let leaders = AtomicUsize::new(2);
-        let leading = || leaders.load(Ordering::Relaxed);
+        let leading = || ["a", "b"][..leaders.load(Ordering::Relaxed)].to_vec();
         let ((), pause) = during(leading, || {
             leaders.store(1, Ordering::Relaxed);
             thread::sleep(OFTEN * 2);
@@ -138,6 +146,14 @@ mod tests {
     }
 
     #[test]
+    fn a_change_of_leader_between_two_questions_is_a_pause() {
+        let leader = AtomicUsize::new(0);
+        let leading = || vec![["a", "b"][leader.load(Ordering::Relaxed)]];
+        let ((), pause) = during(leading, || leader.store(1, Ordering::Relaxed));
+        assert_ne!(pause, Duration::ZERO);
+    }
+
+    #[test]
     fn followers_are_only_asked_while_a_leader_is_missing() {
         let (leader, asked) = (AtomicUsize::new(0), AtomicUsize::new(0));
         let leads = |line: &str| {
@@ -145,10 +161,10 @@ mod tests {
             line == leader.load(Ordering::Relaxed).to_string()
         };
         let lines = ["1", "2", "3"].map(str::to_owned);
-        let mut count = counter(&lines, &leads);
+        let mut find = leaders(&lines, &leads);
         let seen = [1, 1, 2, 2, 0, 0, 3].map(|now| {
             leader.store(now, Ordering::Relaxed);
-            (count(), asked.swap(0, Ordering::Relaxed))
+            (find().len(), asked.swap(0, Ordering::Relaxed))
         });
         assert_eq!(
             seen,
