@@ -6,6 +6,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow, bail};
 
+/// How long a wait goes on before it says what it waits for.
+const SILENT: Duration = Duration::from_secs(20);
+
 /// Calls `probe` every `interval` until it succeeds. Fails after `bound`, with `what` and the last error of the probe.
 pub async fn until(
     what: &str,
@@ -14,6 +17,7 @@ pub async fn until(
     mut probe: impl AsyncFnMut() -> Result<()>,
 ) -> Result<()> {
     let start = Instant::now();
+    let mut told = start;
     let mut reason = anyhow!("no answer yet");
     loop {
         let left = bound.saturating_sub(start.elapsed());
@@ -24,6 +28,11 @@ pub async fn until(
         }
         if start.elapsed() + interval >= bound {
             bail!("{what}: timed out after {} s: {reason:#}", bound.as_secs());
+        }
+        if told.elapsed() > SILENT {
+            told = Instant::now();
+            let reason = format!("{reason:#}");
+            eprintln!("  not yet: {what}: {}", reason.lines().next().unwrap_or(""));
         }
         tokio::time::sleep(interval).await;
     }
