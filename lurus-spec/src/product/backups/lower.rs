@@ -10,7 +10,7 @@ use crate::plan::{
 };
 use crate::product::backups::{Backups, MEMORY, METRICS, Store, base_of};
 use crate::product::postgres::archive::link_variables;
-use crate::product::postgres::{Base, POSTGRES, of_backups};
+use crate::product::postgres::{Base, POSTGRES, Programs, of_backups};
 use crate::product::probe;
 use crate::words::Words;
 
@@ -29,6 +29,7 @@ pub(super) fn lower(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Workload>
         backups,
         lowering,
         stores: &stores,
+        programs: Programs::of(&lowering.site),
     };
     let mut workloads = vec![common.repository()];
     for store in &stores {
@@ -42,6 +43,7 @@ pub(super) struct Common<'a> {
     pub(super) backups: &'a Backups,
     pub(super) lowering: &'a Lowering<'a>,
     pub(super) stores: &'a [Store<'a>],
+    programs: Programs<'a>,
 }
 
 impl Common<'_> {
@@ -165,7 +167,7 @@ impl Common<'_> {
             .workload(meta, group, summary, Resources::of(meta, memory));
         let built = match meta.image {
             Some(_) => None,
-            None => of_backups(base, &self.lowering.site),
+            None => of_backups(base, &self.lowering.site, &self.programs),
         };
         let (image, build) = built.map_or((workload.image, None), |(image, build)| {
             (image, Some(build))

@@ -180,17 +180,22 @@ fn rendered(recipe: &Recipe) -> String {
 /// The image that makes and tries backups, with its recipe: it has the programs of all stores, so that another release of one of them
 /// leaves the members of PostgreSQL alone. Its name follows from that of the members' image, and its tag from its content, so no host
 /// keeps an older one. `None` if what it is built from is not pinned.
-pub(in crate::product) fn of_backups(base: &Base, site: &Site<'_>) -> Option<(Image, Build)> {
-    let with = |name| {
-        let programs = PROGRAMS.iter().filter_map(|program| program.on(site, name));
+pub(in crate::product) fn of_backups(
+    base: &Base,
+    site: &Site<'_>,
+    Programs(programs): &Programs<'_>,
+) -> Option<(Image, Build)> {
+    let with = |name: fn(&ImagePin) -> &Image| {
+        let programs = programs.iter();
+        let programs = programs.filter_map(|(source, pin)| source.in_image(name(pin)));
         Some(Recipe {
             programs: programs.collect(),
             ..on(base, site, name)?
         })
     };
-    let versions = PROGRAMS.iter().filter_map(|program| {
-        let version = version(&program.pin(site)?.image)?;
-        Some(format!("-{}{version}", program.product))
+    let versions = programs.iter().filter_map(|(source, pin)| {
+        let version = version(&pin.image)?;
+        Some(format!("-{}{version}", source.product))
     });
     let versions: BTreeSet<String> = versions.collect();
     // A mirror is another way to the same image.
@@ -208,10 +213,39 @@ pub(in crate::product) fn with_programs<'a>(
     store: &dyn Component,
     site: &Site<'a>,
 ) -> Option<&'a ImagePin> {
+    product_and_pin(store, site).map(|(_, pin)| pin)
+}
+
+fn product_and_pin<'a>(
+    store: &dyn Component,
+    site: &Site<'a>,
+) -> Option<(&'static str, &'a ImagePin)> {
     let product = store.declare(site).image?;
     PROGRAMS.iter().find(|program| program.product == product)?;
     let own = store.meta().image.as_ref().map(|set| set.value.name());
-    site.inventory.image(own.unwrap_or(product))
+    Some((product, site.inventory.image(own.unwrap_or(product))?))
+}
+
+/// The images from which the programs of other stores are copied. Finding them declares every store that has backups, which is too
+/// slow to be done for each task.
+pub(in crate::product) struct Programs<'a>(Vec<(&'static Source, &'a ImagePin)>);
+
+impl<'a> Programs<'a> {
+    /// For each program, the newest image that a store with backups runs, since an older program does not read its copies.
+    pub(in crate::product) fn of(site: &Site<'a>) -> Self {
+        let stores = site.described.components.iter();
+        let kept = stores.filter(|store| site.backed_up_by(&store.meta().name.value).is_some());
+        let pins = kept.filter_map(|store| product_and_pin(&**store, site));
+        let pins: Vec<_> = pins.collect();
+        let programs = PROGRAMS.iter().filter_map(|source| {
+            let pins = pins.iter().filter(|(of, _)| *of == source.product);
+            let newest = pins.map(|(_, pin)| *pin);
+            let newest = newest.max_by_key(|pin| pin.image.version());
+            let pin = newest.or_else(|| site.inventory.image(source.product))?;
+            Some((source, pin))
+        });
+        Self(programs.collect())
+    }
 }
 
 /// A program of another store, in the version that the store runs.
@@ -242,18 +276,7 @@ const PROGRAMS: [Source; 3] = [
 ];
 
 impl Source {
-    /// The newest image that a store with backups runs, since an older program does not read its copies.
-    fn pin<'a>(&self, site: &Site<'a>) -> Option<&'a ImagePin> {
-        let stores = site.described.components.iter();
-        let stores = stores.filter(|store| store.declare(site).image == Some(self.product));
-        let kept = stores.filter(|store| site.backed_up_by(&store.meta().name.value).is_some());
-        let pins = kept.filter_map(|store| with_programs(&**store, site));
-        let newest = pins.max_by_key(|pin| pin.image.version());
-        newest.or_else(|| site.inventory.image(self.product))
-    }
-
-    fn on(&self, site: &Site<'_>, name: fn(&ImagePin) -> &Image) -> Option<Program> {
-        let image = name(self.pin(site)?);
+    fn in_image(&self, image: &Image) -> Option<Program> {
         let (repository, version) = (image.repository(), version(image)?);
         Some(Program {
             image: format!("{repository}:{version}{}", self.variant),
