@@ -8,7 +8,7 @@ use crate::plan::{Cost, Index, Member, Plan, Symbol, Workload};
 use crate::targets::clients::{CLIENTS, clients};
 use crate::targets::compose::{Delivery, Deployed, Services, write};
 use crate::targets::hosts::firewall::Firewall;
-use crate::targets::hosts::{differences, inside, rollout, system};
+use crate::targets::hosts::{baseline, differences, inside, rollout, system};
 use crate::targets::referred::port;
 use crate::yaml::{Node, map};
 
@@ -25,6 +25,7 @@ pub(super) fn render(plan: &Plan) -> FileTree {
     let fill = |member: &Member, symbol: &Symbol| fill(&index, member, symbol);
     let mut services = Services::new();
     let mut scripts = differences::scripts(plan, &index);
+    let names = baseline::names(plan);
     let mut tree = FileTree::default();
     for (host, mut system) in system::trees(plan, &fill) {
         let mut files = FileTree::default();
@@ -38,7 +39,7 @@ pub(super) fn render(plan: &Plan) -> FileTree {
         if let Some(script) = scripts.remove(host) {
             files.put(differences::SCRIPT, File::text(script));
         }
-        files.put(rollout::SCRIPT, rollout::script(plan, host));
+        files.put(rollout::SCRIPT, rollout::script(plan, host, &names));
         mount(&mut files, "system", system);
         mount(&mut tree, host.as_str(), files);
     }

@@ -7,7 +7,7 @@ use serde::Serialize;
 use crate::file_tree::{File, header};
 use crate::literal::HostName;
 use crate::plan::{Member, Plan, Workload};
-use crate::targets::hosts::{Hosts, baseline, system, task};
+use crate::targets::hosts::{Hosts, system, task};
 use crate::targets::shell;
 use crate::template;
 
@@ -34,8 +34,8 @@ struct Script {
     states: &'static str,
 }
 
-/// The script of a host. Nothing that runs reads it.
-pub(super) fn script(plan: &Plan, host: &HostName) -> File {
+/// The script of a host. Nothing that runs reads it. `names` are those of all hosts, as in `/etc/hosts`.
+pub(super) fn script(plan: &Plan, host: &HostName, names: &str) -> File {
     let project = plan.identity().project();
     let (packages, units) = (system::packages(plan, host), system::units(plan, host));
     let timers = task::timers(plan, host).into_iter().collect::<Vec<_>>();
@@ -48,7 +48,7 @@ pub(super) fn script(plan: &Plan, host: &HostName) -> File {
         packages: packages.into_iter().collect::<Vec<_>>().join(" "),
         units: units.join(" "),
         timers: timers.join(" "),
-        names: baseline::names(plan),
+        names: names.to_owned(),
         states: "{{.Service}} {{.State}} {{.Health}} {{.ExitCode}}",
     };
     File::text(template::render(SCRIPT, TEMPLATE, &script))
