@@ -10,7 +10,7 @@ use crate::plan::{
 };
 use crate::product::backups::{Backups, MEMORY, METRICS, Store, base_of};
 use crate::product::postgres::archive::link_variables;
-use crate::product::postgres::{Base, POSTGRES, Programs, of_backups};
+use crate::product::postgres::{Base, POSTGRES, ProgramImages, of_backups};
 use crate::product::probe;
 use crate::words::Words;
 
@@ -29,7 +29,7 @@ pub(super) fn lower(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Workload>
         backups,
         lowering,
         stores: &stores,
-        programs: Programs::of(&lowering.site),
+        programs: ProgramImages::of(&lowering.site),
     };
     let mut workloads = vec![common.repository()];
     for store in &stores {
@@ -43,7 +43,7 @@ pub(super) struct Common<'a> {
     pub(super) backups: &'a Backups,
     pub(super) lowering: &'a Lowering<'a>,
     pub(super) stores: &'a [Store<'a>],
-    programs: Programs<'a>,
+    programs: ProgramImages<'a>,
 }
 
 impl Common<'_> {

@@ -183,7 +183,7 @@ fn rendered(recipe: &Recipe) -> String {
 pub(in crate::product) fn of_backups(
     base: &Base,
     site: &Site<'_>,
-    Programs(programs): &Programs<'_>,
+    ProgramImages(programs): &ProgramImages<'_>,
 ) -> Option<(Image, Build)> {
     let with = |name: fn(&ImagePin) -> &Image| {
         let programs = programs.iter();
@@ -228,9 +228,9 @@ fn product_and_pin<'a>(
 
 /// The images from which the programs of other stores are copied. Finding them declares every store that has backups, which is too
 /// slow to be done for each task.
-pub(in crate::product) struct Programs<'a>(Vec<(&'static Source, &'a ImagePin)>);
+pub(in crate::product) struct ProgramImages<'a>(Vec<(&'static Source, &'a ImagePin)>);
 
-impl<'a> Programs<'a> {
+impl<'a> ProgramImages<'a> {
     /// For each program, the newest image that a store with backups runs, since an older program does not read its copies.
     pub(in crate::product) fn of(site: &Site<'a>) -> Self {
         let stores = site.described.components.iter();
