@@ -67,8 +67,8 @@ const SWITCH: &str =
 const ARCHIVED: &str =
     "COPY (SELECT coalesce(last_archived_wal, '') FROM pg_stat_archiver) TO STDOUT";
 
-/// Waits until a backup has had its checkpoint, and stops the process that serves it. The server itself watches: on a busy machine a
-/// small backup is over between two questions from outside.
+/// Waits until a backup has had its checkpoint, and suspends the process that serves it. The loop runs in the server, because
+/// a small backup can begin and end between two queries from outside.
 const HOLD: &str = "DO $$ DECLARE served int; BEGIN FOR _ IN 1..1000 LOOP \
     PERFORM pg_sleep(0.02), pg_stat_clear_snapshot(); \
     SELECT pid INTO served FROM pg_stat_activity, pg_control_checkpoint() \
