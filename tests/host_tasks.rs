@@ -14,10 +14,11 @@ case $* in *is-enabled*paused*) exit 1 ;; *is-enabled*) exit ;; esac
 echo "$*" >> told
 "#;
 
-/// An engine with the files of the host, in which there is one task.
+/// An engine with the files of the host, in which there is one task. Its newest container is from `docker run`, and names no files.
 const ENGINE: &str = r#"#!/bin/sh
 case $* in
-    *config_files*) echo "$PWD/compose.yml" ;;
+    *config_files\ --format*) echo "$PWD/compose.yml" ;;
+    *config_files*) printf '\n%s\n' "$PWD/compose.yml" ;;
     *--services*) echo report ;;
 esac
 "#;

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::literal::Name;
 use crate::model::{Encryption, Identity};
 use crate::plan::{Act, Order, Plan};
+use crate::targets::compose::Container;
 use crate::targets::{Target, shell};
 
 /// The states that the members of each component are in: two, where a step was interrupted. Components without members are absent.
@@ -14,11 +15,10 @@ pub type States = BTreeMap<Name, BTreeSet<Encryption>>;
 
 /// The command that prints each member on the engine of this machine, with its state if it serves TLS.
 pub fn of_containers(identity: Identity<'_>) -> String {
-    let project = format!("label=com.docker.compose.project={}", identity.project());
     let labels = ["com.docker.compose.service", &identity.label("encryption")];
     let format = labels.map(|label| format!("{{{{.Label \"{label}\"}}}}"));
-    let list = ["docker", "ps", "--all", "--filter", &project, "--format"];
-    shell::line(list.iter().chain(&[format.join(" ").as_str()]))
+    let list = Container::list_as(Some(&identity.project()), &format.join(" "));
+    shell::line(std::iter::once("docker".to_owned()).chain(list))
 }
 
 /// The same for pods, which are named after their group.

@@ -82,9 +82,8 @@ impl Project {
     ) -> Result<Self> {
         must_be_ours(&name)?;
         let engine = Engine::here();
-        let filter = "label=com.docker.compose.project";
-        let format = "{{.Label \"com.docker.compose.project\"}}";
-        let list = ["ps", "--all", "--filter", filter, "--format", format];
+        let list = Container::list_as(None, "{{.Label \"com.docker.compose.project\"}}");
+        let list: Vec<&str> = list.iter().map(String::as_str).collect();
         must_be_alone(&name, &engine.docker(&list, QUERY).await?)?;
         Self::open(engine, name, files, env_file, groups).await
     }
@@ -367,7 +366,7 @@ impl Project {
 
     async fn containers(&self) -> Result<Vec<Container>> {
         let list = Container::list(&self.name);
-        let list = list.each_ref().map(String::as_str);
+        let list: Vec<&str> = list.iter().map(String::as_str).collect();
         let text = self.engine.docker(&list, QUERY).await?;
         Container::parse(&text).context("cannot read the output of `docker ps`")
     }

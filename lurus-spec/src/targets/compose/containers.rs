@@ -27,9 +27,20 @@ const FORMAT: &str = "{{.ID}}\t{{.Label \"com.docker.compose.service\"}}\t{{.Sta
 impl Container {
     /// The arguments of `docker` that list every container of a project, running or not. `docker compose ps` would read all
     /// files of the project first.
-    pub fn list(project: &str) -> [String; 6] {
-        let filter = format!("label=com.docker.compose.project={project}");
-        ["ps", "--all", "--filter", &filter, "--format", FORMAT].map(str::to_owned)
+    pub fn list(project: &str) -> Vec<String> {
+        Self::list_as(Some(project), FORMAT)
+    }
+
+    /// The same with other columns, and for all projects if none is named.
+    pub fn list_as(project: Option<&str>, format: &str) -> Vec<String> {
+        // An image that Compose has built has the labels of its project and service, and passes them on to whatever `docker run` starts
+        // from it. Only the containers that Compose has made have this label.
+        let made = "label=com.docker.compose.oneoff".to_owned();
+        let own = project.map(|project| format!("label=com.docker.compose.project={project}"));
+        let filters = own.into_iter().chain([made]);
+        let filters = filters.flat_map(|filter| ["--filter".to_owned(), filter]);
+        let list = ["ps", "--all", "--format", format].map(str::to_owned);
+        list.into_iter().chain(filters).collect()
     }
 
     /// Parses the output of that command; `None` if it has another format.
@@ -212,6 +223,15 @@ mod tests {
         let found = shortfalls(services, &Container::parse(&lines.join("\n")).unwrap());
         let found: Vec<(&str, &str)> = found.iter().map(|(name, why)| (*name, &**why)).collect();
         assert_eq!(found, expected);
+    }
+
+    #[test]
+    fn a_container_is_not_listed_for_the_labels_of_its_image() {
+        let filters = |project| Container::list_as(project, "")[4..].join(" ");
+        let made = "--filter label=com.docker.compose.oneoff";
+        assert_eq!(filters(None), made);
+        let own = format!("--filter label=com.docker.compose.project=a {made}");
+        assert_eq!(filters(Some("a")), own);
     }
 
     #[test]
