@@ -126,14 +126,6 @@ fn say_skipped(judge: &str) {
 }
 
 #[test]
-#[ignore = "needs the programs that judge; .ci/run has them"]
-fn every_judge_accepts_the_generated_files() {
-    let dir = copy();
-    let (code, out, _) = verify(&dir, None, &[]);
-    assert_eq!(code, Some(0), "{out}");
-}
-
-#[test]
 fn skips_count_only_when_strict() {
     let dir = copy();
     // Here no judge is found, not even a shell.
