@@ -10,9 +10,11 @@ cd "$(dirname "$0")/../.."
 . tests/rollout/client.sh
 hosts=(node-1=10.0.9.11 node-2=10.0.9.12 node-3=10.0.9.13 node-4=10.0.9.14 node-5=10.0.9.15)
 
+pinned() { sed -n "s/^$1 = \"\(.*\)\"/\1/p" xtask/lurus/template/spec/images.toml; }
+
 # Hosts get the images of this machine. Where no registry has the older one, the newer one stands for it.
 older=haproxy:2.8.27-alpine
-newer=$(sed -n 's/^haproxy = "\(.*\)"/\1/p' xtask/lurus/template/spec/images.toml)
+newer=$(pinned haproxy)
 docker image inspect "$older" >/dev/null 2>&1 || docker pull --quiet "$older" || docker tag "$newer" "$older"
 first fresh 0
 "$make" up --share "$work" "${hosts[@]}"
@@ -33,14 +35,23 @@ voters() { ssh node-1 docker compose -p lurus-fresh exec -T etcd-1 etcdctl --end
 
 echo "== two more hosts, with members of etcd"
 describe 2
+# What has a recipe is built once, and the new host gets it from another.
+ssh node-4 docker rmi --force "$(pinned patroni)" >/dev/null
 lurus rollout fresh --yes
 [ "$(voters)" = 5 ] || fail "the new members of etcd have not joined"
 echo "longest pause of writes: $(pause)"
 
 echo "== a newer image, which only a folder has"
 describe 3
-for host in "${hosts[@]}"; do ssh "${host%=*}" docker rmi --force "$newer" >/dev/null; done
+for host in node-1 node-5; do ssh "$host" docker rmi --force "$newer" >/dev/null; done
+# Empty files stand for images of an earlier call. They may neither be written again, which takes minutes, nor be brought to a host.
+mkdir "$work/images"
+for name in etcd prometheus postgres-exporter; do
+    image=$(pinned "$name")
+    touch "$work/images/$(tr /: += <<<"$image")@$(docker image inspect --format '{{slice .Id 7 19}}' "$image").tar"
+done
 lurus images fresh --save "$work/images"
+[ "$(find "$work/images" -empty | wc -l)" = 3 ] || fail "images that the folder has were saved again"
 lurus rollout fresh --yes --images "$work/images"
 echo "longest pause of writes: $(pause)"
 

@@ -44,10 +44,9 @@ plug() {
     done < <(cables "$1")
 }
 
-# Gives a new engine the images of this machine's: their layers are never written to, so hard links are enough.
+# share_images HOST FOLDER: gives a new engine the images of another: their layers are never written to, so hard links are enough.
 share_images() {
-    local from to=$state/$1/docker
-    from=$(docker info --format '{{.DockerRootDir}}')
+    local from=$2 to=$state/$1/docker
     [ "$(docker info --format '{{.Driver}}')" = overlay2 ] || return 1
     # An engine mounts its folder over itself, and links do not cross mounts: both folders are reached by another way.
     unshare --mount bash -euo pipefail -c '
@@ -149,7 +148,7 @@ inside() {
 }
 
 up() {
-    local bare="" share=/tmp host name
+    local bare="" share=/tmp host name images
     while true; do
         case $1 in
             --bare) bare=yes; shift ;;
@@ -158,13 +157,18 @@ up() {
         esac
     done
     ip netns add "$switch" 2>/dev/null || true
+    images=$(docker info --format '{{.DockerRootDir}}')
     for host in "$@"; do
         name=${host%%=*}
         mkdir -p "$state/$name"/{disk,work,root,docker,view}
         echo "${host#*=}" | tr , ' ' >"$state/$name/addresses"
         echo "$share" >"$state/$name/share"
         [ -z "$bare" ] || touch "$state/$name/bare"
-        if [ -z "$bare" ] && ! share_images "$name"; then
+        [ -z "$bare" ] || continue
+        if share_images "$name" "$images"; then
+            # The others get the same, also if this machine builds an image again in the meantime.
+            images=$state/$name/docker
+        else
             rm -rf "$state/$name/docker"
             mkdir "$state/$name/docker"
             touch "$state/$name/empty"
