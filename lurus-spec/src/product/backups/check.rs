@@ -252,7 +252,7 @@ fn pass(view: &View<'_>, report: &mut Report) {
         let secret = backups.meta.secret("pass");
         report.push(
             PASS.error(format!(
-                "the pass of `{}` would be lost with the cluster",
+                "the passphrase of `{}` exists only in the cluster",
                 name.value
             ))
             .primary(name.origin.clone(), "nothing can read the backups without it")
