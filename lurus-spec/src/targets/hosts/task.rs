@@ -106,7 +106,7 @@ pub(super) fn find_files(plan: &Plan) -> String {
     let project = plan.identity().project();
     let cluster = &plan.cluster;
     format!(
-        r#"# Where the files are, the engine knows of whatever else it started here; else they are in somebody's home, where they were brought.
+        r#"# The containers of the cluster name their compose file. If there are none, look for it in the users' home folders.
 label=com.docker.compose.project
 file=$(docker ps --all --filter "label=$label={project}" --filter "label=$label.config_files" --format "{{{{.Label \"$label.config_files\"}}}}" | head -n 1)
 [ -f "$file" ] || file=$(getent passwd | cut -d : -f 6 | sort -u | sed 's|$|/{cluster}/docker-compose.yml|' | xargs -d '\n' ls 2> /dev/null | head -n 1)
