@@ -9,6 +9,7 @@ mod check;
 mod differences;
 mod firewall;
 mod inside;
+mod layout;
 mod moving;
 mod render;
 mod rollout;
