@@ -130,6 +130,7 @@ const CASES: &[(&str, Case)] = &[
     ("L0301", Case::Described(port::l0301)),
     ("L0302", Case::Described(redis_cluster::l0302)),
     ("L0303", Case::Described(port::l0303)),
+    ("L0304", Case::Described(port::l0304)),
     ("L0401", Case::Described(reference::l0401)),
     ("L0402", Case::Described(reference::l0402)),
     ("L0403", Case::Described(reference::l0403)),

@@ -70,6 +70,19 @@ pub(crate) fn in_pods(cluster: Cluster) -> Cluster {
     cluster
 }
 
+/// The cluster with a change to the host at this position of its inventory.
+pub(crate) fn with_host(
+    mut cluster: Cluster,
+    index: usize,
+    change: impl FnOnce(Host) -> Host,
+) -> Cluster {
+    let site = &cluster.inventory;
+    let mut hosts = site.hosts().to_vec();
+    hosts[index] = change(hosts[index].clone());
+    cluster.inventory = Inventory::new(site.networks().into(), hosts, site.images().into());
+    cluster
+}
+
 /// The inventory of [`cluster`].
 pub(crate) fn inventory() -> Inventory {
     inventory_with(&[])

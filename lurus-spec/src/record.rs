@@ -252,9 +252,10 @@ impl Record {
                 let origin = Some(network.cidr_origin.clone());
                 self.say(subject(), "routed", range.to_string(), origin);
             }
-            let gateway = network.gateway.to_string();
-            let origin = Some(network.gateway_origin.clone());
-            self.say(subject(), "gateway", gateway, origin);
+            if let Some(gateway) = network.router() {
+                let origin = Some(network.gateway_origin.clone());
+                self.say(subject(), "gateway", gateway.to_string(), origin);
+            }
         }
         for host in inventory.hosts() {
             self.say_host(host);
@@ -282,6 +283,21 @@ impl Record {
         }
         if let Some(zone) = &host.zone {
             say("zone", zone.to_string(), &host.zone_origin);
+        }
+        if let Some(Setting { value, origin }) = &host.public {
+            say("public", value.to_string(), origin);
+        }
+        if let Some(Setting { value, origin }) = &host.ssh_address {
+            say("ssh_address", value.to_string(), origin);
+        }
+        if let Some(Setting { value, origin }) = &host.ssh_user {
+            say("ssh_user", value.to_string(), origin);
+        }
+        if let Some(Setting { value, origin }) = &host.ssh_port {
+            say("ssh_port", value.to_string(), origin);
+        }
+        for Setting { value, origin } in &host.open_ports {
+            say("open_ports", value.to_string(), origin);
         }
     }
 

@@ -1,6 +1,6 @@
 //! The smallest clusters that the rules of `port` refuse.
 
-use super::site::{NODE_1, NODE_2, empty};
+use super::site::{NODE_1, NODE_2, empty, hosts, images};
 use super::sketch::Sketch;
 use lurus_spec::prelude::*;
 
@@ -37,6 +37,26 @@ pub(crate) fn l0303() -> Cluster {
             .on([NODE_1])
             .port("http", 29_999)
             .port("admin", 61_000),
+    );
+    cluster
+}
+
+/// A member on the ssh port and on an open port, the ssh port among the open ones, and a port that is listed twice.
+pub(crate) fn l0304() -> Cluster {
+    let open = |text: &str| text.parse().unwrap();
+    let mut hosts = hosts();
+    let first = hosts[0].clone().with_ssh_port(port!(2222));
+    hosts[0] = first.open_port(open("8080/tcp"));
+    let second = hosts[1].clone().open_port(open("22/tcp"));
+    let second = second.open_port(open("51820/udp"));
+    hosts[1] = second.open_port(open("51820/udp"));
+    let mut cluster = empty();
+    cluster.inventory = Inventory::new(cluster.inventory.networks().into(), hosts, images());
+    cluster.add(
+        Sketch::new("web")
+            .on([NODE_1])
+            .port("http", 8080)
+            .port("git", 2222),
     );
     cluster
 }

@@ -48,7 +48,7 @@ fn site_module(name: &str, site: &Site) -> String {
     let path = &site.path;
     let networks = site.networks.iter().map(|network| {
         let (name, cidr) = (placed(&network.name), placed(&network.cidr));
-        let gateway = placed(&network.gateway);
+        let gateway = some_or_none(network.gateway.as_ref().map(placed));
         let routed = network.routed.iter().map(placed);
         quote!(NetworkRow { name: #name, cidr: #cidr, gateway: #gateway, routed: &[#(#routed),*] })
     });
@@ -95,8 +95,11 @@ fn rule_files(rules: &BTreeMap<&str, &str>) -> String {
 
 fn network_module(path: &str, networks: &[Network]) -> String {
     let named = networks.iter().map(|network| {
-        let (cidr, gateway) = (&network.cidr.value, &network.gateway.value);
-        let doc = format!("`{cidr}`, gateway `{gateway}`");
+        let cidr = &network.cidr.value;
+        let doc = match &network.gateway {
+            Some(gateway) => format!("`{cidr}`, gateway `{}`", gateway.value),
+            None => format!("`{cidr}`"),
+        };
         (&network.name.value, doc)
     });
     let handles = handles("NetworkRef", named);
@@ -161,15 +164,19 @@ fn host_row(host: &Host) -> TokenStream {
         quote!(#name)
     });
     let instance = some_or_none(instance);
-    let disk_kind = some_or_none(host.disk_kind.as_ref().map(placed));
-    let zone = some_or_none(host.zone.as_ref().map(placed));
+    let optional = |text: &Option<Located<String>>| some_or_none(text.as_ref().map(placed));
+    let [disk_kind, zone, public] = [&host.disk_kind, &host.zone, &host.public].map(optional);
+    let [ssh_address, ssh_user, ssh_port] =
+        [&host.ssh_address, &host.ssh_user, &host.ssh_port].map(optional);
+    let open_ports = host.open_ports.iter().map(placed);
     let count = Literal::u32_unsuffixed(host.cores.value);
     let cores = with_place(&quote!(#count), &host.cores);
     let (name, memory, disk) = (placed(&host.name), placed(&host.memory), placed(&host.disk));
     let addresses = quote!(&[#(#addresses),*]);
     quote!(HostRow {
         name: #name, addresses: #addresses, cores: #cores, memory: #memory, instance: #instance,
-        disk: #disk, disk_kind: #disk_kind, zone: #zone
+        disk: #disk, disk_kind: #disk_kind, zone: #zone, public: #public, ssh_address: #ssh_address,
+        ssh_user: #ssh_user, ssh_port: #ssh_port, open_ports: &[#(#open_ports),*]
     })
 }
 

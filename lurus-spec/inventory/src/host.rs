@@ -3,13 +3,13 @@
 //! In: one table per host. Out: hosts with their addresses and their size, which is either written as numbers or taken
 //! from the catalogue of instance types. This module does not check whether addresses are inside their networks.
 
-use lurus_literal::{DiskKind, HostName, Ip, Name, Size};
+use lurus_literal::{DiskKind, HostName, Ip, Name, OpenPort, Port, Size, SshAddress, SshUser};
 use lurus_report::{Diagnostic, nearest};
 use toml::de::DeValue;
 
 use crate::instance;
 use crate::read::Entry;
-use crate::reading::{Key, Reading, optional, required, required_without, shown};
+use crate::reading::{Hint, Key, Reading, optional, required, required_without, shown};
 use crate::site::{Host, Located};
 
 const ADDRESSES: Key = required("addresses", "addresses = { data = \"10.0.1.11\" }");
@@ -19,6 +19,37 @@ const MEMORY: Key = required_without("instance", INSTEAD, "memory", "memory = \"
 const DISK: Key = required("disk", "disk = \"100GiB\"");
 const DISK_KIND: Key = optional("disk_kind", "disk_kind = \"ssd\"");
 const ZONE: Key = optional("zone", "zone = \"a\"");
+const PUBLIC: Key = optional("public", "public = \"203.0.113.7\"");
+const SSH_ADDRESS: Key = optional("ssh_address", "ssh_address = \"203.0.113.7\"");
+const SSH_USER: Key = optional("ssh_user", "ssh_user = \"admin\"");
+const SSH_PORT: Key = optional("ssh_port", "ssh_port = 2222");
+const OPEN_PORTS: Key = optional("open_ports", "open_ports = [\"8080/tcp\", \"51820/udp\"]");
+
+const HINTS: [Hint; 3] = [
+    (
+        &[
+            "ssh",
+            "ssh_host",
+            "host",
+            "hostname",
+            "user",
+            "username",
+            "port",
+            "ansible_host",
+            "ansible_user",
+            "ansible_port",
+        ],
+        "write `ssh_address = \"203.0.113.7\"`, `ssh_user = \"admin\"` or `ssh_port = 2222`; keys and jump hosts belong in ~/.ssh/config",
+    ),
+    (
+        &["public_ip", "public_address", "external_ip"],
+        "write `public = \"203.0.113.7\"`",
+    ),
+    (
+        &["ports", "firewall"],
+        "write `open_ports = [\"8080/tcp\"]` for ports of other programs that the firewall must leave open",
+    ),
+];
 
 /// The alternative to writing the cores and the memory of a host.
 const INSTEAD: &str = "`instance = \"ecs.r7.xlarge\"` in place of `cores` and `memory`";
@@ -50,11 +81,38 @@ impl Reading<'_> {
             self.refuse(&entry.key_origin, title, label, help);
         }
         let what = format!("host {}", shown(entry.key));
-        let [addresses, instance, cores, memory, disk, disk_kind, zone] = self.fields(
+        let [
+            addresses,
+            instance,
+            cores,
+            memory,
+            disk,
+            disk_kind,
+            zone,
+            public,
+            ssh_address,
+            ssh_user,
+            ssh_port,
+            open_ports,
+        ] = self.fields(
             entry,
             &what,
             "[hosts.node-1]",
-            [ADDRESSES, INSTANCE, CORES, MEMORY, DISK, DISK_KIND, ZONE],
+            [
+                ADDRESSES,
+                INSTANCE,
+                CORES,
+                MEMORY,
+                DISK,
+                DISK_KIND,
+                ZONE,
+                PUBLIC,
+                SSH_ADDRESS,
+                SSH_USER,
+                SSH_PORT,
+                OPEN_PORTS,
+            ],
+            &HINTS,
         )?;
         let addresses = addresses.and_then(|field| self.addresses(&field, &what, declared));
         let given = match instance {
@@ -69,6 +127,13 @@ impl Reading<'_> {
         let disk_kind =
             disk_kind.and_then(|field| self.text::<DiskKind>(&field, &what, DISK_KIND.example));
         let zone = zone.and_then(|field| self.text::<Name>(&field, &what, ZONE.example));
+        let public = public.and_then(|field| self.text::<Ip>(&field, &what, PUBLIC.example));
+        let ssh_address = ssh_address
+            .and_then(|field| self.text::<SshAddress>(&field, &what, SSH_ADDRESS.example));
+        let ssh_user =
+            ssh_user.and_then(|field| self.text::<SshUser>(&field, &what, SSH_USER.example));
+        let ssh_port = ssh_port.and_then(|field| self.ssh_port(&field, &what));
+        let open_ports = open_ports.map_or_else(Vec::new, |field| self.open_ports(&field, &what));
         Some(Host {
             name: name?,
             addresses: addresses?,
@@ -78,7 +143,39 @@ impl Reading<'_> {
             disk: disk?,
             disk_kind,
             zone,
+            public,
+            ssh_address,
+            ssh_user,
+            ssh_port,
+            open_ports,
         })
+    }
+
+    fn ssh_port(&mut self, field: &Entry<'_>, what: &str) -> Option<Located<String>> {
+        let DeValue::Integer(number) = field.value else {
+            self.wrong_type(field, what, "a whole number", SSH_PORT.example);
+            return None;
+        };
+        let port = u16::from_str_radix(number.as_str(), number.radix()).ok();
+        let port = port.and_then(|port| Port::new(port).ok());
+        if port.is_none() {
+            let title = format!("{what} cannot have the ssh port {number}");
+            let help = format!(
+                "write a number from 1 to 65535, as in `{}`",
+                SSH_PORT.example
+            );
+            self.refuse(&field.value_origin, title, "", help);
+        }
+        Some(field.located(port?.to_string()))
+    }
+
+    fn open_ports(&mut self, field: &Entry<'_>, what: &str) -> Vec<Located<String>> {
+        let Some(items) = self.source.items(field) else {
+            self.wrong_type(field, what, "an array", OPEN_PORTS.example);
+            return Vec::new();
+        };
+        let port = |item| self.text::<OpenPort>(item, what, OPEN_PORTS.example);
+        items.iter().filter_map(port).collect()
     }
 
     /// Looks up the size of an instance type. A host that also has `cores` or `memory` is a mistake, even if the values
@@ -143,7 +240,7 @@ impl Reading<'_> {
                 let help = match nearest(entry.key, declared.iter().copied()) {
                     Some(near) => format!("write `{near}`, or declare `[networks.{network}]`"),
                     None => {
-                        format!("declare `[networks.{network}]` with its `cidr` and its `gateway`")
+                        format!("declare `[networks.{network}]` with its `cidr`")
                     }
                 };
                 self.refuse(&entry.key_origin, title, "", help);

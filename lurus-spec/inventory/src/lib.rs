@@ -13,7 +13,7 @@
 //! ```toml
 //! [networks.data]
 //! cidr = "10.0.1.0/24"
-//! gateway = "10.0.1.1"
+//! gateway = "10.0.1.1"                  # its router; may be left out
 //! routed = { munich = "10.8.1.0/24" }   # its range at another place; may be left out
 //!
 //! [hosts.node-1]
@@ -28,6 +28,11 @@
 //! addresses = { data = "10.0.1.12" }
 //! instance = "ecs.r7.xlarge"   # in place of `cores` and `memory`
 //! disk = "200GiB"
+//! public = "203.0.113.7"       # an internet address on which the edge listens; may be left out
+//! ssh_address = "203.0.113.7"  # or a DNS name; ~/.ssh/config decides what is left out of these three
+//! ssh_user = "admin"
+//! ssh_port = 2222
+//! open_ports = ["51820/udp"]   # ports of other programs that the firewall leaves open; may be left out
 //!
 //! [registry]                   # may be left out
 //! mirror = "registry.example.com/mirror"

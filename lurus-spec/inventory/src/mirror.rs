@@ -17,7 +17,8 @@ impl Reading<'_> {
     /// Reads the mirrors: first the one for all registries, then those for single registries in the order of the file.
     pub(crate) fn mirrors(&mut self, entry: &Entry<'_>) -> Vec<MirrorOf> {
         let keys = [MIRROR, MIRRORS];
-        let Some([every, single]) = self.fields(entry, "the registry", "[registry]", keys) else {
+        let Some([every, single]) = self.fields(entry, "the registry", "[registry]", keys, &[])
+        else {
             return Vec::new();
         };
         let every = every.and_then(|field| {

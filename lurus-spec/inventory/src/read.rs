@@ -169,6 +169,17 @@ impl<'a> Source<'a> {
         entries.collect()
     }
 
+    /// The items of an array, each with the key of the array; `None` if the value is no array.
+    pub(crate) fn items<'t>(&self, array: &Entry<'t>) -> Option<Vec<Entry<'t>>> {
+        let items = array.value.as_array()?.iter().map(|item| Entry {
+            key: array.key,
+            key_origin: array.key_origin.clone(),
+            value: item.get_ref(),
+            value_origin: self.origin(item.span().start),
+        });
+        Some(items.collect())
+    }
+
     fn origin(&self, byte: usize) -> Origin {
         self.0.origin(byte)
     }

@@ -115,6 +115,7 @@ impl<'a> Reading<'a> {
         what: &str,
         example: &str,
         keys: [Key; N],
+        hints: &[Hint],
     ) -> Option<[Option<Entry<'t>>; N]> {
         let table = self.table(entry, example)?;
         let names = keys.each_ref().map(|key| key.name);
@@ -124,8 +125,9 @@ impl<'a> Reading<'a> {
             match names.iter().position(|name| *name == field.key) {
                 Some(index) => fields[index] = Some(field),
                 None => {
-                    self.unknown(&field, what, &names, None);
-                    meant.extend(nearest(field.key, names));
+                    let hint = hints.iter().find(|(keys, _)| keys.contains(&field.key));
+                    self.unknown(&field, what, &names, hint.copied());
+                    meant.extend(nearest(field.key, names).filter(|_| hint.is_none()));
                 }
             }
         }
@@ -155,11 +157,11 @@ impl<'a> Reading<'a> {
         entry: &Entry<'_>,
         what: &str,
         known: &[&str],
-        elsewhere: Option<Elsewhere>,
+        hint: Option<Hint>,
     ) {
         let title = format!("`{}` is no key of {what}", shown(entry.key));
-        let help = match elsewhere {
-            Some((tables, help)) if tables.contains(&entry.key) => help.to_owned(),
+        let help = match hint {
+            Some((keys, help)) if keys.contains(&entry.key) => help.to_owned(),
             Some(_) | None => match nearest(entry.key, known.iter().copied()) {
                 Some(near) => format!("did you mean `{near}`?"),
                 None => {
@@ -232,8 +234,8 @@ const MAX_TEXT: usize = 1000;
 /// The number of characters of a key that are shown. Valid names are shorter.
 const MAX_SHOWN: usize = 70;
 
-/// Tables that belong in another file, with the help text for them.
-pub(crate) type Elsewhere = (&'static [&'static str], &'static str);
+/// Unknown keys that authors are likely to try, such as tables of another file, with the help text for them.
+pub(crate) type Hint = (&'static [&'static str], &'static str);
 
 /// A key as shown in findings: control characters are escaped, and long keys are cut off.
 pub(crate) fn shown(key: &str) -> String {

@@ -7,7 +7,7 @@ use lurus_literal::{Cidr, Image, Ip, Name};
 use lurus_report::{Diagnostic, Origin};
 
 use crate::read::{Entry, Source};
-use crate::reading::{Elsewhere, Key, Reading, optional, required, shown};
+use crate::reading::{Hint, Key, Reading, optional, required, shown};
 
 /// The data in `images.toml`.
 pub(crate) struct Images {
@@ -33,7 +33,7 @@ pub(crate) struct Site {
 pub(crate) struct Network {
     pub(crate) name: Located<String>,
     pub(crate) cidr: Located<String>,
-    pub(crate) gateway: Located<String>,
+    pub(crate) gateway: Option<Located<String>>,
     /// Its ranges at other places.
     pub(crate) routed: Vec<Located<String>>,
 }
@@ -49,6 +49,11 @@ pub(crate) struct Host {
     pub(crate) disk: Located<String>,
     pub(crate) disk_kind: Option<Located<String>>,
     pub(crate) zone: Option<Located<String>>,
+    pub(crate) public: Option<Located<String>>,
+    pub(crate) ssh_address: Option<Located<String>>,
+    pub(crate) ssh_user: Option<Located<String>>,
+    pub(crate) ssh_port: Option<Located<String>>,
+    pub(crate) open_ports: Vec<Located<String>>,
 }
 
 /// `[registry]`
@@ -107,17 +112,17 @@ pub(crate) fn site(source: &Source<'_>) -> (Site, Vec<Diagnostic>) {
 }
 
 const SITE_KEYS: [&str; 3] = ["networks", "hosts", "registry"];
-const SITE_TABLES: Elsewhere = (
+const SITE_TABLES: Hint = (
     &["hosts", "networks", "registry"],
     "move it to the file of a site, such as `spec/minimal.toml`",
 );
-const IMAGE_TABLES: Elsewhere = (
+const IMAGE_TABLES: Hint = (
     &["images"],
     "move it to `spec/images.toml`, which holds the images of all sites",
 );
 
 const CIDR: Key = required("cidr", "cidr = \"10.0.1.0/24\"");
-const GATEWAY: Key = required("gateway", "gateway = \"10.0.1.1\"");
+const GATEWAY: Key = optional("gateway", "gateway = \"10.0.1.1\"");
 const ROUTED: Key = optional("routed", "routed = { munich = \"10.8.1.0/24\" }");
 
 impl Reading<'_> {
@@ -152,19 +157,31 @@ impl Reading<'_> {
         let name = self.name::<Name>(entry);
         let what = format!("network {}", shown(entry.key));
         let keys = [CIDR, GATEWAY, ROUTED];
-        let [cidr, gateway, routed] = self.fields(entry, &what, "[networks.data]", keys)?;
-        let cidr = cidr.and_then(|field| self.text::<Cidr>(&field, &what, CIDR.example));
+        let [cidr, gateway, routed] = self.fields(entry, &what, "[networks.data]", keys, &[])?;
+        let cidr = cidr.and_then(|field| self.range(&field, &what));
         let gateway = gateway.and_then(|field| self.text::<Ip>(&field, &what, GATEWAY.example));
         let routed = routed.and_then(|field| self.table(&field, ROUTED.example));
         let routed = routed.map_or_else(Vec::new, |table| self.source.entries(table));
         let routed = routed.iter();
-        let routed = routed.filter_map(|range| self.text::<Cidr>(range, &what, CIDR.example));
+        let routed = routed.filter_map(|range| self.range(range, &what));
         let routed = routed.collect();
         Some(Network {
             name: name?,
             cidr: cidr?,
-            gateway: gateway?,
+            gateway,
             routed,
         })
+    }
+
+    fn range(&mut self, field: &Entry<'_>, what: &str) -> Option<Located<String>> {
+        let range = self.text::<Cidr>(field, what, CIDR.example)?;
+        if range.value == "0.0.0.0/0" {
+            let title = format!("{what} cannot be the whole internet");
+            let help = "write the range that the hosts share, such as `10.0.1.0/24`; add further ranges with `routed`, \
+                        and give a host its internet address with `public = \"203.0.113.7\"`";
+            self.refuse(&range.origin, title, "", help);
+            return None;
+        }
+        Some(range)
     }
 }

@@ -75,6 +75,57 @@ fn a_network_has_ranges_at_other_places() {
 }
 
 #[test]
+fn a_rented_server_has_ssh_settings_a_public_address_and_no_gateway() {
+    let network = NETWORKS.replace("gateway = \"10.0.1.1\"\n", "");
+    let keys = "public = \"203.0.113.7\"\nssh_address = \"a.example.com\"\nssh_user = \"admin\"\nssh_port = 2222\n\
+                open_ports = [\"8080/tcp\", \"51820/udp\"]\n";
+    let code = compile(&[site(format!("{network}{HOST}{keys}"))]).unwrap();
+    for row in [
+        "gateway : None",
+        r#"public : Some (("203.0.113.7" , 8 , 10))"#,
+        r#"ssh_address : Some (("a.example.com" , 9 , 15))"#,
+        r#"ssh_user : Some (("admin" , 10 , 12))"#,
+        r#"ssh_port : Some (("2222" , 11 , 12))"#,
+        r#"open_ports : & [("8080/tcp" , 12 , 15) , ("51820/udp" , 12 , 27)]"#,
+    ] {
+        assert!(code.contains(row), "{row} is not in {code}");
+    }
+}
+
+#[test]
+fn mistakes_in_the_keys_of_a_rented_server_say_what_to_type() {
+    let keys = "ssh = \"admin@a\"\nssh_user = \"-v\"\nssh_port = 65536\nopen_ports = [\"80/tcp\", 81, \"82\"]\n";
+    assert_snapshot!(mistakes(site(format!("{NETWORKS}{HOST}{keys}"))), @r#"
+    `ssh` is no key of host node-1
+    spec/minimal.toml:9:1
+    help: write `ssh_address = "203.0.113.7"`, `ssh_user = "admin"` or `ssh_port = 2222`; keys and jump hosts belong in ~/.ssh/config
+
+    `-v` is not a user name: write up to 32 letters, digits, `_`, `.` and `-`, without `.` or `-` at the start, as in `admin`
+    spec/minimal.toml:10:12 `ssh_user` of host node-1
+
+    host node-1 cannot have the ssh port 65536
+    spec/minimal.toml:11:12
+    help: write a number from 1 to 65535, as in `ssh_port = 2222`
+
+    `open_ports` of host node-1 is a whole number
+    spec/minimal.toml:12:25 expected a string
+    help: write `open_ports = ["8080/tcp", "51820/udp"]`
+
+    `82` is not a port with its protocol: write one number from 1 to 65535 and `/tcp` or `/udp`, as in `8080/tcp`
+    spec/minimal.toml:12:29 `open_ports` of host node-1
+    "#);
+}
+
+#[test]
+fn the_whole_internet_is_no_network() {
+    assert_snapshot!(with("10.0.1.0/24", "0.0.0.0/0"), @r#"
+    network data cannot be the whole internet
+    spec/minimal.toml:2:8
+    help: write the range that the hosts share, such as `10.0.1.0/24`; add further ranges with `routed`, and give a host its internet address with `public = "203.0.113.7"`
+    "#);
+}
+
+#[test]
 fn the_code_of_a_site() {
     let files = [
         site(format!(
@@ -142,11 +193,11 @@ fn the_code_of_a_site() {
     /// The networks and hosts of the site, and the images of all sites.
     pub fn inventory () -> Inventory { inventory_of (network_rows () , host_rows () , super :: images :: rows () , mirror_rows ()) }
     const fn network_rows () -> File < NetworkRow > { File { path : "spec/minimal.toml" , rows : & [
-    NetworkRow { name : ("data" , 1 , 11) , cidr : ("10.0.1.0/24" , 2 , 8) , gateway : ("10.0.1.1" , 3 , 11) , routed : & [] } ,
+    NetworkRow { name : ("data" , 1 , 11) , cidr : ("10.0.1.0/24" , 2 , 8) , gateway : Some (("10.0.1.1" , 3 , 11)) , routed : & [] } ,
     ] } }
     const fn host_rows () -> File < HostRow > { File { path : "spec/minimal.toml" , rows : & [
-    HostRow { name : ("node-1" , 4 , 8) , addresses : & [("data" , ("10.0.1.11" , 5 , 22))] , cores : (4 , 6 , 9) , memory : ("16GiB" , 7 , 10) , instance : None , disk : ("100GiB" , 8 , 8) , disk_kind : None , zone : Some (("a" , 9 , 8)) } ,
-    HostRow { name : ("2" , 10 , 8) , addresses : & [] , cores : (16 , 12 , 9) , memory : ("1GiB" , 13 , 10) , instance : None , disk : ("1GiB" , 14 , 8) , disk_kind : None , zone : None } ,
+    HostRow { name : ("node-1" , 4 , 8) , addresses : & [("data" , ("10.0.1.11" , 5 , 22))] , cores : (4 , 6 , 9) , memory : ("16GiB" , 7 , 10) , instance : None , disk : ("100GiB" , 8 , 8) , disk_kind : None , zone : Some (("a" , 9 , 8)) , public : None , ssh_address : None , ssh_user : None , ssh_port : None , open_ports : & [] } ,
+    HostRow { name : ("2" , 10 , 8) , addresses : & [] , cores : (16 , 12 , 9) , memory : ("1GiB" , 13 , 10) , instance : None , disk : ("1GiB" , 14 , 8) , disk_kind : None , zone : None , public : None , ssh_address : None , ssh_user : None , ssh_port : None , open_ports : & [] } ,
     ] } }
     const fn mirror_rows () -> File < MirrorRow > { File { path : "spec/minimal.toml" , rows : & [
     ] } }
@@ -273,7 +324,7 @@ fn unknown_keys() {
     assert_snapshot!(with("cores = 4", "cores = 4\ncolour = \"red\""), @"
     `colour` is no key of host node-1
     spec/minimal.toml:7:1
-    help: write one of `addresses`, `instance`, `cores`, `memory`, `disk`, `disk_kind`, `zone`
+    help: write one of `addresses`, `instance`, `cores`, `memory`, `disk`, `disk_kind`, `zone`, `public`, `ssh_address`, `ssh_user`, `ssh_port`, `open_ports`
     ");
     assert_snapshot!(with("[hosts.node-1]", "[host.node-1]"), @"
     `host` is no key of a site
@@ -486,7 +537,7 @@ fn an_undeclared_network() {
     assert_snapshot!(with("{ data =", "{ storage ="), @"
     host node-1 has an address on network storage, which is not declared
     spec/minimal.toml:5:15
-    help: declare `[networks.storage]` with its `cidr` and its `gateway`
+    help: declare `[networks.storage]` with its `cidr`
     ");
 }
 

@@ -38,6 +38,7 @@ mod registry;
 #[cfg(feature = "serde")]
 mod serialize;
 mod size;
+mod ssh;
 #[cfg(test)]
 mod tests;
 mod url;
@@ -52,9 +53,10 @@ pub use name::{DomainName, HostName, Name, SecretName};
 pub use network::{Cidr, Ip};
 pub use option::{OptionCost, TargetFeature};
 pub use path::AbsPath;
-pub use port::Port;
+pub use port::{OpenPort, Port};
 pub use registry::{Mirror, Registry};
 pub use size::Size;
+pub use ssh::{SshAddress, SshUser};
 pub use url::Url;
 
 /// The former name of [`Input`].

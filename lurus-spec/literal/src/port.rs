@@ -87,3 +87,47 @@ fn refuse(given: impl fmt::Display) -> LiteralError {
         "a port is a number from 1 to 65535",
     )
 }
+
+/// A port with its protocol, which a firewall leaves open.
+///
+/// Good: `8080/tcp`, `51820/udp`. Bad: `8080`, `8080/TCP`, `8000-8100/tcp`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct OpenPort {
+    /// The number.
+    pub port: Port,
+    /// Whether it is a UDP port; otherwise it is a TCP port.
+    pub udp: bool,
+}
+
+impl OpenPort {
+    /// `tcp` or `udp`.
+    #[must_use]
+    pub const fn protocol(self) -> &'static str {
+        if self.udp { "udp" } else { "tcp" }
+    }
+}
+
+impl FromStr for OpenPort {
+    type Err = LiteralError;
+
+    fn from_str(text: &str) -> Result<Self, LiteralError> {
+        let parts = text.split_once('/');
+        match parts.map(|(port, protocol)| (port.parse(), protocol)) {
+            Some((Ok(port), "tcp")) => Ok(Self { port, udp: false }),
+            Some((Ok(port), "udp")) => Ok(Self { port, udp: true }),
+            Some(_) | None => Err(LiteralError::not_a(
+                "a port with its protocol",
+                text,
+                "write one number from 1 to 65535 and `/tcp` or `/udp`, as in `8080/tcp`",
+            )),
+        }
+    }
+}
+
+impl fmt::Display for OpenPort {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.port, self.protocol())
+    }
+}
+
+impl Literal for OpenPort {}

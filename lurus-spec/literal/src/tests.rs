@@ -9,7 +9,8 @@ use proptest::prelude::*;
 
 use crate::{
     AbsPath, Cidr, DiskKind, DomainName, Duration, EnvName, HostName, Image, Input, InstanceType,
-    Ip, Literal, LiteralError, Mirror, Name, Port, Registry, SecretName, Size,
+    Ip, Literal, LiteralError, Mirror, Name, OpenPort, Port, Registry, SecretName, Size,
+    SshAddress, SshUser,
 };
 
 /// Every good text is read and shown canonically. Each line of `refusals` begins with a text, and is its message.
@@ -664,5 +665,38 @@ fn a_rounded_size_is_short_and_enough() {
         (Size::mib(448_681), "439GiB"),
     ] {
         assert_eq!(size.rounded().to_string(), said);
+    }
+}
+
+#[test]
+fn ssh_settings_are_single_words_and_never_options() {
+    check_texts::<SshAddress>(
+        &["203.0.113.7", "node-1.example.com", "bastion"],
+        r#"
+        `admin@203.0.113.7` is not an ssh address: write the user apart, as in `ssh_user = "admin"`
+        `203.0.113.7:2222` is not an ssh address: write the port apart, as in `ssh_port = 2222`
+        "#,
+    );
+    check_texts::<SshUser>(&["root", "ec2-user", "Anna.Berg", "_deploy"], "");
+    for text in [
+        "", "-v", "a b", "a\nb", "$a", "a;b", "a'", "%h", "a=b", "~", ".a", LABEL_64,
+    ] {
+        assert!(text.parse::<SshAddress>().is_err(), "{text}");
+        assert!(text.parse::<SshUser>().is_err(), "{text}");
+    }
+}
+
+#[test]
+fn an_open_port_has_a_protocol() {
+    check_texts::<OpenPort>(&["8080/tcp", "51820/udp"], "");
+    for text in [
+        "8080",
+        "0/tcp",
+        "65536/udp",
+        "80/TCP",
+        "80/sctp",
+        "80-90/tcp",
+    ] {
+        assert!(text.parse::<OpenPort>().is_err(), "{text}");
     }
 }

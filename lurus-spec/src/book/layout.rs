@@ -32,12 +32,11 @@ fn hosts(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     let networks = inventory.networks();
     let mut hosts_head = head(phrases.hosts_head);
     let named = networks.iter().map(|network| {
-        let (range, gateway) = (network.cidr.to_string(), network.gateway.to_string());
-        Markdown::text((phrases.network_head)(
-            network.name.as_str(),
-            &range,
-            &gateway,
-        ))
+        let (name, range) = (network.name.as_str(), network.cidr.to_string());
+        Markdown::text(match network.router() {
+            Some(gateway) => (phrases.network_head)(name, &range, &gateway.to_string()),
+            None => format!("{name} ({range})"),
+        })
     });
     hosts_head.splice(3..3, named);
     let mut carried: BTreeMap<&str, Vec<&Name>> = BTreeMap::new();

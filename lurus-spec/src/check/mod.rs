@@ -15,7 +15,7 @@
 //! | addresses lie in their network, are not the router's, and are unique | `L0103`, `L0104`; the plan's `L1001` |
 //! | networks do not overlap each other or the ranges of engines and pods | `L0105`; the plan's `L0905`, `L0910` |
 //! | something answers at every address in a file | addresses come from [`Lowering`] and [`Symbol`] alone; `L0106`, `L0107`; the plan's `L1002` |
-//! | a host's address and port belong to one member, derived ports included | `L0301`; the plan's `L1001` |
+//! | a host's address and port belong to one member, derived ports included | `L0301`, `L0304`; the plan's `L1001` |
 //! | a port is 1 to 65535, and not one that the system assigns automatically | [`Port`]; a derived one is a `Result` in [`GroupPort`]; `L0303` |
 //! | published ports can be reached | networks have no internal kind; the plan's `L1002` finds published ports that do not exist |
 //! | members never share a fixed port or a container name | a target writes one container for each member, with the member's name |
@@ -125,6 +125,7 @@ pub const RULES: &[Rule] = &[
     placement::PLACED,
     port::ONE_LISTENER,
     port::RESERVED,
+    port::LEFT_OPEN,
     reference::NEEDS,
     reference::FRONTED,
     reference::NO_CYCLE,

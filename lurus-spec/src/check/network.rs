@@ -19,7 +19,8 @@ to a host. A host with the router's address cuts off every other host from other
 address does not start (`Address already in use`).
 
 Write an address of the network that no router has. If the network's `cidr` or `gateway` is wrong instead, correct
-that.",
+that. A network without a router needs no `gateway`. Further ranges of a network go into its `routed`, and the internet
+address of a rented server into `public` of that host.",
     source: "RFC 950; RFC 3021 for networks of two addresses; Docker Engine refuses a container on the gateway's address",
     check: Check::Described(addresses),
 };
@@ -159,11 +160,25 @@ fn opened(view: &View<'_>, report: &mut Report) {
 fn addresses(view: &View<'_>, report: &mut Report) {
     let inventory = &view.cluster.inventory;
     for network in inventory.networks() {
-        if let Some(why) = misplaced(network, network.gateway) {
+        if network.ranges().any(|range| range.prefix() == 0) {
+            report.push(
+                ADDRESSES
+                    .error(format!(
+                        "network {} cannot be the whole internet",
+                        network.name
+                    ))
+                    .primary(network.cidr_origin.clone(), "0.0.0.0/0 holds every address")
+                    .help(format!("write the range that the hosts share; {ELSEWHERE}")),
+            );
+        }
+        if let Some(why) = network.router().and_then(|ip| misplaced(network, ip)) {
             let finding = ADDRESSES
                 .error(format!("the gateway {} {why}", network.gateway))
                 .primary(network.gateway_origin.clone(), format!("the gateway {why}"))
-                .help(format!("write the address of a router in {}", network.cidr));
+                .help(format!(
+                    "write the address of a router in {}, or leave `gateway` out",
+                    network.cidr
+                ));
             report.push(beside_range(finding, network));
         }
     }
@@ -176,6 +191,9 @@ fn addresses(view: &View<'_>, report: &mut Report) {
         }
     }
 }
+
+/// How to describe an address that is outside the range of a network.
+const ELSEWHERE: &str = "add a further range to the network with `routed`, or write an internet address as `public` of its host";
 
 /// The finding with the addresses of a network.
 fn beside_range(finding: Diagnostic, network: &Network) -> Diagnostic {
@@ -203,17 +221,22 @@ fn address_of(
                 .help(help),
         );
     };
-    let finding = |why: String| {
+    let finding = |why: String, or: &str| {
         ADDRESSES
             .error(format!("address {ip} of {name} {why}"))
             .primary(address.origin.clone(), why)
-            .help(format!("write an unused address of {}", network.cidr))
+            .help(format!("write an unused address of {}{or}", network.cidr))
     };
     if let Some(why) = misplaced(network, ip) {
-        return Some(beside_range(finding(why), network));
+        let or = match network.beside(ip) {
+            Some(_) => String::new(),
+            None => format!(", {ELSEWHERE}"),
+        };
+        return Some(beside_range(finding(why, &or), network));
     }
-    (ip == network.gateway).then(|| {
-        finding(format!("is the gateway of network {on}"))
+    (network.router() == Some(ip)).then(|| {
+        let or = ", or leave `gateway` out if the network has no router";
+        finding(format!("is the gateway of network {on}"), or)
             .secondary(network.gateway_origin.clone(), "the address of the router")
     })
 }

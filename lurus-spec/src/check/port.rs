@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::check::shared;
 use crate::component::{Check, Rule, View, at_each};
-use crate::literal::{Name, Port};
-use crate::model::HostRef;
+use crate::literal::{Name, OpenPort, Port};
+use crate::model::{Host, HostRef};
 use crate::plan::PortName;
 use crate::report::{Origin, Report};
 use crate::words::listed;
@@ -33,6 +33,19 @@ when it happens. Kubernetes assigns 30000 to 32767 to services of type NodePort,
 Choose a port below 30000, or list the port in `net.ipv4.ip_local_reserved_ports` on every host of the component.",
     source: "Linux, Documentation/networking/ip-sysctl; Kubernetes, --service-node-port-range",
     check: Check::Described(reserved),
+};
+
+pub(super) const LEFT_OPEN: Rule = Rule {
+    code: "L0304",
+    ensures: "Ensure a host's `ssh_port` and `open_ports` differ from each other and from the ports of its members.",
+    explain: r"The firewall opens `open_ports` to everybody, and `ssh_port` to operators, on every address of the host. If a member
+listens on such a port, it is exposed too, and either it or the other program may fail to start. The ssh port in
+`open_ports` would undo `.operators(…)`.
+
+List only ports of programs that are not part of the cluster, each once. To let clients reach a component, use
+`.open_to(…)` on it.",
+    source: "POSIX, bind(): EADDRINUSE; nftables: the first rule that accepts a packet ends the chain",
+    check: Check::Described(left_open),
 };
 
 /// A port as a finding names it: the place that set it, the group, and the port's name.
@@ -71,6 +84,69 @@ fn one_listener(view: &View<'_>, report: &mut Report) {
         });
         let help = "set another port on one of them, or place it on other hosts";
         report.push(at_each(finding, labels).help(help));
+    }
+}
+
+/// The ports that the inventory opens on a host, each with its key and its place.
+fn opened_on(host: &Host) -> impl Iterator<Item = (OpenPort, &'static str, &Origin)> {
+    let ssh = host.ssh_port.iter().map(|set| {
+        let (port, udp) = (set.value, false);
+        (OpenPort { port, udp }, "ssh_port", &set.origin)
+    });
+    let open = host.open_ports.iter();
+    ssh.chain(open.map(|set| (set.value, "open_ports", &set.origin)))
+}
+
+fn left_open(view: &View<'_>, report: &mut Report) {
+    let hosts = view.site.inventory.hosts();
+    for host in hosts {
+        let mut seen = BTreeSet::new();
+        for set in &host.open_ports {
+            let (open, name) = (set.value, &host.name);
+            let (why, help) = if !open.udp && open.port.get() == host.ssh_port() {
+                (
+                    "is its ssh port",
+                    "remove it: the firewall opens the ssh port already, to `.operators(…)` if there are any",
+                )
+            } else if !seen.insert(open) {
+                ("is listed twice", "remove one of them")
+            } else {
+                continue;
+            };
+            let finding = LEFT_OPEN.error(format!("open port {open} of {name} {why}"));
+            report.push(finding.primary(set.origin.clone(), why).help(help));
+        }
+    }
+    if hosts.iter().all(|host| opened_on(host).next().is_none()) {
+        return;
+    }
+    for (_, group, member) in view.members() {
+        let Some(host) = view.site.host(member.host) else {
+            continue;
+        };
+        for (open, key, origin) in opened_on(host) {
+            let mut ports = member.ports.iter();
+            let same = ports.find(|port| {
+                port.port == Ok(open.port) && (!open.udp || group.datagrams.contains(&port.name))
+            });
+            let Some(port) = same else { continue };
+            let (host, group) = (&host.name, &group.name);
+            let help = match key {
+                "ssh_port" => format!("set another port on `{group}`, or move sshd to another one"),
+                _ => format!(
+                    "remove it from `open_ports`, or set another port on `{group}`; `.open_to(…)` lets clients reach a component"
+                ),
+            };
+            report.push(
+                LEFT_OPEN
+                    .error(format!(
+                        "`{group}` listens on {open}, which {host} has in `{key}`"
+                    ))
+                    .primary(origin.clone(), "for a program outside the cluster")
+                    .secondary(port.origin.clone(), format!("`{}` of `{group}`", port.name))
+                    .help(help),
+            );
+        }
     }
 }
 

@@ -139,6 +139,13 @@ impl Missing<'_> {
             if host.zone.is_some() {
                 self.need(TargetFeature::Hosts, "zone", name, &host.zone_origin);
             }
+            if let Some(public) = &host.public {
+                self.need(TargetFeature::Hosts, "public", name, &public.origin);
+                self.need(TargetFeature::Networks, "public", name, &public.origin);
+            }
+            if let Some(port) = host.open_ports.first() {
+                self.need(TargetFeature::Operators, "open_ports", name, &port.origin);
+            }
         }
     }
 

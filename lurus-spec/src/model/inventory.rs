@@ -4,7 +4,10 @@
 //! [`Inventory`] for lookups, and small handles that `spec/` uses as names. This module does not check whether the
 //! values fit together (an address outside its network, a gateway that is also a host); the compiler's checks do.
 
-use crate::literal::{Cidr, DiskKind, HostName, Image, InstanceType, Ip, Name, Size};
+use crate::literal::{
+    Cidr, DiskKind, HostName, Image, InstanceType, Ip, Name, OpenPort, Port, Size, SshAddress,
+    SshUser,
+};
 use crate::model::{Mirrors, Setting};
 use crate::report::Origin;
 
@@ -125,15 +128,18 @@ pub struct Network {
     pub name: Name,
     /// Its addresses.
     pub cidr: Cidr,
-    /// The address of its router, which no host may have.
+    /// The address of its router. Without one, it is the first usable address, which only the bridge that stands for the
+    /// network on a single machine takes; see [`Network::router`].
     pub gateway: Ip,
+    /// Whether the description names a router.
+    pub has_gateway: bool,
     /// Its addresses at other places, such as in a second data centre, which routers join to it.
     pub routed: Vec<Cidr>,
     /// Where it was declared.
     pub origin: Origin,
     /// Where its addresses were written.
     pub cidr_origin: Origin,
-    /// Where its gateway was written.
+    /// Where its gateway was written, or where the network was declared if it has none.
     pub gateway_origin: Origin,
 }
 
@@ -146,11 +152,27 @@ impl Network {
             name,
             cidr,
             gateway,
+            has_gateway: true,
             routed: Vec::new(),
             cidr_origin: origin.clone(),
             gateway_origin: origin.clone(),
             origin,
         }
+    }
+
+    /// A network without a router, such as a WireGuard mesh. Hosts may have any of its addresses.
+    #[track_caller]
+    pub fn without_gateway(name: Name, cidr: Cidr) -> Self {
+        let first = cidr.hosts().next().unwrap_or(cidr.network());
+        Self {
+            has_gateway: false,
+            ..Self::new(name, cidr, first)
+        }
+    }
+
+    /// The address of its router, which no host may have; `None` if it has none.
+    pub fn router(&self) -> Option<Ip> {
+        self.has_gateway.then_some(self.gateway)
     }
 
     /// All its addresses, at every place.
@@ -183,6 +205,16 @@ pub struct Host {
     pub disk_kind: Option<Setting<DiskKind>>,
     /// The failure domain that it shares with other hosts, such as a rack or a power feed.
     pub zone: Option<Name>,
+    /// An internet address on one of its interfaces, outside the site's networks. The edge also listens there.
+    pub public: Option<Setting<Ip>>,
+    /// The address at which ssh reaches it.
+    pub ssh_address: Option<Setting<SshAddress>>,
+    /// The account that ssh logs in to.
+    pub ssh_user: Option<Setting<SshUser>>,
+    /// The port of its sshd.
+    pub ssh_port: Option<Setting<Port>>,
+    /// Ports of programs that are not part of the cluster, which the firewall leaves open to everybody.
+    pub open_ports: Vec<Setting<OpenPort>>,
     /// Where it was declared.
     pub origin: Origin,
     /// Where its cores or its instance type were written.
@@ -215,6 +247,11 @@ impl Host {
             disk,
             disk_kind: None,
             zone: None,
+            public: None,
+            ssh_address: None,
+            ssh_user: None,
+            ssh_port: None,
+            open_ports: Vec::new(),
             cores_origin: origin.clone(),
             memory_origin: origin.clone(),
             disk_origin: origin.clone(),
@@ -250,6 +287,75 @@ impl Host {
         self.zone = Some(zone);
         self.zone_origin = Origin::caller();
         self
+    }
+
+    /// Sets the internet address on which the edge of this host also listens.
+    #[must_use]
+    #[track_caller]
+    pub fn public(mut self, ip: Ip) -> Self {
+        self.public = Some(Setting::new(ip, Origin::caller()));
+        self
+    }
+
+    /// Sets the address at which ssh reaches the host.
+    #[must_use]
+    #[track_caller]
+    pub fn with_ssh_address(mut self, address: SshAddress) -> Self {
+        self.ssh_address = Some(Setting::new(address, Origin::caller()));
+        self
+    }
+
+    /// Sets the account that ssh logs in to.
+    #[must_use]
+    #[track_caller]
+    pub fn with_ssh_user(mut self, user: SshUser) -> Self {
+        self.ssh_user = Some(Setting::new(user, Origin::caller()));
+        self
+    }
+
+    /// Sets the port on which the host's sshd listens.
+    #[must_use]
+    #[track_caller]
+    pub fn with_ssh_port(mut self, port: Port) -> Self {
+        self.ssh_port = Some(Setting::new(port, Origin::caller()));
+        self
+    }
+
+    /// Leaves a port of another program open to everybody.
+    #[must_use]
+    #[track_caller]
+    pub fn open_port(mut self, port: OpenPort) -> Self {
+        self.open_ports.push(Setting::new(port, Origin::caller()));
+        self
+    }
+
+    /// Arguments for `ssh -o`, such as `Port=2222`. There is one for each setting that the description has, so
+    /// `~/.ssh/config` decides the rest.
+    pub fn ssh_options(&self) -> Vec<String> {
+        let address = self
+            .ssh_address
+            .iter()
+            .map(|set| format!("HostName={}", set.value));
+        let user = self
+            .ssh_user
+            .iter()
+            .map(|set| format!("User={}", set.value));
+        let port = self
+            .ssh_port
+            .iter()
+            .map(|set| format!("Port={}", set.value));
+        address.chain(user).chain(port).collect()
+    }
+
+    /// The port that the firewall opens for ssh: 22 by default.
+    pub fn ssh_port(&self) -> u16 {
+        self.ssh_port.as_ref().map_or(22, |set| set.value.get())
+    }
+
+    /// Whether [`Host::open_ports`] has this port. The ssh port and the ports of members are not among them.
+    pub fn is_open(&self, port: u16, udp: bool) -> bool {
+        let mut open = self.open_ports.iter();
+        open.any(|set| set.value.port.get() == port && set.value.udp == udp)
     }
 
     /// The host's address on a network.

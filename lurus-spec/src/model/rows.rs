@@ -27,7 +27,7 @@ pub struct NetworkRow {
     /// `cidr = "10.0.1.0/24"`
     pub cidr: Located<&'static str>,
     /// `gateway = "10.0.1.1"`
-    pub gateway: Located<&'static str>,
+    pub gateway: Option<Located<&'static str>>,
     /// `routed = { munich = "10.8.1.0/24" }`
     pub routed: &'static [Located<&'static str>],
 }
@@ -51,6 +51,16 @@ pub struct HostRow {
     pub disk_kind: Option<Located<&'static str>>,
     /// `zone = "a"`
     pub zone: Option<Located<&'static str>>,
+    /// `public = "203.0.113.7"`
+    pub public: Option<Located<&'static str>>,
+    /// `ssh_address = "203.0.113.7"`
+    pub ssh_address: Option<Located<&'static str>>,
+    /// `ssh_user = "admin"`
+    pub ssh_user: Option<Located<&'static str>>,
+    /// `ssh_port = 2222`
+    pub ssh_port: Option<Located<&'static str>>,
+    /// `open_ports = ["8080/tcp"]`
+    pub open_ports: &'static [Located<&'static str>],
 }
 
 /// `redis = "redis:7.2.5-alpine"`
@@ -103,14 +113,16 @@ pub fn rule_files(files: &[(&'static str, &'static str)]) -> Vec<RuleFile> {
 }
 
 fn network(file: &'static str, row: &NetworkRow) -> Network {
+    let network = match row.gateway {
+        Some(gateway) => Network::new(value(row.name), value(row.cidr), value(gateway)),
+        None => Network::without_gateway(value(row.name), value(row.cidr)),
+    };
     Network {
-        name: value(row.name),
-        cidr: value(row.cidr),
-        gateway: value(row.gateway),
         routed: row.routed.iter().map(|range| value(*range)).collect(),
         origin: origin(file, row.name),
         cidr_origin: origin(file, row.cidr),
-        gateway_origin: origin(file, row.gateway),
+        gateway_origin: origin(file, row.gateway.unwrap_or(row.name)),
+        ..network
     }
 }
 
@@ -129,6 +141,15 @@ fn host(file: &'static str, row: &HostRow) -> Host {
         disk: value(row.disk),
         disk_kind: row.disk_kind.map(|kind| setting(file, kind)),
         zone: row.zone.map(value),
+        public: row.public.map(|ip| setting(file, ip)),
+        ssh_address: row.ssh_address.map(|address| setting(file, address)),
+        ssh_user: row.ssh_user.map(|user| setting(file, user)),
+        ssh_port: row.ssh_port.map(|port| setting(file, port)),
+        open_ports: row
+            .open_ports
+            .iter()
+            .map(|port| setting(file, *port))
+            .collect(),
         origin: origin(file, row.name),
         cores_origin: origin(file, row.cores),
         memory_origin: origin(file, row.memory),

@@ -9,12 +9,14 @@ use std::sync::Arc;
 
 use crate::file_tree::header;
 use crate::literal::{Cidr, Ip, Port};
-use crate::model::Identity;
+use crate::model::{Host, Identity};
 
 /// The traffic that a host lets in besides answers, loopback traffic and SSH.
 #[derive(Debug)]
 pub(super) struct PacketFilter<'a> {
     pub(super) identity: Identity<'a>,
+    /// The host, for its ssh port and the ports of its other programs.
+    pub(super) host: &'a Host,
     /// The networks of operators; empty if they are unknown.
     pub(super) operators: &'a [Cidr],
     /// The owner of the tables that are left alone, in words: `the container engine`.
@@ -172,13 +174,27 @@ impl PacketFilter<'_> {
              \x20       meta l4proto {{ icmp, ipv6-icmp }} accept\n\
              \x20       # A question of DHCPv6 goes to a group, so that its answer is none to a connection.\n\
              \x20       ip6 saddr fe80::/10 udp sport 547 udp dport 546 accept\n\
-             \x20       {}tcp dport 22 accept\n",
+             \x20       {}tcp dport {} accept\n",
             header(self.identity.cluster),
             self.others,
             Callers::operators(self.operators),
+            self.host.ssh_port(),
         );
         if let Some(inside) = &self.inside {
             let _ = writeln!(out, "        iifname \"{}\" accept", inside.interface);
+        }
+        let open: BTreeSet<_> = self.host.open_ports.iter().map(|set| set.value).collect();
+        if !open.is_empty() {
+            out += "\n        # open_ports: programs that are not part of the cluster\n";
+        }
+        // Without braces, like the rule for ssh: `diff` takes rules with braces for those of members.
+        for open in open {
+            let _ = writeln!(
+                out,
+                "        {} dport {} accept",
+                open.protocol(),
+                open.port
+            );
         }
         for (subject, accepted) in &self.sections {
             let _ = writeln!(out, "\n        # {subject}");

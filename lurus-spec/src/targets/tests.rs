@@ -2,4 +2,5 @@
 
 mod at_once;
 mod bounds;
+mod rented;
 mod services;

@@ -98,10 +98,16 @@ fn addresses(view: &View<'_>, report: &mut Report) {
             let owner = format!("{} has it", host.name);
             owners.insert(address.ip, (owner, &address.origin));
         }
+        if let Some(public) = &host.public {
+            let owner = format!("{} has it", host.name);
+            owners.insert(public.value, (owner, &public.origin));
+        }
     }
     for network in view.site.inventory.networks() {
-        let router = format!("the router of {} has it", network.name);
-        owners.insert(network.gateway, (router, &network.gateway_origin));
+        if let Some(gateway) = network.router() {
+            let router = format!("the router of {} has it", network.name);
+            owners.insert(gateway, (router, &network.gateway_origin));
+        }
     }
     for vip in moved(view) {
         let (ip, origin) = (vip.address.value, &vip.address.origin);

@@ -6,7 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::literal::{HostName, Ip, Name, Port};
+use crate::literal::{Ip, Name, Port};
+use crate::model::Host;
 use crate::plan::{Member, Outside, Plan, Platform as _, PortName, Workload};
 use crate::targets::hosts::time_servers::{self, TimeServers};
 use crate::targets::hosts::{Hosts, inside};
@@ -87,7 +88,7 @@ impl<'a> Firewall<'a> {
     }
 
     /// The text of `nftables.conf` of the host that carries these members.
-    pub(super) fn render(&self, members: &[(&'a Workload, &'a Member)]) -> String {
+    pub(super) fn render(&self, host: &Host, members: &[(&'a Workload, &'a Member)]) -> String {
         let mut sections = Vec::new();
         let accept = |from: Sources, to: Option<Ip>, what: Packets| Accept {
             over: &[],
@@ -95,17 +96,14 @@ impl<'a> Firewall<'a> {
             to,
             what,
         };
-        let here = members.first().map(|(_, member)| &member.host);
-        let callers = here.map(|host| self.time_servers.callers(host));
-        let callers = callers.unwrap_or_default();
+        let callers = self.time_servers.callers(&host.name);
         if !callers.is_empty() {
             let from = Sources::from(&Callers::hosts(callers));
             let time = Packets::Udp(BTreeSet::from([time_servers::TIME]));
             sections.push(("the time".to_owned(), vec![accept(from, None, time)]));
         }
-        let on_host = |name: &HostName| members.iter().any(|(_, member)| &member.host == name);
         let services = self.plan.host_services.iter();
-        for service in services.filter(|service| on_host(&service.member.host)) {
+        for service in services.filter(|service| service.member.host == host.name) {
             let peers = Sources::from(&Callers::hosts(service.peers.iter().copied()));
             let spoken = Packets::Protocol(service.protocol);
             let to = Some(service.member.address);
@@ -146,6 +144,7 @@ impl<'a> Firewall<'a> {
         );
         PacketFilter {
             identity: self.plan.identity(),
+            host,
             operators: &self.plan.operators,
             others: "the container engine",
             sections,

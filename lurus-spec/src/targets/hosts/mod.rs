@@ -13,6 +13,7 @@ mod layout;
 mod moving;
 mod render;
 mod rollout;
+mod ssh_config;
 mod state;
 mod system;
 mod task;

@@ -8,7 +8,7 @@ use crate::plan::{Cost, Index, Member, Plan, Symbol, Workload};
 use crate::targets::clients::{CLIENTS, clients};
 use crate::targets::compose::{Delivery, Deployed, Services, write};
 use crate::targets::hosts::firewall::Firewall;
-use crate::targets::hosts::{baseline, differences, inside, rollout, system};
+use crate::targets::hosts::{baseline, differences, inside, rollout, ssh_config, system};
 use crate::targets::referred::port;
 use crate::yaml::{Node, map};
 
@@ -32,7 +32,9 @@ pub(super) fn render(plan: &Plan) -> FileTree {
         if let Some(members) = hosts.get(host) {
             files = host_tree(plan, &fill, host, members, &mut services);
             let reload = Cost::Reload("nft -f /etc/nftables.conf".to_owned());
-            let rules = File::text(firewall.render(members));
+            let machine = plan.inventory.host_named(host);
+            let machine = machine.expect("a checked member is on a host of the inventory");
+            let rules = File::text(firewall.render(machine, members));
             let rules = rules.read_by("the host's packet filter", reload);
             system.put("etc/nftables.conf", rules);
         }
@@ -44,6 +46,9 @@ pub(super) fn render(plan: &Plan) -> FileTree {
         mount(&mut tree, host.as_str(), files);
     }
     tree.put(system::INVENTORY, system::inventory(plan));
+    if let Some(config) = ssh_config::file(plan) {
+        tree.put(ssh_config::NAME, config);
+    }
     tree.put(CLIENTS, clients(plan, &index, &fill, &plan.floating));
     tree
 }

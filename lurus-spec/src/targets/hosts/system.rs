@@ -142,8 +142,14 @@ pub(super) fn inventory(plan: &Plan) -> File {
         let mut networks = site.networks().iter();
         let address = networks.find_map(|network| host_named?.address_on(&network.name));
         let address = address.map(|address| address.ip.to_string());
+        let ssh_address = host_named.and_then(|host| host.ssh_address.as_ref());
+        let ssh_address = ssh_address.map(|set| set.value.to_string());
+        let user = host_named.and_then(|host| host.ssh_user.as_ref());
+        let port = host_named.and_then(|host| host.ssh_port.as_ref());
         let vars = Node::empty_map()
-            .with_some("ansible_host", address)
+            .with_some("ansible_host", ssh_address.or(address))
+            .with_some("ansible_user", user.map(|set| set.value.to_string()))
+            .with_some("ansible_port", port.map(|set| set.value.get()))
             .with(in_packages.clone(), seq(packages(plan, host)))
             .with(in_units.clone(), seq(units(plan, host)))
             .with_filled(in_timers.clone(), seq(task::timers(plan, host)));

@@ -105,6 +105,7 @@ pub(super) fn render(plan: &Plan, nodes: &Nodes<'_>, host: &Host) -> String {
     }
     PacketFilter {
         identity: plan.identity(),
+        host,
         operators: &plan.operators,
         others: "K3S and its network of pods",
         sections,
