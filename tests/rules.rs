@@ -58,6 +58,7 @@ mod plan_files;
 mod plan_kept;
 mod plan_kernel;
 mod plan_place;
+mod plan_public;
 mod plan_recovery;
 mod plan_reference;
 mod plan_schedule;
@@ -108,6 +109,7 @@ const CASES: &[(&str, Case)] = &[
     ("L0113", Case::Together(acceptance::l0113)),
     ("L0114", Case::Described(network::l0114)),
     ("L0115", Case::Together(neighbours::l0115)),
+    ("L0116", Case::Compiled(plan_public::l0116)),
     ("L0201", Case::Described(placement::l0201)),
     ("L0202", Case::Described(placement::l0202)),
     ("L0203", Case::Described(placement::l0203)),
@@ -201,6 +203,7 @@ const CASES: &[(&str, Case)] = &[
     ("L0931", Case::Compiled(k3s::l0931)),
     ("L0940", Case::Compiled(k3s::l0940)),
     ("L0941", Case::Compiled(k3s::l0941)),
+    ("L0942", Case::Planned(k3s::l0942)),
     ("L1001", Case::Planned(plan_place::l1001)),
     ("L1002", Case::Planned(plan_reference::l1002)),
     ("L1003", Case::Planned(plan_reference::l1003)),

@@ -127,3 +127,13 @@ pub(crate) fn l0941() -> Cluster {
     cluster.add(Nats::new("nats").on(NODES).memory("13GiB"));
     cluster
 }
+
+/// The port of the pod network, opened to everybody.
+pub(crate) fn l0942() -> Plan {
+    let mut plan = lowered::for_k3s();
+    let site = &plan.inventory;
+    let mut hosts = site.hosts().to_vec();
+    hosts[0] = hosts[0].clone().open_port(checked("8472/udp"));
+    plan.inventory = Inventory::new(site.networks().into(), hosts, site.images().into());
+    plan
+}

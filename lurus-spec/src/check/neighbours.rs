@@ -76,14 +76,15 @@ fn used(cluster: &Cluster) -> BTreeMap<Ip, Holder<'_>> {
     let hosts = cluster.inventory.hosts().iter();
     let hosts = hosts.filter(|host| names.contains(host.name.as_str()));
     let of_hosts = hosts.flat_map(|host| {
-        let addresses = host.addresses.iter();
-        addresses.map(move |at| {
+        let addresses = host.addresses.iter().map(|at| (at.ip, &at.origin));
+        let public = host.public.iter().map(|set| (set.value, &set.origin));
+        addresses.chain(public).map(move |(ip, origin)| {
             let holder = Holder {
                 name: host.name.as_str(),
                 host: Some(host),
-                origin: &at.origin,
+                origin,
             };
-            (at.ip, holder)
+            (ip, holder)
         })
     });
     virtual_addresses(cluster)

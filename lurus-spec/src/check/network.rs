@@ -189,6 +189,22 @@ fn addresses(view: &View<'_>, report: &mut Report) {
         for address in &host.addresses {
             report.extend(address_of(host, address, &networks));
         }
+        if let Some(Setting { value, origin }) = &host.public
+            && let Some(nowhere) = NOWHERE.iter().find(|range| range.contains(*value))
+        {
+            report.push(
+                ADDRESSES
+                    .error(format!(
+                        "{value} cannot be the public address of {}",
+                        host.name
+                    ))
+                    .primary(
+                        origin.clone(),
+                        format!("no client can connect to {nowhere}"),
+                    )
+                    .help("write the internet address that `ip -4 address` shows on the host"),
+            );
+        }
     }
 }
 
@@ -285,16 +301,27 @@ fn address_once(view: &View<'_>, report: &mut Report) {
     }
     let addresses = hosts().flat_map(|host| {
         let addresses = host.addresses.iter();
-        addresses.map(move |address| (address.ip, (host, address)))
+        let own = addresses.map(|address| (address.ip, Some(&address.network), &address.origin));
+        let public = host.public.iter().map(|set| (set.value, None, &set.origin));
+        own.chain(public)
+            .map(move |(ip, network, origin)| (ip, (host, network, origin)))
     });
     for (ip, owners) in shared(addresses) {
-        let hosts = listed(owners.iter().map(|(host, _)| &host.name));
+        let hosts = listed(owners.iter().map(|(host, ..)| &host.name));
         let finding = ADDRESS_ONCE.error(format!("address {ip} is assigned to {hosts}"));
-        let places = owners.into_iter().map(|(host, address)| {
-            let text = format!("{} on network {}", host.name, address.network);
-            (&address.origin, text)
-        });
-        report.push(at_each(finding, places).help("give each host its own address"));
+        let help = match owners.iter().any(|(_, network, _)| network.is_none()) {
+            true => {
+                "write as `public` an address that only this host has, and that is not among its `addresses`"
+            }
+            false => "give each host its own address",
+        };
+        let places = owners
+            .into_iter()
+            .map(|(host, network, origin)| match network {
+                Some(network) => (origin, format!("{} on network {network}", host.name)),
+                None => (origin, format!("the public address of {}", host.name)),
+            });
+        report.push(at_each(finding, places).help(help));
     }
 }
 

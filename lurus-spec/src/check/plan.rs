@@ -8,6 +8,7 @@ mod files;
 mod kept;
 mod kernel;
 mod place;
+mod public;
 mod recovery;
 mod reference;
 mod schedule;
@@ -24,6 +25,7 @@ use crate::report::{Diagnostic, Origin, Report};
 
 /// The rules of plans, by code.
 pub const RULES: &[Rule] = &[
+    public::SERVED,
     recovery::VOLUMES,
     reference::SECRETS,
     disk::DISK,

@@ -5,12 +5,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::literal::{HostName, Name};
+use crate::literal::{HostName, Ip, Name};
+use crate::model::Inventory;
 use crate::plan::{Member, Plan, Workload};
 
 /// Where to find each member of a plan.
 #[derive(Debug)]
 pub struct Index<'a> {
+    inventory: &'a Inventory,
     members: BTreeMap<&'a Name, (&'a Workload, &'a Member)>,
     of_hosts: BTreeMap<&'a Name, &'a Member>,
     beside: BTreeMap<&'a Name, BTreeMap<&'a HostName, Vec<&'a Member>>>,
@@ -28,6 +30,7 @@ impl<'a> Index<'a> {
         }
         let of_hosts = plan.host_services.iter().map(|service| &service.member);
         Self {
+            inventory: &plan.inventory,
             members,
             of_hosts: of_hosts.map(|member| (&member.name, member)).collect(),
             beside,
@@ -38,6 +41,11 @@ impl<'a> Index<'a> {
     pub fn placed(&self, name: &Name) -> Option<&'a Member> {
         let of_workload = self.member(name).map(|(_, member)| member);
         of_workload.or_else(|| self.of_hosts.get(name).copied())
+    }
+
+    /// The public address of a host, if it has one.
+    pub fn public(&self, host: &HostName) -> Option<Ip> {
+        Some(self.inventory.host_named(host)?.public.as_ref()?.value)
     }
 
     /// The workload and member of this member name.

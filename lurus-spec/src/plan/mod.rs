@@ -208,6 +208,22 @@ impl Plan {
             .find(|workload| &workload.name == name)
     }
 
+    /// The ports on which the members of a workload also listen at the public addresses of their hosts.
+    pub fn public_ports(&self, workload: &Workload) -> BTreeSet<&PortName> {
+        let files = workload.all_config().flat_map(|dir| &dir.files);
+        let mut symbols = files.flat_map(|file| file.body.holes());
+        let own = self
+            .ingress
+            .iter()
+            .filter(|opening| opening.group == workload.name);
+        let open = own.filter(|opening| opening.from == Outside::Anyone);
+        let mut ports: BTreeSet<&PortName> = open.map(|opening| &opening.port).collect();
+        if !ports.is_empty() && !symbols.any(|symbol| matches!(symbol, Symbol::IfPublic(..))) {
+            ports.clear();
+        }
+        ports
+    }
+
     /// How far a component serves TLS.
     pub fn encryption(&self, component: &Name) -> Encryption {
         let encrypted = self.encrypted.get(component);

@@ -25,6 +25,9 @@ pub enum Symbol {
     OwnIp,
     /// The address to listen on.
     OwnBind,
+    /// The public address of the member's host between these two texts; nothing at all if the host has none. A workload
+    /// with this symbol in a file listens there on its ports that are open to anyone, and the firewall opens them.
+    IfPublic(String, String),
     /// The member's own number of a named port.
     OwnPort(PortName),
     /// `address:port` of the member of another workload that lives on the same host, for clients that use the member on
@@ -98,6 +101,7 @@ impl Symbol {
             | Self::OwnAddress
             | Self::OwnIp
             | Self::OwnBind
+            | Self::IfPublic(..)
             | Self::OwnPort(_)
             | Self::Beside(..)
             | Self::BesideAddress(..)
@@ -298,6 +302,7 @@ impl Symbol {
             Self::OwnAddress => vec!["own-address"],
             Self::OwnIp => vec!["own-ip"],
             Self::OwnBind => vec!["own-bind"],
+            Self::IfPublic(before, after) => vec!["if-public", before, after],
             Self::OwnPort(port) => vec!["own-port", port],
             Self::Beside(workload, port) => vec!["beside", workload.as_str(), port],
             Self::BesideAddress(workload, port) => {
@@ -326,6 +331,7 @@ impl Symbol {
             | Self::OwnPort(_)
             | Self::FirstElse(..) => true,
             Self::OwnHost
+            | Self::IfPublic(..)
             | Self::Beside(..)
             | Self::BesideAddress(..)
             | Self::BesidePort(..)
@@ -350,6 +356,7 @@ impl Symbol {
             "own-address" => Self::OwnAddress,
             "own-ip" => Self::OwnIp,
             "own-bind" => Self::OwnBind,
+            "if-public" => Self::IfPublic(next().to_owned(), next().to_owned()),
             "own-port" => Self::OwnPort(Cow::Owned(next().to_owned())),
             "beside" => Self::Beside(name(next()), Cow::Owned(next().to_owned())),
             "beside-address" => Self::BesideAddress(name(next()), Cow::Owned(next().to_owned())),
@@ -411,6 +418,7 @@ mod tests {
             Symbol::OwnAddress,
             Symbol::OwnIp,
             Symbol::OwnBind,
+            Symbol::IfPublic("\nlisten ".into(), String::new()),
             Symbol::OwnPort("client".into()),
             Symbol::Beside(name.clone(), "write".into()),
             Symbol::BesideAddress(name.clone(), "write".into()),

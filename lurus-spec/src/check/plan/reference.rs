@@ -172,6 +172,7 @@ impl Known<'_> {
             | Symbol::OwnHost
             | Symbol::OwnAddress
             | Symbol::OwnBind
+            | Symbol::IfPublic(..)
             | Symbol::FirstElse(..)
             | Symbol::Secret(_)
             | Symbol::SecretInUrl(_) => None,

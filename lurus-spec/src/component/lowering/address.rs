@@ -8,6 +8,7 @@ use serde::{Serialize, Serializer};
 
 use crate::component::{Declarations, Endpoint, EndpointRef, Login, Lowering, Reach, Served};
 use crate::literal::{HostName, Ip, Name, Port, SecretName};
+use crate::model::Meta;
 use crate::plan::{Ask, Member, PlatformService, PortName, Remote, Role, Symbol, sorted};
 
 /// The address of a member, as its peers and clients use it.
@@ -116,6 +117,13 @@ impl<'a> Lowering<'a> {
         let all = all.flat_map(|declaration| &declaration.floating);
         let here = all.filter(|floating| self.platform.sets_up_hosts() && &floating.group == group);
         sorted(here.map(|floating| floating.ip))
+    }
+
+    /// Whether a host of the component has a public address, on which an edge must listen too: see [`Symbol::IfPublic`].
+    /// False on a target that does not set up hosts.
+    pub fn has_public(&self, meta: &Meta) -> bool {
+        let mut hosts = meta.hosts().iter().filter_map(|host| self.site.host(*host));
+        self.platform.sets_up_hosts() && hosts.any(|host| host.public.is_some())
     }
 
     /// True when a member can listen on its [`Symbol::OwnIp`]. Otherwise traffic to that address reaches the member

@@ -24,9 +24,10 @@ pub(super) struct Configuration {
     /// The socket for commands.
     pub(super) admin: &'static str,
     pub(super) bind: String,
-    pub(super) http_port: String,
-    /// Domain names as addresses, each after a comma; empty if an edge in front terminates TLS.
-    pub(super) domains: String,
+    /// The blocks that have the routes.
+    pub(super) sites: Vec<Site>,
+    /// Whether it serves domain names itself; otherwise an edge in front terminates TLS.
+    pub(super) domains: bool,
     /// The ports for everyone, which only matter with domain names.
     pub(super) open_http: String,
     pub(super) open_https: String,
@@ -46,6 +47,15 @@ pub(super) struct Configuration {
     pub(super) edge: String,
     /// The longest path first.
     pub(super) routes: Vec<Handler>,
+}
+
+/// A site block.
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Site {
+    /// The addresses that it answers for, joined by commas.
+    addresses: String,
+    /// The IP addresses that it listens on, joined by spaces.
+    bind: String,
 }
 
 /// A route.
@@ -154,12 +164,8 @@ fn configuration(caddy: &Caddy, lowering: &Lowering<'_>) -> Configuration {
     Configuration {
         admin: ADMIN,
         bind: Symbol::OwnBind.token(),
-        http_port: port(HTTP),
-        domains: caddy
-            .domains
-            .iter()
-            .map(|set| format!(", https://{}", set.value))
-            .collect(),
+        sites: sites(caddy, lowering),
+        domains: !caddy.domains.is_empty(),
         open_http: port(OPEN[0].0),
         open_https: port(OPEN[1].0),
         metrics_port: port(METRICS),
@@ -177,6 +183,24 @@ fn configuration(caddy: &Caddy, lowering: &Lowering<'_>) -> Configuration {
             .map(|route| handler(caddy, route, lowering))
             .collect(),
     }
+}
+
+fn sites(caddy: &Caddy, lowering: &Lowering<'_>) -> Vec<Site> {
+    let inner = format!("http://:{}", Symbol::OwnPort(HTTP.into()));
+    let domains = caddy.domains.iter();
+    let domains: Vec<String> = domains
+        .map(|set| format!("https://{}", set.value))
+        .collect();
+    let site = |addresses: &[String], public: &str| Site {
+        addresses: addresses.join(", "),
+        bind: format!("{}{public}", Symbol::OwnBind),
+    };
+    if domains.is_empty() || !lowering.has_public(&caddy.meta) {
+        return vec![site(&[vec![inner], domains].concat(), "")];
+    }
+    // `bind` applies to a whole block, and the port for the cluster's own requests must stay private.
+    let public = Symbol::IfPublic(" ".to_owned(), String::new());
+    vec![site(&[inner], ""), site(&domains, &public.token())]
 }
 
 fn handler(caddy: &Caddy, route: &Route, lowering: &Lowering<'_>) -> Handler {

@@ -2,18 +2,19 @@
 
 use crate::component::Cluster;
 use crate::fixture::{
-    APP, NODES, Web, WebRef, cluster, codes, file, on_one_engine, plan, with_images,
+    APP, NODES, Web, WebRef, cluster, codes, file, on_one_engine, plan, with_host, with_images,
 };
 use crate::model::Certificate;
 use crate::plan::{Flow, checked};
 use crate::product::caddy::Caddy;
-use crate::product::caddy::lower::{Configuration, Handler};
+use crate::product::caddy::lower::{Configuration, Handler, Site};
 use crate::product::nginx::{Nginx, Route, VirtualHost};
 use crate::template::check_against;
 
 #[test]
 fn the_template_reads_what_it_is_given() {
     let example = Configuration {
+        sites: vec![Site::default()],
         routes: vec![Handler::default()],
         ..Configuration::default()
     };
@@ -146,4 +147,30 @@ fn a_setting_waits_for_the_release_that_knows_it() {
     for tag in ["2.8.4-alpine", "2.11.4"] {
         assert!(with(tag).contains("stream_close_delay 600s"), "{tag}");
     }
+}
+
+#[test]
+fn only_domain_names_are_served_on_a_public_address() {
+    let public = |cluster| with_host(cluster, 0, |host| host.public(checked("203.0.113.7")));
+    let path = "hosts/node-1/config/caddy-1/caddy/Caddyfile";
+    let mut edge = cluster();
+    let api = edge.add(Web::new("api").on([NODES[0]]).port(3000));
+    let own = Caddy::new("caddy")
+        .on([NODES[0]])
+        .domain("shop.example.com");
+    edge.add(own.with(Route::new("/", api.http())));
+    let edge = public(edge);
+    assert!(codes(&edge).is_empty());
+    let text = file(&edge, path);
+    assert!(
+        text.contains("\nhttps://shop.example.com {\n\tbind 10.0.1.11 203.0.113.7\n"),
+        "{text}"
+    );
+    assert_eq!(text.matches("203.0.113.7").count(), 1);
+    assert_eq!(text.matches("reverse_proxy 10.0.1.11:3000").count(), 2);
+    let firewall = file(&edge, "hosts/node-1/system/etc/nftables.conf");
+    assert!(firewall.contains("  ip daddr 203.0.113.7 tcp dport { 80, 443 } accept"));
+    assert_eq!(firewall.matches("203.0.113.7").count(), 1);
+    // Behind Nginx it is not the edge.
+    assert_eq!(file(&public(whole(caddy)), path), file(&whole(caddy), path));
 }

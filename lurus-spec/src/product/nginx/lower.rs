@@ -25,6 +25,7 @@ pub(super) struct Configuration {
     pub(super) bind: String,
     /// The member's own address, and the floating addresses.
     pub(super) addresses: Vec<String>,
+    pub(super) public: Public,
     pub(super) http_port: String,
     pub(super) https_port: String,
     /// The port in the URL to which plain HTTP is redirected, such as `:8443`. Empty for port 443.
@@ -43,6 +44,15 @@ pub(super) struct Configuration {
     pub(super) upstreams: Vec<Upstream>,
     pub(super) choices: Vec<Choice>,
     pub(super) hosts: Vec<Host>,
+}
+
+/// Further `listen` lines for the public address, each with the line break before it. Empty on hosts without one.
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Public {
+    default_http: String,
+    default_https: String,
+    http: String,
+    https: String,
 }
 
 /// The servers behind an endpoint.
@@ -260,6 +270,7 @@ fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
             .chain(floating.iter().map(ToString::to_string))
             .collect(),
         bind,
+        public: public(nginx, lowering),
         http_port: port(HTTP),
         https_port: port(HTTPS),
         redirect_port: match https {
@@ -288,6 +299,23 @@ fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
             .iter()
             .map(|host| virtual_host(nginx, &host.value, lowering))
             .collect(),
+    }
+}
+
+fn public(nginx: &Nginx, lowering: &Lowering<'_>) -> Public {
+    if !lowering.has_public(&nginx.meta) {
+        return Public::default();
+    }
+    let http = nginx.http_port_or_default().value;
+    let https = nginx.https_port_or_default().value;
+    let listen = |port, flags| {
+        Symbol::IfPublic("\n        listen ".to_owned(), format!(":{port}{flags};")).token()
+    };
+    Public {
+        default_http: listen(http, " default_server"),
+        default_https: listen(https, " ssl default_server"),
+        http: listen(http, ""),
+        https: listen(https, " ssl"),
     }
 }
 

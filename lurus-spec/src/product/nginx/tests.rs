@@ -1,7 +1,7 @@
 //! Tests of Nginx.
 
 use crate::component::{Cluster, EndpointRef};
-use crate::fixture::{APP, NODES, Web, WebRef, cluster, codes, file, plan};
+use crate::fixture::{APP, NODES, Web, WebRef, cluster, codes, file, plan, with_host};
 use crate::model::{Certificate, Described as _};
 use crate::plan::{Flow, checked};
 use crate::product::caddy::Caddy;
@@ -356,4 +356,70 @@ fn one_address_has_a_share_of_the_connections() {
     assert_eq!(allowed(|nginx| nginx.connections(80_000)), "10000;");
     assert_eq!(allowed(|nginx| nginx.connections(600_000)), "65535;");
     assert_eq!(allowed(|nginx| nginx.client_requests(5)), "5;");
+}
+
+/// The lines that only the second text has.
+fn added(before: &str, after: &str) -> Vec<String> {
+    let mut before = before.lines().peekable();
+    let added = after
+        .lines()
+        .filter(|line| before.next_if_eq(line).is_none());
+    let added = added
+        .map(|line| line.trim().to_owned())
+        .filter(|line| !line.is_empty());
+    let added = added.collect();
+    assert_eq!(before.next(), None, "a line is gone from {after}");
+    added
+}
+
+fn with_public(cluster: Cluster, index: usize, ip: &str) -> Cluster {
+    with_host(cluster, index, |host| host.public(checked(ip)))
+}
+
+#[test]
+fn only_the_ports_for_anyone_are_served_and_opened_on_a_public_address() {
+    let site = || edge(|api, _| serving("api.lurus.cn", api.http()));
+    let public = with_public(site(), 0, "203.0.113.7");
+    assert!(codes(&public).is_empty());
+    let more = |path| added(&file(&site(), path), &file(&public, path));
+    let listens = [
+        "80 default_server",
+        "443 ssl default_server",
+        "80",
+        "443 ssl",
+    ];
+    assert_eq!(
+        more("hosts/node-1/config/nginx-1/nginx/nginx.conf"),
+        listens.map(|rest| format!("listen 203.0.113.7:{rest};"))
+    );
+    assert_eq!(
+        more("hosts/node-1/system/etc/nftables.conf"),
+        [
+            "# nginx, on the public address",
+            "ip daddr 203.0.113.7 tcp dport { 80, 443 } accept"
+        ]
+    );
+    assert!(more("hosts/node-2/config/nginx-2/nginx/nginx.conf").is_empty());
+    assert!(more("hosts/node-2/system/etc/nftables.conf").is_empty());
+}
+
+#[test]
+fn a_public_address_must_be_unique_reachable_and_served_once() {
+    let site = || edge(|api, _| serving("api.lurus.cn", api.http()).on([NODES[0]]));
+    let found = |index, ip| codes(&with_public(site(), index, ip));
+    assert_eq!(found(0, "10.0.0.11"), ["error L0104"]);
+    assert_eq!(found(0, "0.0.0.0"), ["error L0103"]);
+    assert_eq!(found(1, "203.0.113.7"), ["warning L0116"]);
+    let first = || with_public(site(), 0, "203.0.113.7");
+    assert_eq!(
+        codes(&with_public(first(), 1, "203.0.113.7")),
+        ["error L0104"]
+    );
+    let mut two = first();
+    let other = two.add(Web::new("other").on([NODES[0]]).port(4000));
+    let caddy = Caddy::new("caddy")
+        .on([NODES[0]])
+        .domain("other.example.com");
+    two.add(caddy.with(Route::new("/", other.http())));
+    assert_eq!(codes(&two), ["error L0116", "error L0116"]);
 }

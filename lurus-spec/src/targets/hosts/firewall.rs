@@ -18,6 +18,8 @@ use crate::targets::packet_filter::{Accept, Callers, Inside, PacketFilter, Packe
 pub(super) struct Firewall<'a> {
     plan: &'a Plan,
     admitted: BTreeMap<(&'a Name, &'a PortName), Sources>,
+    /// The ports of each group that are open at the public addresses of its hosts.
+    public: BTreeMap<&'a Name, BTreeSet<&'a PortName>>,
     time_servers: TimeServers<'a>,
     /// The interface of the network inside each host.
     interface: String,
@@ -79,9 +81,12 @@ impl<'a> Firewall<'a> {
         admitted.retain(|_, callers| *callers != Callers::From(BTreeSet::new()));
         let admitted = admitted.iter();
         let admitted = admitted.map(|(whom, callers)| (*whom, Sources::from(callers)));
+        let public = plan.workloads.iter();
+        let public = public.map(|workload| (&workload.name, plan.public_ports(workload)));
         Self {
             plan,
             admitted: admitted.collect(),
+            public: public.collect(),
             time_servers: TimeServers::of(plan),
             interface: inside::interface(plan),
         }
@@ -128,6 +133,20 @@ impl<'a> Firewall<'a> {
             match members.iter().find(is_inside) {
                 Some(_) => inside.get_or_insert_with(Vec::new).push(section),
                 None => sections.push(section),
+            }
+        }
+        if let Some(public) = &host.public {
+            for (workload, member) in members {
+                let names = self.public[&workload.name].iter();
+                let ports: BTreeSet<Port> = names.filter_map(|name| member.port(name)).collect();
+                if !ports.is_empty() {
+                    let everyone = Sources::from(&Callers::Everyone);
+                    let rule = accept(everyone, Some(public.value), Packets::Tcp(ports));
+                    sections.push((
+                        format!("{}, on the public address", workload.name),
+                        vec![rule],
+                    ));
+                }
             }
         }
         let led_inside = members

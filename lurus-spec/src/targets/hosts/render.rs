@@ -106,6 +106,10 @@ pub(super) fn fill(index: &Index<'_>, member: &Member, symbol: &Symbol) -> Strin
         Symbol::OwnHost => member.host.as_str().to_owned(),
         Symbol::OwnBind if is_inside() => "0.0.0.0".to_owned(),
         Symbol::OwnAddress | Symbol::OwnIp | Symbol::OwnBind => member.address.to_string(),
+        Symbol::IfPublic(before, after) => {
+            let public = index.public(&member.host);
+            public.map_or_else(String::new, |ip| format!("{before}{ip}{after}"))
+        }
         Symbol::OwnPort(name) => port(member, name),
         Symbol::FirstElse(first, others) => if member.index == 1 { first } else { others }.clone(),
         Symbol::Beside(workload, name) => {

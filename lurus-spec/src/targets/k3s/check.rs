@@ -24,6 +24,7 @@ pub(super) const RULES: &[Rule] = &[
     ENDS,
     room::PORTS,
     room::MEMORY,
+    super::firewall::EXPOSED,
 ];
 
 const CANNOT_GIVE: Rule = Rule {

@@ -6,9 +6,11 @@
 
 use std::collections::BTreeSet;
 
+use crate::component::{Check, Rule};
 use crate::literal::{Cidr, Ip, Port};
 use crate::model::Host;
 use crate::plan::{Member, Plan, Workload};
+use crate::report::Report;
 use crate::targets::k3s::address::PODS;
 use crate::targets::k3s::bootstrap::{API_PORT, Nodes};
 use crate::targets::k3s::monitor;
@@ -22,6 +24,39 @@ const TUNNEL: Port = Port::constant(8472);
 
 /// Interfaces over which pods reach their own host, and other hosts if their own address is kept.
 const POD_INTERFACES: &[&str] = &["cni0", "flannel.1"];
+
+pub(super) const EXPOSED: Rule = Rule {
+    code: "L0942",
+    ensures: "Ensure `open_ports` exposes no port of K3S itself.",
+    explain: r"The firewall opens `open_ports` to everybody. K3S listens on 6443, 2379, 2380 and 10250 (TCP) and on 8472 (UDP). Whoever
+reaches the last one can send packets into the pod network without any authentication.
+
+Remove the port. The firewall already opens these ports to the other hosts, and the API to `.operators(…)`.",
+    source: "https://docs.k3s.io/installation/requirements: inbound rules for K3s nodes",
+    check: Check::Planned(exposed),
+};
+
+fn exposed(plan: &Plan, report: &mut Report) {
+    for host in plan.inventory.hosts() {
+        for set in &host.open_ports {
+            let open = set.value;
+            let is_taken = match open.udp {
+                true => open.port == TUNNEL,
+                false => [API_PORT, KUBELET].contains(&open.port) || STORE.contains(&open.port),
+            };
+            if is_taken {
+                report.push(
+                    EXPOSED
+                        .error(format!("open port {open} of {} belongs to K3S", host.name))
+                        .primary(set.origin.clone(), "would be open to everybody")
+                        .help(
+                            "remove it from `open_ports`, and give the other program another port",
+                        ),
+                );
+            }
+        }
+    }
+}
 
 /// The text of `nftables.conf` of a host.
 pub(super) fn render(plan: &Plan, nodes: &Nodes<'_>, host: &Host) -> String {

@@ -112,6 +112,7 @@ fn asked<'a>(filler: &Filler<'a>) -> BTreeSet<&'a Name> {
                 | Symbol::OwnAddress
                 | Symbol::OwnIp
                 | Symbol::OwnBind
+                | Symbol::IfPublic(..)
                 | Symbol::OwnPort(_)
                 | Symbol::BesidePort(..)
                 | Symbol::Outside(..)

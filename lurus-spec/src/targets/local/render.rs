@@ -142,6 +142,7 @@ impl<'a> Engine<'a> {
                 .expect("a workload that names its own IP asks for a stable address")
                 .to_string(),
             Symbol::OwnBind => "0.0.0.0".to_owned(),
+            Symbol::IfPublic(..) => String::new(),
             Symbol::OwnPort(name) => port(member, name),
             Symbol::FirstElse(first, others) => {
                 if member.index == 1 { first } else { others }.clone()

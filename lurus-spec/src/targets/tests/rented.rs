@@ -2,11 +2,10 @@
 
 use crate::compile::compile;
 use crate::component::Cluster;
-use crate::fixture::{NODES, Web, book, cluster, codes, file, in_pods, with_host};
+use crate::fixture::{NODES, Web, book, cluster, codes, file, in_pods, plan, with_host};
 use crate::literal::Cidr;
 use crate::model::{Host, Inventory, Network};
 use crate::plan::checked;
-use crate::product::redis::Redis;
 use crate::record::Record;
 
 fn web() -> Cluster {
@@ -110,6 +109,21 @@ fn the_new_settings_are_recorded_and_cost_nothing() {
 }
 
 #[test]
+fn a_public_address_is_listed_as_without_effect_on_other_targets() {
+    let public = with_host(in_pods(web()), 0, |host| {
+        host.public(checked("203.0.113.7"))
+    });
+    let listed = ["hosts", "local", "k3s"].map(|on| {
+        let mut said = plan(&public, on)
+            .unsupported
+            .into_iter()
+            .flat_map(|unmet| unmet.said);
+        said.any(|said| said.option == Some("public"))
+    });
+    assert_eq!(listed, [false, true, true]);
+}
+
+#[test]
 fn only_a_member_of_the_same_host_and_protocol_clashes_with_an_open_port() {
     let found = |index, port: &str| {
         let mut cluster = cluster();
@@ -124,7 +138,7 @@ fn only_a_member_of_the_same_host_and_protocol_clashes_with_an_open_port() {
     assert!(found(1, "8080/tcp").is_empty());
 }
 
-/// A store on one host, with this address on this network.
+/// A service on one host, with this address on this network.
 fn on_network(network: Network, ip: &str) -> Cluster {
     let mut cluster = cluster();
     let mut host = cluster.inventory.hosts()[0].clone();
@@ -132,7 +146,7 @@ fn on_network(network: Network, ip: &str) -> Cluster {
     let hosts = vec![host.at(checked("data"), checked(ip))];
     cluster.inventory = Inventory::new(vec![network], hosts, cluster.inventory.images().into());
     cluster.trusted.clear();
-    cluster.add(Redis::new("cache").on([NODES[0]]));
+    cluster.add(Web::new("web").on([NODES[0]]));
     cluster
 }
 

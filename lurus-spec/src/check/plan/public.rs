@@ -1,0 +1,76 @@
+//! Checks what listens on the public addresses of hosts.
+
+use std::collections::BTreeMap;
+
+use crate::check::shared;
+use crate::component::{Check, Rule, at_each};
+use crate::literal::HostName;
+use crate::plan::Plan;
+use crate::report::Report;
+
+pub(super) const SERVED: Rule = Rule {
+    code: "L0116",
+    ensures: "Ensure an edge listens on each public address, and only one on each of its ports.",
+    explain: r#"`public = "203.0.113.7"` makes the edge on that host listen on this address too, with the ports that are open to anyone.
+On a host without an edge the setting does nothing, and a DNS record that points there gets no answer. Two edges of one
+host may use the same port on different networks, but not on the public address: the second would not start.
+
+Place the edge on the host, or remove `public`. To tell ssh about the address, write `ssh_address`. Give two edges
+different ports or different hosts."#,
+    source: "POSIX, bind(): EADDRINUSE",
+    check: Check::Planned(served),
+};
+
+fn served(plan: &Plan, report: &mut Report) {
+    let hosts = plan.inventory.hosts().iter();
+    let mut hosts = hosts
+        .filter_map(|host| Some((&host.name, host.public.as_ref()?)))
+        .peekable();
+    if !plan.shares_addresses || hosts.peek().is_none() {
+        return;
+    }
+    let mut listeners: BTreeMap<&HostName, Vec<_>> = BTreeMap::new();
+    for workload in &plan.workloads {
+        let public = plan.public_ports(workload);
+        for member in &workload.members {
+            for port in member
+                .ports
+                .iter()
+                .filter(|port| public.contains(&port.name))
+            {
+                let label = (
+                    &port.origin,
+                    format!("`{}` of `{}`", port.name, workload.name),
+                );
+                listeners
+                    .entry(&member.host)
+                    .or_default()
+                    .push((port.port, label));
+            }
+        }
+    }
+    for (host, public) in hosts {
+        let Some(listeners) = listeners.remove(host) else {
+            report.push(
+                SERVED
+                    .warning(format!("nothing listens on the public address of {host}"))
+                    .primary(public.origin.clone(), "this host has no edge")
+                    .help(
+                        "place the edge on this host, or remove `public`; ssh uses `ssh_address`",
+                    ),
+            );
+            continue;
+        };
+        for (port, labels) in shared(listeners) {
+            let title = format!(
+                "port {port} is used {} times on the public address of {host}",
+                labels.len()
+            );
+            report.push(
+                at_each(SERVED.error(title), labels)
+                    .secondary(public.origin.clone(), "every edge of the host listens here")
+                    .help("set another port on one of them, or place it on other hosts"),
+            );
+        }
+    }
+}
