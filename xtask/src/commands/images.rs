@@ -16,7 +16,7 @@ use crate::description::{self, Warnings};
 use crate::engine::{must_answer, query};
 use crate::outcome::{Failure, Verdict};
 use crate::remote::each;
-use crate::terminal::{ERROR, GOOD, HEADING, count, eprint, print};
+use crate::terminal::{ERROR, GOOD, HEADING, WARNING, count, eprint, print};
 use crate::workspace::Workspace;
 
 /// List the images of a cluster with their platforms and sizes, or keep them for hosts that reach no registry
@@ -99,8 +99,8 @@ enum Found {
 
 /// Looks for an image on the engine, and then in its registry.
 fn look(image: &str, is_built: bool, platform: &str) -> Found {
-    if let Some((size, _)) = here(image, platform) {
-        return Found::Here(size);
+    if let Some(found) = here(image, platform) {
+        return Found::Here(found.size);
     }
     if is_built {
         return Found::Recipe;
@@ -118,15 +118,43 @@ fn look(image: &str, is_built: bool, platform: &str) -> Found {
     }
 }
 
-/// The size and the identifier of an image on the engine, if it has one for this platform.
-fn here(image: &str, platform: &str) -> Option<(u64, String)> {
+/// An image on the engine.
+#[derive(Debug, PartialEq, Eq)]
+struct Here {
+    size: u64,
+    id: String,
+    /// Whether the engine takes `--platform` to inspect and save it.
+    takes_platform: bool,
+}
+
+/// The image that the engine has for this platform.
+fn here(image: &str, platform: &str) -> Option<Here> {
+    inspect(image, platform, &|arguments| query(arguments).ok())
+}
+
+/// An engine that keeps several platforms of an image shows its own, unless it is asked for another. Before Docker 28.1, it refuses
+/// that option.
+fn inspect(
+    image: &str,
+    platform: &str,
+    docker: &dyn Fn(&[&str]) -> Option<String>,
+) -> Option<Here> {
     let format = "{{.Os}}/{{.Architecture}} {{.Size}} {{.Id}}";
-    let answer = query(&["image", "inspect", "--format", format, image]).ok()?;
+    let ask = |option: &[&str]| {
+        docker(&[&["image", "inspect", "--format", format], option, &[image]].concat())
+    };
+    let named = ask(&["--platform", platform]);
+    let takes_platform = named.is_some();
+    let answer = named.or_else(|| ask(&[]))?;
     let mut words = answer.split_whitespace();
     if !is_for(words.next()?, platform) {
         return None;
     }
-    Some((words.next()?.parse().ok()?, words.next()?.to_owned()))
+    Some(Here {
+        size: words.next()?.parse().ok()?,
+        id: words.next()?.to_owned(),
+        takes_platform,
+    })
 }
 
 /// Whether a system and a processor are those of a platform, which may also name a variant of the processor.
@@ -229,20 +257,26 @@ fn save(
         )));
     }
     let kept = Kept::read(folder)?;
+    let architecture = platform.split('/').nth(1).unwrap_or(platform);
     for image in images.keys() {
-        let Some((_, id)) = here(image, platform) else {
-            return Err(Failure::Machine(format!("the engine has lost {image}")));
+        let Some(found) = here(image, platform) else {
+            return Err(Failure::Machine(format!(
+                "the engine does not show {image} for {platform}: if it also has the image for this machine, run `docker image rm {image}` and repeat the command, or update to Docker 28.1"
+            )));
         };
-        let id = short(&id);
+        let file = folder.join(file_name(image, short(&found.id), architecture));
         let before = kept.0.get(image);
-        if before.is_some_and(|(kept, _)| kept == id) {
+        if before.is_some_and(|(_, before)| *before == file) {
             continue;
         }
         eprint(&format!("saving {image}\n"));
-        let file = folder.join(file_name(image, id));
         let part = folder.join("part");
         let mut save = Command::new("docker");
-        save.args(["save", "--output", part.as_str(), image]);
+        save.args(["save", "--output", part.as_str()]);
+        if found.takes_platform {
+            save.args(["--platform", platform]);
+        }
+        save.arg(image);
         if !save.stdin(Stdio::null()).status()?.success() {
             return Err(Failure::Machine(format!(
                 "{image} cannot be saved; the reason is printed above"
@@ -253,7 +287,13 @@ fn save(
             fs::remove_file(before)?;
         }
     }
+    let is_mixed = !images.is_empty() && Kept::read(folder)?.architecture().is_none();
     let folder = workspace.shown(folder);
+    if is_mixed {
+        eprint(&format!(
+            "{WARNING}warning:{WARNING:#} {folder} also has images for another processor than {architecture}, so `rollout` cannot compare it with the hosts: use one folder for each platform\n"
+        ));
+    }
     print(&format!(
         "{GOOD}saved:{GOOD:#} {} in {folder}; `cargo xtask rollout {cluster} --images {folder}` brings them to the hosts\n",
         count(images.len(), "image")
@@ -278,7 +318,10 @@ pub(crate) fn build(recipes: &BTreeMap<&str, &str>, platform: Option<&str>) -> R
         let folder = root.join(&name);
         fs::create_dir(&folder)?;
         fs::write(folder.join("Dockerfile"), recipe)?;
-        let service = json!({"image": image, "build": {"context": folder.as_str()}});
+        let mut service = json!({"image": image, "build": {"context": folder.as_str()}});
+        if let Some(platform) = platform {
+            service["platform"] = platform.into();
+        }
         services.insert(name, service);
     }
     // JSON is valid YAML.
@@ -306,11 +349,20 @@ impl Kept {
         let mut kept = BTreeMap::new();
         for entry in folder.read_dir_utf8()? {
             let path = entry?.into_path();
-            if let Some((image, id)) = path.file_name().and_then(named) {
-                kept.insert(image, (id, path));
+            if let Some((image, id, _)) = path.file_name().and_then(named) {
+                kept.insert(image, (id.to_owned(), path.clone()));
             }
         }
         Ok(Self(kept))
+    }
+
+    /// The processor that the images are for, as Docker names it: `amd64`. `None` if they are for several, or if no file says it, as
+    /// in the folders of release 0.2.
+    pub(crate) fn architecture(&self) -> Option<&str> {
+        let files = self.0.values().filter_map(|(_, path)| path.file_name());
+        let mut all = files.filter_map(|file| named(file)?.2);
+        let first = all.next()?;
+        all.all(|other| other == first).then_some(first)
     }
 }
 
@@ -321,15 +373,17 @@ fn short(id: &str) -> &str {
 }
 
 /// The name of the file with an image. No name of an image has `+` or `=`.
-fn file_name(image: &str, id: &str) -> String {
+fn file_name(image: &str, id: &str, architecture: &str) -> String {
     let image = image.replace('/', "+").replace(':', "=");
-    format!("{image}@{id}.tar")
+    format!("{image}@{id}.{architecture}.tar")
 }
 
-/// The image and the identifier in the name of a file.
-fn named(file: &str) -> Option<(String, String)> {
-    let (image, id) = file.strip_suffix(".tar")?.rsplit_once('@')?;
-    Some((image.replace('+', "/").replace('=', ":"), id.to_owned()))
+/// The image, the identifier and the architecture in the name of a file.
+fn named(file: &str) -> Option<(String, &str, Option<&str>)> {
+    let (image, rest) = file.strip_suffix(".tar")?.rsplit_once('@')?;
+    let mut parts = rest.split('.');
+    let image = image.replace('+', "/").replace('=', ":");
+    Some((image, parts.next()?, parts.next()))
 }
 
 #[cfg(test)]
@@ -340,11 +394,44 @@ mod tests {
     fn a_file_says_which_image_it_has() {
         let image = "registry:5000/a/b-c:1.2_3";
         let id = short("sha256:0123456789abcdef");
-        let file = file_name(image, id);
-        assert_eq!(file, "registry=5000+a+b-c=1.2_3@0123456789ab.tar");
-        let back = (image.to_owned(), "0123456789ab".to_owned());
+        let file = file_name(image, id, "amd64");
+        assert_eq!(file, "registry=5000+a+b-c=1.2_3@0123456789ab.amd64.tar");
+        let back = (image.to_owned(), "0123456789ab", Some("amd64"));
         assert_eq!(named(&file), Some(back));
         assert_eq!(named("part"), None);
+    }
+
+    #[test]
+    fn a_folder_says_which_processor_its_images_are_for() {
+        let directory = tempfile::tempdir().unwrap();
+        let folder = Utf8Path::from_path(directory.path()).unwrap();
+        let with = |file: &str| {
+            fs::write(folder.join(file), "").unwrap();
+            Kept::read(folder).unwrap()
+        };
+        let old = with("a=1.2@0123456789ab.tar");
+        assert_eq!(old.0["a:1.2"].0, "0123456789ab");
+        assert_eq!(old.architecture(), None);
+        let one = with(&file_name("b:1", "1f", "amd64"));
+        assert_eq!(one.architecture(), Some("amd64"));
+        assert_eq!(with(&file_name("c:1", "2f", "arm64")).architecture(), None);
+    }
+
+    #[test]
+    fn an_arm_laptop_finds_the_image_for_its_hosts() {
+        let is_named = |words: &[&str]| words.ends_with(&["--platform", "linux/amd64", "a:1"]);
+        let both = |words: &[&str]| match is_named(words) {
+            true => Some("linux/amd64 2 theirs".to_owned()),
+            false => Some("linux/arm64 1 own".to_owned()),
+        };
+        let found = inspect("a:1", "linux/amd64", &both).unwrap();
+        assert_eq!((found.id.as_str(), found.takes_platform), ("theirs", true));
+        let older = |words: &[&str]| {
+            (!words.contains(&"--platform")).then(|| "linux/amd64 2 theirs".to_owned())
+        };
+        let found = inspect("a:1", "linux/amd64", &older).unwrap();
+        assert_eq!((found.id.as_str(), found.takes_platform), ("theirs", false));
+        assert_eq!(inspect("a:1", "linux/arm64", &older), None);
     }
 
     #[test]
