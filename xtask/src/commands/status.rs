@@ -4,8 +4,11 @@
 //! [`kubernetes`] asks through `kubectl` instead. Then the products that run are asked what they know of their description.
 
 mod ask;
+mod folder;
 mod kubernetes;
 mod place;
+#[cfg(test)]
+pub(super) mod servers;
 #[cfg(test)]
 mod tests;
 
@@ -22,8 +25,9 @@ use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::local::Local;
 
 use crate::commands::secrets;
+use crate::commands::status::folder::Folder;
 use crate::commands::status::kubernetes::Cluster;
-use crate::commands::status::place::{Place, digests_of};
+use crate::commands::status::place::Place;
 use crate::description::{self, Warnings};
 use crate::engine::LocalProject;
 use crate::outcome::{Failure, Verdict};
@@ -33,6 +37,7 @@ use crate::terminal::{ERROR, GOOD, WARNING, count, print};
 use crate::workspace::Workspace;
 
 pub(super) use self::ask::ask;
+pub(super) use self::folder::{line_digests, sums};
 pub(super) use self::kubernetes::survey::{Survey, survey};
 
 /// Compare a running cluster with its committed files
@@ -43,10 +48,10 @@ Examples:
   cargo xtask status minimal --on hosts    on its hosts, by ssh
   cargo xtask status minimal --on k3s      on Kubernetes, by kubectl
 
-First comes a change of secrets that was interrupted, then members that do not run or are not
-healthy, then everything that differs: containers, images, files, packet filters, objects of
-Kubernetes, and what products report themselves, such as a missing role. Below each is the command
-that puts it right, if there is one. Nothing is changed.
+First comes a rollout or a change of secrets that is unfinished, then members that do not run or
+are not healthy, then drift: containers, images, files, secrets, firewall rules, Kubernetes
+objects, and what products report themselves, such as a missing role. Below each is the command
+that fixes it, if there is one. Nothing is changed.
 
 The exit code is 0 if all is as described, 1 if something differs, and 2 if nothing is known to
 differ, but not everything could be compared.")]
@@ -81,7 +86,7 @@ struct Finding {
 /// The kinds of findings, in the order in which they are printed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
-    /// A change of secrets has begun and not ended. What follows may come from it.
+    /// A rollout or a change of secrets has begun and not ended. What follows may come from it.
     Unfinished,
     /// A member does not run, or does not work.
     NotReady,
@@ -234,7 +239,7 @@ fn places<'c>(
         place.host = Some(*host);
         let filter = folder.join("system/etc/nftables.conf");
         place.input = filter.exists().then_some(filter);
-        place.files = digests_of(&folder)?;
+        place.folder = Folder::read(&folder)?;
     }
     Ok(places.into_values().collect())
 }
@@ -355,6 +360,11 @@ fn text(findings: &[Finding]) -> String {
         }
     }
     out
+}
+
+/// The command that fixes drift in the files, the system files and the firewall of hosts.
+fn rollout(plan: &Plan) -> Vec<String> {
+    vec![format!("cargo xtask rollout {}", plan.folder)]
 }
 
 /// The first ones, and the number of the others.

@@ -1,41 +1,83 @@
 //! What tells how a host differs from the folder that is generated for it.
 //!
-//! In: a plan and the names of the folder's system files. Out: one line that asks for everything.
+//! In: a plan and the names of the folder's system files. Out: lines that ask a host as root, and change nothing there.
 
 use crate::plan::Plan;
-use crate::targets::compose::{all_at_once, of_project};
+use crate::targets::compose::{Made, all_at_once};
 use crate::targets::hosts::{Hosts, task};
 use crate::targets::shell;
 
+/// Functions that print something about `$folder`. No generated file is large, and a database dump that somebody left there would take
+/// minutes to read.
+const READERS: &str = r#"files() { cd "$folder" && find . -type f -size -16384k -exec sha256sum {} +; }
+secrets() {
+    grep -sE '^[A-Z0-9_]+=.' "$folder/.env" | while IFS= read -r line; do
+        printf '%s  %s\n' "$(printf %s "$line" | sha256sum | cut -c 1-64)" "${line%%=*}"
+    done
+}
+"#;
+
+/// A function that prints the files with secrets in `$folder`.
+const CONTENTS: &str = r#"contents() {
+    for file in "$folder"/.env "$folder"/provided/*/tls.* "$folder"/provided/tls.d/*/*; do
+        [ -f "$file" ] || continue
+        bytes=$(od -An -v -tx1 "$file") || return
+        printf '%s %s\n' "$(printf %s "$bytes" | tr -d ' \n')" "${file#"$folder"/}"
+    done
+}
+"#;
+
 impl Hosts {
     /// The line that asks a host what runs there and which files it has. [`answers`](crate::targets::compose::answers) reads the
-    /// output. The line reads the generated packet filter from its standard input. `system` has the paths of system files on the
+    /// output. The line reads the generated firewall rules from its standard input. `system` has the paths of system files on the
     /// host.
+    ///
+    /// | answer | has |
+    /// |---|---|
+    /// | `described`, `loaded` | the firewall rules of the input and of the host |
+    /// | `folder` | what [`find_folder`](Self::find_folder) found |
+    /// | `files`, `system` | what `sha256sum` prints; paths in the folder begin with `./` |
+    /// | `secrets` | in the same format, the digest of each line of `.env` with the name of its variable |
+    /// | `brought`, `left-alone`, `lock` | these files of the [state folder](Self::state_folder); an error if there is none |
+    /// | `pending`, `before` | no error while a set-up or a rollout is unfinished |
+    /// | `tasks`, `containers`, `services` | what systemd, Docker and Compose say |
     pub fn state(plan: &Plan, host: &str, system: &[&str]) -> String {
-        let cluster = plan.cluster.as_str();
         let [described, loaded] = packet_filters(plan);
-        let files = [
-            "find",
-            cluster,
-            "-type",
-            "f",
-            "-exec",
-            "sha256sum",
-            "{}",
-            "+",
-        ];
+        let state = Hosts::state_folder(plan);
+        let services = r#"docker compose -f "$folder/docker-compose.yml" config --hash '*'"#;
         let mut commands = vec![
             // The first, because it reads the input.
-            ("described", format!("sudo {described}")),
-            ("loaded", format!("sudo {loaded}")),
-            ("files", shell::line(files)),
+            ("described", described),
+            ("loaded", loaded),
+            ("folder", r#"printf %s "$folder""#.to_owned()),
+            ("files", "files".to_owned()),
+            ("secrets", "secrets".to_owned()),
             ("system", shell::line(["sha256sum"].iter().chain(system))),
+            ("brought", format!("cat {state}/brought")),
+            ("left-alone", format!("cat {}", Hosts::left_alone(plan))),
+            ("lock", format!("cat {state}/lock/by")),
+            ("pending", format!("test -e {state}/pending")),
+            ("before", format!("test -e {state}/before")),
         ];
         commands.extend(task::question(plan, host).map(|question| ("tasks", question)));
-        commands.extend(of_project(plan, &format!("{cluster}/docker-compose.yml")));
-        let line = all_at_once(&commands);
-        shell::remote(host, &line, shell::Terminal::None)
+        commands.push(("containers", Made::list(plan.identity())));
+        commands.push(("services", services.to_owned()));
+        as_root(plan, host, READERS, &commands)
     }
+
+    /// The line that prints a host's `.env`, certificates and keys. Its answer `contents` has a line for each file: the bytes in
+    /// hexadecimal, a space, and the path in the folder.
+    pub fn secret_files(plan: &Plan, host: &str) -> String {
+        as_root(plan, host, CONTENTS, &[("contents", "contents".to_owned())])
+    }
+}
+
+/// The line that runs these commands on a host as root, with `$folder` and these shell functions.
+fn as_root(plan: &Plan, host: &str, functions: &str, commands: &[(&str, String)]) -> String {
+    let (folder, commands) = (Hosts::find_folder(plan), all_at_once(commands));
+    let script = format!("{folder}{functions}{commands}");
+    let line = shell::line(["sudo", "-n", "sh", "-c", &script]);
+    shell::remote(host, &line, shell::Terminal::None)
 }
 
 /// What prints the packet filter that its input describes, and the one that the host has loaded. Both need root.

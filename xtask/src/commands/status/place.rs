@@ -7,17 +7,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use camino::{Utf8Path, Utf8PathBuf};
-use fs_err as fs;
-use lurus_spec::file_tree::{File, digest};
-use lurus_spec::plan::{Act, Cost, Plan};
+use camino::Utf8PathBuf;
+use lurus_spec::file_tree::File;
+use lurus_spec::plan::{Act, Plan};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::compose::{ComposeFile, Container, Made, answers, digests, shortfalls};
 use lurus_spec::targets::hosts::{Hosts, Trouble};
-use walkdir::WalkDir;
 
-use super::{Finding, Kind, On, few};
-use crate::outcome::Failure;
+use super::folder::{Answers, Folder, sums};
+use super::{Finding, Kind, On, few, rollout};
 use crate::remote::last_line;
 
 /// An engine, and what is committed for it.
@@ -29,8 +27,8 @@ pub(super) struct Place<'c> {
     pub(super) project: ComposeFile,
     /// The system files of the host, by their paths there.
     pub(super) system: BTreeMap<String, &'c File>,
-    /// The digest of each file in the folder that is copied to the host, by the path in it.
-    pub(super) files: BTreeMap<String, String>,
+    /// The folder that is copied to the host.
+    pub(super) folder: Folder,
     /// The line that asks for everything.
     pub(super) line: String,
     /// The file that the line reads.
@@ -40,17 +38,15 @@ pub(super) struct Place<'c> {
 /// States of a service that a new start would not mend.
 const AT_WORK: [&str; 4] = ["starting", "unhealthy", "restarting", "running"];
 
-/// The digest of each file in a folder, by its path there.
-pub(super) fn digests_of(folder: &Utf8Path) -> Result<BTreeMap<String, String>, Failure> {
-    let mut digests = BTreeMap::new();
-    for entry in WalkDir::new(folder) {
-        let entry = entry?;
-        if entry.file_type().is_file() {
-            let path = entry.path().strip_prefix(folder)?;
-            digests.insert(path.display().to_string(), digest(&fs::read(entry.path())?));
-        }
-    }
-    Ok(digests)
+/// Which hints start members.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Files {
+    /// The engine has the committed files, so Compose can start them.
+    Current,
+    /// Compose can start those that the older files have.
+    Older,
+    /// The files are not where the usual commands expect them.
+    Elsewhere,
 }
 
 impl Place<'_> {
@@ -58,24 +54,33 @@ impl Place<'_> {
     pub(super) fn judge(&self, plan: &Plan, answer: &str) -> (Vec<Finding>, BTreeSet<String>) {
         let answers = answers(answer);
         let answer = |name: &str| answers.get(name).copied().unwrap_or(Err(""));
+        let unfinished = self.host.and_then(|host| unfinished(plan, host, &answers));
+        let mut findings = Vec::from_iter(unfinished);
         let made = match answer("containers") {
             Ok(containers) => Made::read(containers),
-            Err(why) => return (vec![self.silent(why)], BTreeSet::new()),
+            Err(why) => {
+                findings.push(self.silent(why));
+                return (findings, BTreeSet::new());
+            }
         };
-        let mut findings = Vec::new();
+        let mut files = Files::Current;
         if let Some(host) = self.host {
-            findings.extend(self.files(plan, host, answer("files")));
-        }
-        let bring = findings.first().map(|files: &Finding| files.types.clone());
-        if let Some(host) = self.host {
-            findings.extend(self.system(plan, host, answer("system")));
-            let is_filtered = self.input.is_some();
-            let filter = is_filtered.then(|| filter(host, answer("loaded"), answer("described")));
-            findings.extend(filter.flatten());
+            findings.extend(self.folder.secrets(plan, host, &answers));
+            let drift = self.folder.drift(plan, host, &answers);
+            if answer("folder").is_ok_and(|at| at.trim() != Hosts::folder(&plan.cluster)) {
+                files = Files::Elsewhere;
+            } else if drift.is_some() {
+                files = Files::Older;
+            }
+            findings.extend(drift);
+            let left_alone = answer("left-alone").unwrap_or_default();
+            findings.extend(self.system(plan, host, answer("system"), left_alone));
+            if self.input.is_some() {
+                findings.extend(filter(plan, host, answer("loaded"), answer("described")));
+            }
             findings.extend(tasks(plan, host, answer("tasks")));
         }
-        let bring = bring.unwrap_or_default();
-        findings.extend(self.members(plan, &made, answer("services"), &bring));
+        findings.extend(self.members(plan, &made, answer("services"), files));
         let running = made.iter().map(|made| &made.container);
         let running = running.filter(|container| container.state == "running");
         let running = running.map(|container| container.service.clone());
@@ -94,18 +99,18 @@ impl Place<'_> {
             types: self
                 .host
                 .iter()
-                .map(|host| format!("ssh {host} docker ps"))
+                .map(|host| format!("ssh {host} sudo -n docker ps"))
                 .collect(),
         }
     }
 
-    /// The members that do not run as described. `bring` is what copies the files to the host, if they differ there.
+    /// The members that do not run as described.
     fn members(
         &self,
         plan: &Plan,
         made: &[Made],
         services: Result<&str, &str>,
-        bring: &[String],
+        files: Files,
     ) -> Vec<Finding> {
         let on = self.host.map(|host| format!(" on {host}"));
         let on = on.unwrap_or_default();
@@ -121,7 +126,10 @@ impl Place<'_> {
         let digests = services.map(digests).unwrap_or_default();
         // A member that is new is not in the older files of a host.
         let has_files = stopped.iter().all(|name| digests.contains_key(name));
-        let start = self.up(plan, &stopped, if has_files { &[] } else { bring });
+        let start = match files {
+            Files::Older if has_files => self.up(plan, &stopped, Files::Current),
+            _ => self.up(plan, &stopped, files),
+        };
         let finding = |kind, says, types| Finding { kind, says, types };
         if containers.is_empty() && !stopped.is_empty() {
             let here = match self.host {
@@ -146,7 +154,8 @@ impl Place<'_> {
         if let Err(why) = services {
             let why = last_line(why).unwrap_or_default();
             let says = format!("compose cannot read the files{on}: {why}");
-            findings.push(finding(Kind::Differs, says, bring.to_vec()));
+            let types = self.host.map(|_| rollout(plan)).unwrap_or_default();
+            findings.push(finding(Kind::Differs, says, types));
         }
         let (mut older, mut others) = (Vec::new(), Vec::new());
         for made in made {
@@ -162,7 +171,7 @@ impl Place<'_> {
             }
         }
         let names: Vec<&str> = older.iter().map(|(name, _)| *name).collect();
-        let up = self.up(plan, &names, bring);
+        let up = self.up(plan, &names, files);
         let older = older.into_iter().map(|(_, says)| says);
         let differs = older.chain(others);
         findings.extend(differs.map(|says| finding(Kind::Differs, says, up.clone())));
@@ -170,7 +179,7 @@ impl Place<'_> {
     }
 
     /// What makes these members from the files, and removes those that are not described; without members, only the latter.
-    fn up(&self, plan: &Plan, members: &[&str], bring: &[String]) -> Vec<String> {
+    fn up(&self, plan: &Plan, members: &[&str], files: Files) -> Vec<String> {
         let Some(host) = self.host else {
             // `up` removes nothing where there is nothing to start.
             let does = match self.project.services.is_empty() {
@@ -179,12 +188,14 @@ impl Place<'_> {
             };
             return vec![format!("cargo xtask {does} {}", plan.folder)];
         };
+        if files != Files::Current {
+            return rollout(plan);
+        }
         let up = match members {
             [] => Hosts::rest(&plan.cluster, host),
             _ => Hosts::exchange(&plan.cluster, host, &members.join(" ")),
         };
-        let ready = Hosts::ready(&plan.cluster, host);
-        bring.iter().cloned().chain([up, ready]).collect()
+        vec![up, Hosts::ready(&plan.cluster, host)]
     }
 
     /// What shows the end of a member's log.
@@ -199,75 +210,47 @@ impl Place<'_> {
         line.into_iter().collect()
     }
 
-    /// The files in the folder on the host that differ from the committed ones.
-    fn files(&self, plan: &Plan, host: &str, answer: Result<&str, &str>) -> Option<Finding> {
-        let (Ok(text) | Err(text)) = answer;
-        let folder = format!("{}/", plan.cluster);
-        let there = sums(text).into_iter();
-        let there = there.filter_map(|(path, sum)| Some((path.strip_prefix(&*folder)?, sum)));
-        let there: BTreeMap<&str, &str> = there.collect();
-        // Secrets and certificates that only the host has are on another machine than this one.
-        let is_left = |path: &str| {
-            let is_private = path == ".env" || path.starts_with("provided/");
-            is_private && !self.files.contains_key(path)
-        };
-        let is_elsewhere = there.keys().any(|path| is_left(path));
-        let here = self.files.keys().map(String::as_str);
-        let all: BTreeSet<&str> = there.keys().copied().chain(here).collect();
-        let differ = all.into_iter().filter(|path| {
-            let here = self.files.get(*path).map(String::as_str);
-            here != there.get(path).copied() && !is_left(path)
-        });
-        let differ: Vec<&str> = differ.collect();
-        if differ.is_empty() {
-            return None;
-        }
-        let mut says = format!(
-            "files on {host} differ from the committed ones: {}",
-            few(&differ)
-        );
-        if is_elsewhere {
-            says += "; copy the folder from the machine that has the secrets and certificates, because a copy from here would delete them on the host";
-        }
-        Some(Finding {
-            kind: Kind::Differs,
-            says,
-            types: match is_elsewhere {
-                true => Vec::new(),
-                false => vec![Hosts::bring(plan, host)],
-            },
-        })
-    }
-
-    /// The files of the host's system that differ from the committed ones.
-    fn system(&self, plan: &Plan, host: &str, answer: Result<&str, &str>) -> Vec<Finding> {
+    /// The system files that differ from the committed ones, but for those in whose place the host keeps its own.
+    fn system(
+        &self,
+        plan: &Plan,
+        host: &str,
+        answer: Result<&str, &str>,
+        left_alone: &str,
+    ) -> Vec<Finding> {
         let (Ok(text) | Err(text)) = answer;
         let there = sums(text);
-        let mut findings = Vec::new();
-        for (path, file) in &self.system {
-            if there.get(path.as_str()) == Some(&file.digest().as_str()) {
-                continue;
-            }
-            let then = match &file.impact.cost {
-                Cost::Reload(how) => format!("; copy it to the host and run `{how}`"),
-                Cost::Steps(steps) => format!("; {}", steps.says),
-                Cost::Procedure(steps) => format!("; {steps}"),
-                Cost::Nothing | Cost::Restart | Cost::Recreate | Cost::DataDanger(_) => {
-                    String::new()
-                }
-            };
-            let mode = if file.executable { "0755" } else { "0644" };
-            let from = format!("{}/system{path}", plan.cluster);
-            findings.push(Finding {
-                kind: Kind::Differs,
-                says: format!("{path} on {host} differs from the committed one{then}"),
-                types: vec![format!(
-                    "ssh {host} sudo install -D -m {mode} {from} {path}"
-                )],
-            });
-        }
-        findings
+        let differ = self.system.iter().filter(|(path, file)| {
+            there.get(path.as_str()) != Some(&file.digest().as_str())
+                && !left_alone.lines().any(|own| own == *path)
+        });
+        let findings = differ.map(|(path, _)| Finding {
+            kind: Kind::Differs,
+            says: format!("{path} on {host} differs from the committed one"),
+            types: rollout(plan),
+        });
+        findings.collect()
     }
+}
+
+/// A rollout that runs on a host, or that stopped before its end.
+fn unfinished(plan: &Plan, host: &str, answers: &Answers<'_>) -> Option<Finding> {
+    let answer = |name: &str| answers.get(name)?.ok();
+    let (says, types) = if let Some(by) = answer("lock") {
+        let (by, cluster) = (by.trim(), &plan.folder);
+        let says = format!(
+            "a rollout holds the lock on {host} ({by}): wait for it; if it was interrupted, run `cargo xtask rollout {cluster}` again"
+        );
+        (says, Vec::new())
+    } else if answer("pending").is_some() {
+        (format!("the set-up of {host} is unfinished"), rollout(plan))
+    } else if answer("before").is_some() {
+        (format!("a rollout on {host} is unfinished"), rollout(plan))
+    } else {
+        return None;
+    };
+    let kind = Kind::Unfinished;
+    Some(Finding { kind, says, types })
 }
 
 /// The scheduled tasks of a host that failed or are paused.
@@ -287,14 +270,14 @@ fn tasks(plan: &Plan, host: &str, answer: Result<&str, &str>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Compares the packet filter that a host has loaded with the committed one, both as the kernel prints them.
+/// Compares the firewall rules that a host has loaded with the committed ones, both as the kernel prints them.
 fn filter(
+    plan: &Plan,
     host: &str,
     loaded: Result<&str, &str>,
     described: Result<&str, &str>,
 ) -> Option<Finding> {
-    let load = format!("ssh {host} sudo nft -f /etc/nftables.conf");
-    let (kind, says, line) = match (loaded, described) {
+    let (kind, says, types) = match (loaded, described) {
         (Ok(loaded), Ok(described)) => {
             let rules = |text| str::lines(text).map(str::trim).collect::<BTreeSet<&str>>();
             let (loaded, described) = (rules(loaded), rules(described));
@@ -306,30 +289,19 @@ fn filter(
             if all.is_empty() {
                 return None;
             }
-            let says = format!("the packet filter that {host} has loaded: {}", few(&all));
-            (Kind::Differs, says, load)
+            let says = format!("the firewall of {host}: {}", few(&all));
+            (Kind::Differs, says, rollout(plan))
         }
         (Err(why), _) if why.contains("No such file") => {
-            let says = format!("{host} has not loaded its packet filter");
-            (Kind::Differs, says, load)
+            let says = format!("{host} has not loaded its firewall rules");
+            (Kind::Differs, says, rollout(plan))
         }
         (Err(why), _) | (Ok(_), Err(why)) => {
             let why = why.lines().next().unwrap_or_default();
-            let says = format!("cannot compare the packet filter of {host}: {why}");
+            let says = format!("cannot compare the firewall of {host}: {why}");
             let list = format!("ssh {host} sudo nft list ruleset");
-            (Kind::Unknown, says, list)
+            (Kind::Unknown, says, vec![list])
         }
     };
-    Some(Finding {
-        kind,
-        says,
-        types: vec![line],
-    })
-}
-
-/// The digests that `sha256sum` printed, by path. Other lines, such as errors, are skipped.
-fn sums(text: &str) -> BTreeMap<&str, &str> {
-    let lines = text.lines().filter_map(|line| line.split_once("  "));
-    let sums = lines.filter(|(sum, _)| sum.len() == 64);
-    sums.map(|(sum, path)| (path, sum)).collect()
+    Some(Finding { kind, says, types })
 }

@@ -3,6 +3,7 @@ use lurus_spec::prelude::Service;
 use released::inventory::images;
 use released::inventory::minimal::hosts;
 
+use super::servers::Servers;
 use super::*;
 use crate::fixture::cluster;
 
@@ -27,8 +28,8 @@ table inet lurus-mini {
 	}
 }
 ==> files 0
-8741f5e09c7fa1eadd29c64a0192641947784de20b67994049d383c08d0e9658  mini/.env
-7d450a25c5202b2c7e933371f24aad190f5b6b728ec768ffcd233681424d5045  mini/config/redis-1/redis/redis.conf
+8741f5e09c7fa1eadd29c64a0192641947784de20b67994049d383c08d0e9658  ./.env
+7d450a25c5202b2c7e933371f24aad190f5b6b728ec768ffcd233681424d5045  ./config/redis-1/redis/redis.conf
 ==> system 0
 e41ffe89ebb3e543f1c53aa30d9aa556086463ba07a657499c2f95be09664d5d  /etc/sysctl.d/60-lurus-mini.conf
 ==> containers 0
@@ -72,7 +73,10 @@ fn place(host: Option<&str>) -> Place<'_> {
     Place {
         host,
         project: ComposeFile::read(PROJECT).unwrap(),
-        files: files.into(),
+        folder: Folder {
+            files: files.into(),
+            ..Folder::default()
+        },
         input: Some("nftables.conf".into()),
         ..Place::default()
     }
@@ -222,7 +226,7 @@ fn the_loaded_packet_filter_is_compared() {
     check(
         &format!("==> loaded 0\n{other}"),
         Kind::Differs,
-        "the packet filter that node-1 has loaded: `tcp dport 9999 accept` is not described, `tcp dport 22 accept` is missing",
+        "the firewall of node-1: `tcp dport 9999 accept` is not described, `tcp dport 22 accept` is missing",
     );
     let (_, rest) = after.split_once("==> files").unwrap();
     let none =
@@ -230,37 +234,134 @@ fn the_loaded_packet_filter_is_compared() {
     check(
         &format!("==> loaded 1\n{none}\n==> files{rest}"),
         Kind::Differs,
-        "node-1 has not loaded its packet filter",
+        "node-1 has not loaded its firewall rules",
     );
     let refused = "sudo: a terminal is required to read the password\nsudo: a password is required";
     check(
         &format!("==> loaded 1\n{refused}\n==> files{rest}"),
         Kind::Unknown,
-        "cannot compare the packet filter of node-1: sudo: a terminal is required to read the password",
+        "cannot compare the firewall of node-1: sudo: a terminal is required to read the password",
     );
 }
 
-#[test]
-fn secrets_on_a_host_are_not_deleted() {
-    let mut place = place(Some("node-1"));
-    place.files.remove(".env");
-    let plan = plan(On::Hosts);
-    assert!(place.judge(&plan, ANSWER).0.is_empty());
-    let (findings, _) = place.judge(&plan, &ANSWER.replace("7d450a25", "ffffffff"));
-    assert!(
-        findings[0]
-            .says
-            .contains("the machine that has the secrets")
-    );
-    assert!(findings[0].types.is_empty());
+/// A clone with its secrets, and hosts that have its files as after a rollout.
+struct Site {
+    directory: tempfile::TempDir,
+    workspace: Workspace,
+    compiled: Compiled,
+    servers: Servers,
+}
 
-    // Certificates may be there alone.
-    let key = format!("==> files 0\n{}  mini/provided/tls/tls.key", "f".repeat(64));
-    let answer = ANSWER.replace("==> files 0", &key);
-    let place = self::place(Some("node-1"));
-    assert!(place.judge(&plan, &answer).0.is_empty());
-    let (findings, _) = place.judge(&plan, &answer.replace("7d450a25", "ffffffff"));
-    assert!(findings[0].types.is_empty());
+/// The folder on the first host, and the one with its state.
+const THERE: &str = "node-1/opt/lurus/shop";
+const STATE: &str = "node-1/opt/lurus/shop.state";
+const ROLLOUT: &str = "cargo xtask rollout shop";
+
+impl Site {
+    fn new() -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        let generated = Utf8Path::from_path(directory.path())
+            .unwrap()
+            .join("generated");
+        let compiled = lurus_spec::compile(&cluster("shop")).unwrap();
+        for (path, file) in compiled.tree.iter() {
+            let path = generated.join(path.as_str());
+            fs_err::create_dir_all(path.parent().unwrap()).unwrap();
+            fs_err::write(path, &file.text).unwrap();
+        }
+        let workspace = Workspace::new(crate::Spec::default(), Some(generated)).unwrap();
+        secrets::keep(&workspace, &compiled, secrets::Absent::Named).unwrap();
+        let servers = Servers::deployed(&workspace.generated.join("shop"));
+        servers.sh(&format!(
+            "cd {THERE}; touch settings.txt; find . -type f | cut -c 3- > ../shop.state/brought"
+        ));
+        Self {
+            directory,
+            workspace,
+            compiled,
+            servers,
+        }
+    }
+
+    /// What is found after this script, with its hints. Members are left out.
+    fn after(&self, script: &str) -> Vec<(String, String)> {
+        let here = self.directory.path().join("generated/shop/hosts/node-1");
+        self.servers
+            .sh(&format!("here={}\n{script}", here.display()));
+        let plan = &self.compiled.plans["hosts"];
+        let mut places = places(&self.workspace, &self.compiled, plan, On::Hosts).unwrap();
+        places[0].project = ComposeFile::default();
+        let answer = self.servers.ask(&places[0].line).unwrap();
+        let findings = places[0].judge(plan, &answer).0.into_iter();
+        findings
+            .map(|finding| (finding.says, finding.types.concat()))
+            .collect()
+    }
+
+    #[track_caller]
+    fn finds(&self, script: &str, says: &str, hint: &str) {
+        let found = self.after(script);
+        let fits = matches!(&found[..], [(own, types)] if own.contains(says) && types == hint);
+        assert!(fits, "{found:#?}");
+    }
+}
+
+#[test]
+fn a_host_is_clean_after_a_rollout_whatever_else_lies_there() {
+    let site = Site::new();
+    assert_eq!(site.after(""), []);
+    assert_eq!(site.after(&format!("touch {THERE}/notes.txt")), []);
+    let own = "echo {} > node-1/etc/docker/daemon.json";
+    site.finds(own, "/etc/docker/daemon.json on node-1 differs", ROLLOUT);
+    let left = format!("echo /etc/docker/daemon.json > {STATE}/left-alone");
+    assert_eq!(site.after(&left), []);
+    let stale = format!("touch {THERE}/old.conf; echo old.conf >> {STATE}/brought");
+    site.finds(&stale, "committed ones: old.conf", ROLLOUT);
+    assert_eq!(site.after(&format!("rm {STATE}/brought")), []);
+    // A clone without secrets compares everything else.
+    assert_eq!(site.after("rm $here/.env"), []);
+}
+
+#[test]
+fn files_are_found_in_a_home_folder() {
+    let site = Site::new();
+    let home = "node-1/home/admin/shop";
+    let moved = format!("mkdir -p node-1/home/admin; mv {THERE} {home}; rm -r node-1/opt");
+    assert_eq!(site.after(&moved), []);
+    // The usual commands would not find the compose file.
+    let left = r"printf '9\told-1\trunning\tUp 2 days\tredis:7\tff\t\n' > node-1/containers";
+    site.finds(left, "old-1 on node-1 is not described", ROLLOUT);
+    let edited = format!("rm node-1/containers; echo >> {home}/docker-compose.yml");
+    site.finds(&edited, "committed ones: docker-compose.yml", ROLLOUT);
+}
+
+#[test]
+fn no_hint_replaces_the_secrets_of_a_host() {
+    let site = Site::new();
+    let fetch = "cargo xtask secrets fetch shop";
+    let both = format!("echo A=1 >> {THERE}/.env; echo A=2 >> $here/.env");
+    site.finds(&both, "has other values than this clone: A;", fetch);
+    // A secret that the host does not have yet replaces nothing.
+    let new = format!("cp {THERE}/.env $here/.env; echo B=1 >> $here/.env");
+    site.finds(&new, "committed ones: .env", ROLLOUT);
+    let differs = |file: &str| {
+        format!(
+            "cp {THERE}/.env $here/.env; for at in $here {THERE}; do mkdir -p $at/provided/tls.d/pg-1; echo $at > $at/provided/tls.d/pg-1/{file}; done"
+        )
+    };
+    site.finds(&differs("tls.crt"), "renewed on another machine", "");
+    site.finds(&differs("ca.crt"), "trusts another CA", fetch);
+}
+
+#[test]
+fn a_running_or_unfinished_rollout_is_named() {
+    let site = Site::new();
+    let before = format!("mkdir {STATE}/before");
+    site.finds(&before, "a rollout on node-1 is unfinished", ROLLOUT);
+    let pending = format!("touch {STATE}/pending");
+    site.finds(&pending, "the set-up of node-1 is unfinished", ROLLOUT);
+    let lock = format!("mkdir {STATE}/lock; echo ada@laptop > {STATE}/lock/by");
+    site.finds(&lock, "holds the lock on node-1 (ada@laptop)", "");
 }
 
 #[test]
@@ -271,7 +372,7 @@ fn a_new_member_needs_the_new_files() {
     let (findings, _) = place(Some("node-1")).judge(&plan(On::Hosts), &answer);
     let mut findings = findings.iter();
     let new = findings.find(|finding| finding.says == "redis-1 on node-1: not created");
-    assert!(new.unwrap().types[0].starts_with("rsync "));
+    assert_eq!(new.unwrap().types, ["cargo xtask rollout mini"]);
 }
 
 #[test]
@@ -284,7 +385,7 @@ fn what_ends_a_difference_is_typed_once() {
     assert_eq!(said.matches("cargo xtask up mini").count(), 1, "{said}");
 
     let (findings, _) = place(Some("node-1")).judge(&plan(On::Hosts), &answer);
-    let typed = "ssh node-1 docker compose -f mini/docker-compose.yml up -d --no-deps --remove-orphans redis-1 redis-form";
+    let typed = Hosts::exchange(&plan(On::Hosts).cluster, "node-1", "redis-1 redis-form");
     assert_eq!(findings[0].types[0], typed);
 }
 
