@@ -39,6 +39,27 @@ fn secrets_are_made_once() {
 }
 
 #[test]
+fn a_clone_asks_known_hosts_before_it_creates_secrets() {
+    let place = Place::fresh();
+    let tools = place.root.path().join("tools");
+    fs::create_dir(&tools).unwrap();
+    let ssh = "case $* in *' -G '*) echo userknownhostsfile known ;; *) echo timed out >&2; exit 255 ;; esac";
+    for (name, script) in [("ssh", ssh), ("ssh-keygen", "true")] {
+        fs::write(tools.join(name), format!("#!/bin/sh\n{script}\n")).unwrap();
+        fs::set_permissions(tools.join(name), fs::Permissions::from_mode(0o755)).unwrap();
+    }
+    let path = format!("{}:{}", tools.display(), std::env::var("PATH").unwrap());
+    let run = |typed: &str, code| End::of(place.command(typed).env("PATH", &path), code);
+    run("secrets minimal", 1).says("node-1: timed out");
+    run("secrets fetch minimal", 1).says("nothing was fetched");
+    run("secrets fetch", 2).says("`cargo xtask secrets fetch CLUSTER`");
+    run("secrets minimal fetch", 2).says("`cargo xtask secrets fetch minimal`");
+    assert!(!place.path(STORE).exists());
+    run("secrets minimal --ignore-unreachable", 0);
+    run("secrets minimal", 0).says(" 0 created, ");
+}
+
+#[test]
 fn every_variable_of_a_compose_file_has_a_value_beside_it() {
     let place = Place::fresh();
     place.run("secrets minimal", 0);
@@ -108,7 +129,7 @@ fn a_password_that_data_stores_is_not_changed_unasked() {
     place.write(STORE, &changed);
     place
         .run("secrets minimal", 1)
-        .says(&format!("\n  {NAME}: the old value is in "))
+        .says(&format!("\n  {NAME}: another value is in "))
         .says("minimal/hosts/node-1/.env\n")
         .says("minimal/.env and run the command again\n")
         .says("run `cargo xtask secrets minimal --allow-danger`; ")
@@ -122,7 +143,7 @@ fn a_password_that_data_stores_is_not_changed_unasked() {
     fs::remove_file(place.path(STORE)).unwrap();
     let end = place.run("secrets minimal", 1);
     let lines = end.said.lines();
-    let named = lines.filter_map(|line| line.split_once(": the old value is in "));
+    let named = lines.filter_map(|line| line.split_once(": another value is in "));
     let named: Vec<&str> = named.map(|(name, _)| name.trim()).collect();
     let stored = ["APP", "MONITOR", "REPLICATION", "REWIND", "SUPERUSER"];
     for role in stored {

@@ -15,7 +15,7 @@ use lurus_spec::targets::local::Local;
 
 use crate::commands::rollout::carry_out::carry_out;
 use crate::commands::rollout::encryption::{self, Pass};
-use crate::commands::secrets::{self, Absent};
+use crate::commands::secrets;
 use crate::description::{self, Description, Warnings, clusters};
 use crate::engine::{LocalProject, containers, last_health, last_lines};
 use crate::neighbours;
@@ -84,7 +84,7 @@ pub(crate) fn up(workspace: &Workspace, arguments: &Up) -> Result<Verdict, Failu
     let project = LocalProject::open(workspace, cluster)?;
     let mut values = BTreeMap::new();
     for compiled in &description.compiled {
-        let kept = secrets::keep(workspace, compiled, Absent::Named)?;
+        let kept = secrets::keep_local(workspace, compiled)?;
         if let Some(missing) = kept.missing(workspace) {
             return Err(Failure::Machine(format!(
                 "{missing}; if you only want to try the cluster, enter any text"

@@ -6,13 +6,19 @@
 //!
 //! Secrets that others issue, such as the password of a mail server, are entered by people and never generated.
 
+mod backup;
 mod certificate;
 mod copies;
+mod fetch;
 mod file;
+pub(super) mod guard;
+mod hosts;
 mod keep;
 pub(crate) mod provided;
 mod rotate;
 mod store;
+#[cfg(test)]
+mod tests;
 pub(crate) mod tls;
 mod value;
 
@@ -20,9 +26,11 @@ use std::collections::BTreeMap;
 
 use clap::Args;
 use lurus_spec::Compiled;
+use lurus_spec::literal::Name;
 use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::local::Local;
 
+use self::hosts::Unreachable;
 use self::keep::{Edited, update};
 use self::rotate::rotate;
 use self::tls::Phase;
@@ -32,13 +40,14 @@ use crate::target::On;
 use crate::terminal::{ERROR, GOOD, eprint, print};
 use crate::workspace::Workspace;
 
-pub(crate) use self::keep::{keep, must_be_deployed};
+pub(crate) use self::keep::{keep, keep_local, must_be_deployed};
 
-/// Create the missing secrets of a cluster, or change secrets while it runs
+/// Create the missing secrets of a cluster, fetch them from its hosts, or change them while it runs
 #[derive(Args)]
 #[command(after_help = "\
 Examples:
   cargo xtask secrets minimal                          create the missing secrets
+  cargo xtask secrets fetch minimal                    copy them from the hosts into this clone
   cargo xtask secrets rotate minimal                   change all secrets that Lurus generated
   cargo xtask secrets rotate minimal REDIS_PASSWORD    change one
   cargo xtask secrets rotate minimal --on hosts        on the cluster's hosts, by ssh
@@ -49,6 +58,11 @@ Examples:
 The values are kept in generated/minimal/.env, which git ignores. Each host gets a copy with the
 secrets that it needs, in generated/minimal/hosts/<host>/.env. The copy with all secrets is
 generated/minimal/local/.env. All these files have mode 0600.
+
+Before a clone creates its first secrets or its CA, it asks the hosts whose keys ssh knows. If the
+cluster runs there, nothing is created: run `fetch`. It copies the passwords, the certificates and
+their keys, and keeps what it replaces in generated/minimal/provided/backup.d/. The key of the CA
+is on no host, so it is not fetched.
 
 `rotate` makes new values and gives them to the members that need them, in an order that keeps
 clients connected wherever the program can do that. First it prints each step and what clients
@@ -74,13 +88,16 @@ You provide certificates for users: put tls.crt and tls.key into generated/minim
 and run the command again to copy them to the hosts' folders. If they are missing, development
 gets a self-signed certificate, in generated/minimal/local/provided/<name>/.")]
 pub(crate) struct Arguments {
-    /// The cluster's name; or `rotate`, the cluster's name, and the secrets to change [default: all]
+    /// The cluster's name; or `fetch` and the cluster's name; or `rotate`, the cluster's name, and the secrets to change [default: all]
     #[arg(required = true, value_name = "CLUSTER")]
     words: Vec<String>,
     /// Also copy edited values of secrets that a running cluster has to change step by step; first read what the command says
     /// without this option
     #[arg(long)]
     allow_danger: bool,
+    /// Go on without the hosts that do not answer
+    #[arg(long)]
+    ignore_unreachable: bool,
     /// With `rotate`: give every member a new key and certificate for TLS between members, and change no other secret
     #[arg(long, conflicts_with = "authority")]
     certificates: bool,
@@ -99,6 +116,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let Arguments {
         words,
         allow_danger,
+        ignore_unreachable,
         certificates,
         authority,
         on,
@@ -112,22 +130,43 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             first.replaces()
         )));
     }
+    let unreachable = match ignore_unreachable {
+        true => Unreachable::Ignored,
+        false => Unreachable::Refused,
+    };
     match &words[..] {
         // A cluster may have any name.
         [cluster] => {
-            if cluster == "rotate" && clusters(workspace, Some(cluster)).is_err() {
-                return Err(Failure::Usage(
-                    "say which cluster: `cargo xtask secrets rotate CLUSTER`".to_owned(),
-                ));
+            let is_verb = matches!(cluster.as_str(), "rotate" | "fetch");
+            if is_verb && clusters(workspace, Some(cluster)).is_err() {
+                return Err(Failure::Usage(format!(
+                    "say which cluster: `cargo xtask secrets {cluster} CLUSTER`"
+                )));
             }
             if *yes || on.is_some() {
                 return Err(Failure::Usage(format!(
                     "`--on` and `--yes` are for `cargo xtask secrets rotate {cluster}`"
                 )));
             }
-            create(workspace, cluster, *allow_danger)
+            create(workspace, cluster, *allow_danger, unreachable)
+        }
+        [word, cluster, names @ ..] if word == "fetch" => {
+            if *yes || *allow_danger || on.is_some_and(|on| on != On::Hosts) || !names.is_empty() {
+                return Err(Failure::Usage(format!(
+                    "run `cargo xtask secrets fetch {cluster}`: it copies all secrets from the hosts, and its only option is `--ignore-unreachable`"
+                )));
+            }
+            for compiled in &compiled(workspace, cluster)?.compiled {
+                fetch::fetch(workspace, compiled, unreachable, &hosts::ask)?;
+            }
+            Ok(Verdict::Fine)
         }
         [word, cluster, names @ ..] if word == "rotate" => {
+            if *ignore_unreachable {
+                return Err(Failure::Usage(
+                    "`rotate` needs every host that a secret concerns: leave out `--ignore-unreachable`".to_owned(),
+                ));
+            }
             if *allow_danger {
                 return Err(Failure::Usage(format!(
                     "`--allow-danger` is for `cargo xtask secrets {cluster}`"
@@ -142,6 +181,9 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
                 *yes,
             )
         }
+        [cluster, word] if word == "fetch" => Err(Failure::Usage(format!(
+            "run `cargo xtask secrets fetch {cluster}`"
+        ))),
         [cluster, names @ ..] => {
             // `rotate` may be among them, in the wrong place.
             let names = names.iter().filter(|name| *name != "rotate");
@@ -154,7 +196,12 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     }
 }
 
-fn create(workspace: &Workspace, cluster: &str, allow_danger: bool) -> Result<Verdict, Failure> {
+fn create(
+    workspace: &Workspace,
+    cluster: &str,
+    allow_danger: bool,
+    unreachable: Unreachable,
+) -> Result<Verdict, Failure> {
     let description = compiled(workspace, cluster)?;
     let edited = match allow_danger {
         true => Edited::Copied,
@@ -162,6 +209,7 @@ fn create(workspace: &Workspace, cluster: &str, allow_danger: bool) -> Result<Ve
     };
     let mut verdict = Verdict::Fine;
     for compiled in &description.compiled {
+        guard::must_not_run(workspace, compiled, unreachable, &hosts::ask)?;
         let kept = update(workspace, compiled, Absent::Named, edited)?;
         let mut text = format!(
             "{GOOD}{}:{GOOD:#} {} created, {} already there\n",
@@ -212,6 +260,11 @@ fn stepwise_change(cluster: &str, names: &[&str], target: &str) -> String {
         command += &format!("{ON}{target}");
     }
     command
+}
+
+/// The command that copies the secrets of a cluster from its hosts.
+fn fetch_command(cluster: &Name) -> String {
+    format!("cargo xtask secrets fetch {cluster}")
 }
 
 /// The secrets whose change has begun and not ended, each with the command that goes on with it.

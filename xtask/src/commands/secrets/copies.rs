@@ -76,7 +76,29 @@ fn variables<'p>(secrets: impl Iterator<Item = (&'p SecretName, Spelling)>) -> V
         .collect()
 }
 
+/// The name and the value of the secret in a line of a host's copy. The host may run another commit, so a variable that no copy has is
+/// taken for a secret's own.
+pub(super) fn read_back(
+    copies: &BTreeMap<String, Copy>,
+    variable: &str,
+    line: &str,
+) -> (String, String) {
+    let value = unquoted(line);
+    match copies
+        .values()
+        .find_map(|copy| copy.variables.get(variable))
+    {
+        Some((secret, spelling)) => (secret.clone(), unspelled(&value, *spelling)),
+        None => (variable.to_owned(), value),
+    }
+}
+
 impl Copy {
+    /// The names of the secrets in it.
+    pub(super) fn secrets(&self) -> impl Iterator<Item = &String> {
+        self.variables.values().map(|(secret, _)| secret)
+    }
+
     /// The lines of the copy. A secret without a value is left out, so that the program that needs it refuses to start.
     pub(super) fn text(&self, values: &BTreeMap<String, String>) -> String {
         self.text_after(&Found::new(), values, |_| false)

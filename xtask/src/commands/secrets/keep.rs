@@ -14,9 +14,9 @@ use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::local::Local;
 
 use super::file::{parent, put, read};
-use super::store::{Found, complete, ended, olds, parse};
+use super::store::{Found, complete, ended, marked_local, olds, parse, unmarked};
 use super::value::{judge, warn_of_quotes};
-use super::{Absent, copies, provided, stepwise_change, tls};
+use super::{Absent, copies, fetch_command, provided, stepwise_change, tls};
 use crate::outcome::Failure;
 use crate::sync::Lock;
 use crate::terminal::{WARNING, count, eprint};
@@ -74,8 +74,10 @@ pub(crate) fn must_be_deployed(workspace: &Workspace, compiled: &Compiled) -> Re
 pub(super) enum Edited {
     /// If any copy has another value, nothing is written.
     Refused,
-    /// If the copy of the local engine has another value, nothing is written. Other copies keep theirs.
+    /// If the copy of the local engine has another value, and no target has the edited one yet, nothing is written. Copies keep theirs.
     RefusedHere,
+    /// The same, and nothing is written for other targets.
+    OnlyHere,
     /// They are copied.
     Copied,
 }
@@ -89,6 +91,17 @@ pub(crate) fn keep(
     absent: Absent,
 ) -> Result<Kept, Failure> {
     update(workspace, compiled, absent, Edited::RefusedHere)
+}
+
+/// The same for the local engine alone. It asks no host, so it gives other targets neither copies nor a CA, and marks a store that it
+/// creates as one that no host was asked about.
+pub(crate) fn keep_local(workspace: &Workspace, compiled: &Compiled) -> Result<Kept, Failure> {
+    let mut kept = update(workspace, compiled, Absent::Named, Edited::OnlyHere)?;
+    // The engine may keep other values than the hosts, and its logs are masked with these.
+    let others = others(compiled, parent(&kept.store), &kept.values)?.into_iter();
+    let own = others.filter(|(inside, _)| inside == Local.name());
+    kept.values.extend(own.flat_map(|(_, values)| values));
+    Ok(kept)
 }
 
 /// Does the work of [`keep`].
@@ -134,7 +147,13 @@ pub(super) fn update(
         ));
     }
     warn_of_quotes(&found, &secrets, shown);
+    let is_new = before.is_none();
     let (after, made) = complete(before, &compiled.name, &found, &secrets, absent)?;
+    let after = match edited {
+        Edited::OnlyHere if is_new => marked_local(&after),
+        Edited::OnlyHere => after,
+        Edited::Refused | Edited::RefusedHere | Edited::Copied => unmarked(&after),
+    };
     // Whoever copies everything has given up the changes that had begun.
     let after = olds
         .keys()
@@ -147,11 +166,11 @@ pub(super) fn update(
         .collect();
     if edited != Edited::Copied {
         let mut other = others(compiled, &folder, &values)?;
+        let carried = carried_out(compiled, &folder, &values)?;
+        for (_, other) in &mut other {
+            other.retain(|name, _| !carried.contains(name) || !stepwise.contains(name));
+        }
         if edited == Edited::Refused {
-            let carried = carried_out(compiled, &folder, &values)?;
-            for (_, other) in &mut other {
-                other.retain(|name, _| !carried.contains(name) || !stepwise.contains(name));
-            }
             warn_of_former(compiled, &folder, &values, &carried, &stepwise)?;
         } else {
             other.retain(|(inside, _)| inside == Local.name());
@@ -165,9 +184,10 @@ pub(super) fn update(
     });
     let missing = missing.collect();
     let is_held = |name: &str| edited != Edited::Copied && stepwise.contains(name);
-    let mut copies = copy(compiled, &folder, &values, |_| true, is_held)?;
-    copies.extend(provided::provide(workspace, compiled, &folder)?);
-    copies.extend(tls::provide(workspace, compiled)?);
+    let is_wanted = |inside: &str| edited != Edited::OnlyHere || inside == Local.name();
+    let mut copies = copy(compiled, &folder, &values, is_wanted, is_held)?;
+    copies.extend(provided::provide(workspace, compiled, &folder, is_wanted)?);
+    copies.extend(tls::provide_for(workspace, compiled, is_wanted)?);
     warn_of_leftovers(workspace, compiled, &folder)?;
     Ok(Kept {
         values,
@@ -337,15 +357,20 @@ fn refuse(
     let cluster = &compiled.name;
     let lines = changed.iter().map(|(name, inside)| {
         let copy = folder.join(inside).join(".env");
-        format!("\n  {name}: the old value is in {}", workspace.shown(&copy))
+        format!("\n  {name}: another value is in {}", workspace.shown(&copy))
     });
     let lines: String = lines.collect();
     let names: Vec<&str> = changed.into_keys().collect();
     let names = names.join(" ");
     let store = folder.join(".env");
+    let store = workspace.shown(&store);
+    let fetch = compiled.plans.contains_key(Hosts.name()).then(|| {
+        let fetch = fetch_command(cluster);
+        format!("\nif {cluster} runs on its hosts, `{fetch}` takes the values that it runs with, and keeps a backup of the others")
+    });
+    let fetch = fetch.unwrap_or_default();
     Err(Failure::Machine(format!(
-        "these secrets would change all at once, but {cluster} may run with the old values:{lines}\nto keep the old values, put them back into {} and run the command again\nto give the new ones to the running cluster, run `cargo xtask secrets rotate {cluster} {names}`; add `--on hosts` or `--on k3s` if it runs there\nif it has no data yet, run `cargo xtask secrets {cluster} --allow-danger`; that only copies the values",
-        workspace.shown(&store)
+        "{store} and its copies disagree about secrets that a running cluster cannot change all at once:{lines}{fetch}\nif {store} has the values that {cluster} runs with, as when it came from a colleague, or if there is no data yet, run `cargo xtask secrets {cluster} --allow-danger`; that only updates the copies in this clone\nif you edited the values to change them, run `cargo xtask secrets rotate {cluster} {names}`; add `--on hosts` or `--on k3s` if it runs there\nif you edited or deleted them by mistake, put those of the copies back into {store} and run the command again"
     )))
 }
 

@@ -30,16 +30,18 @@ pub(super) const FOLDER: &str = "provided";
 /// The file that marks a certificate as self-signed, and lists its names.
 const SELF_SIGNED: &str = "self-signed.txt";
 
-/// Updates every copy; returns the folders that were written. A provided certificate that does not work on any server is not
+/// Updates the copies in the wanted folders; returns the folders that were written. A provided certificate that does not work on any server is not
 /// copied, and the problem is printed.
 pub(crate) fn provide(
     workspace: &Workspace,
     compiled: &Compiled,
     folder: &Utf8Path,
+    is_wanted: impl Fn(&str) -> bool,
 ) -> Result<Vec<Utf8PathBuf>, Failure> {
     let mut written = Vec::new();
     let mut is_refused = false;
-    for (name, (content, places)) in wanted(compiled) {
+    for (name, (content, mut places)) in wanted(compiled) {
+        places.retain(|place| is_wanted(place));
         let store = folder.join(FOLDER).join(name);
         let given = given(&store, content);
         if given && !is_fit(workspace, &store, content)? {
@@ -64,10 +66,11 @@ pub(crate) fn provide(
         let on_hosts = places.iter().any(|place| place != Local.name());
         if on_hosts && !given {
             eprint(&format!(
-                "{WARNING}warning:{WARNING:#} no {} for the hosts: put {} into {}, and run the command again\n",
+                "{WARNING}warning:{WARNING:#} no {} for the hosts: put {} into {}, and run the command again; if the hosts have it already, run `{}`\n",
                 name,
                 content.files().join(" and "),
                 workspace.shown(&store),
+                super::fetch_command(&compiled.name),
             ));
         }
     }

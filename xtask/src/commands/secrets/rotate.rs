@@ -28,10 +28,10 @@ use self::order::turns;
 use self::steps::Step;
 use super::file::{parent, put, read};
 use super::keep::{copy, declared, in_urls, others, target_of};
-use super::stepwise_change;
 use super::store::{Old, begun, ended, olds, parse};
 use super::tls::Phase;
 use super::value::judge;
+use super::{fetch_command, stepwise_change};
 use crate::commands::rollout::carry_out::{FUNCTIONS, Secrets, Shell};
 use crate::commands::rollout::stage::{self as rollout, Stage};
 use crate::engine::LocalProject;
@@ -135,6 +135,7 @@ impl Rotation<'_> {
         agree: &dyn Fn(&str) -> Result<bool, Failure>,
     ) -> Result<(), Failure> {
         let (plan, on) = (self.engine.plan, self.engine.on);
+        self.engine.must_have_moved()?;
         let cluster = plan.folder.as_str();
         let text = self.text()?;
         let values = self.values(&text)?;
@@ -295,8 +296,14 @@ impl Rotation<'_> {
     fn text(&self) -> Result<String, Failure> {
         let path = self.folder().join(".env");
         read(&path)?.ok_or_else(|| {
+            let then = match self.engine.on {
+                On::Hosts => format!("run `{}`", fetch_command(&self.engine.compiled.name)),
+                On::Local | On::K3s => {
+                    "it is on the machine from which the cluster was started".to_owned()
+                }
+            };
             Failure::Machine(format!(
-                "there is no {}: it is on the machine from which the cluster was started",
+                "there is no {}: {then}",
                 self.workspace.shown(&path)
             ))
         })

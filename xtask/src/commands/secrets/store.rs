@@ -44,6 +44,48 @@ pub(super) fn parse(text: &str) -> (Found, Vec<String>) {
     (found, problems)
 }
 
+/// The first lines of a new store.
+pub(super) fn header(cluster: &Name) -> String {
+    format!(
+        "# The secrets of cluster {cluster}. Git ignores this file: keep a copy in a safe place.\n# `cargo xtask secrets {cluster}` adds missing secrets and never changes a value.\n"
+    )
+}
+
+/// The comment in a store whose values were made without asking whether the cluster runs elsewhere.
+const LOCAL: &str = "# Made by `cargo xtask up` for this machine; hosts may have other values.";
+
+pub(super) fn marked_local(text: &str) -> String {
+    format!("{LOCAL}\n{text}")
+}
+
+pub(super) fn is_local(text: &str) -> bool {
+    text.lines().any(|line| line == LOCAL)
+}
+
+pub(super) fn unmarked(text: &str) -> String {
+    match is_local(text) {
+        true => changed(text, |line| (line == LOCAL).then(String::new)),
+        false => text.to_owned(),
+    }
+}
+
+/// The text with this value of a secret, in its line or in a new one.
+pub(super) fn with_value(text: &str, name: &str, value: &str) -> String {
+    let new = format!("{name}={value}\n");
+    let is_own = |line: &str| line.split_once('=').is_some_and(|(own, _)| own == name);
+    let text = changed(text, |line| is_own(line).then(|| new.clone()));
+    match text.lines().any(is_own) {
+        true => text,
+        false => text + &new,
+    }
+}
+
+/// The values that are not empty, by name.
+pub(super) fn values(found: Found) -> BTreeMap<String, String> {
+    let values = found.into_iter().map(|(name, (value, _))| (name, value));
+    values.filter(|(_, value)| !value.is_empty()).collect()
+}
+
 /// The text of the store with a new line for each secret that does not have one, and the generated values. The new line of a
 /// secret that others issue is empty, so that a person can enter the value.
 pub(super) fn complete(
@@ -53,11 +95,7 @@ pub(super) fn complete(
     secrets: &BTreeMap<String, &Secret>,
     absent: Absent,
 ) -> Result<(String, BTreeMap<String, String>), Failure> {
-    let mut text = before.unwrap_or_else(|| {
-        format!(
-            "# The secrets of cluster {cluster}. They exist only here: keep a copy in a safe place.\n# `cargo xtask secrets {cluster}` adds missing secrets and never changes a value.\n"
-        )
-    });
+    let mut text = before.unwrap_or_else(|| header(cluster));
     if !text.is_empty() && !text.ends_with('\n') {
         text.push('\n');
     }

@@ -4,6 +4,7 @@
 //! one authority does not concern the others. The key of an authority is never copied.
 
 mod authority;
+mod fetched;
 mod openssl;
 mod rotation;
 mod store;
@@ -25,16 +26,18 @@ use crate::outcome::Failure;
 use crate::terminal::{WARNING, eprint};
 use crate::workspace::Workspace;
 
+pub(super) use self::fetched::Fetched;
 pub(super) use self::rotation::Phase;
 pub(super) use self::store::Store;
 
-/// Creates what is missing on every target, and updates the copies; returns the folders in which something changed.
-pub(super) fn provide(
+/// Creates what is missing on the wanted targets, and updates their copies; returns the folders in which something changed.
+pub(super) fn provide_for(
     workspace: &Workspace,
     compiled: &Compiled,
+    is_wanted: impl Fn(&str) -> bool,
 ) -> Result<BTreeSet<Utf8PathBuf>, Failure> {
     let (mut written, mut wanted) = (BTreeSet::new(), BTreeSet::new());
-    for store in stores(workspace, compiled) {
+    for store in stores(workspace, compiled).filter(|store| is_wanted(store.target)) {
         wanted.extend(store.holders.iter().map(|holder| store.copy_of(holder)));
         if !store.holders.is_empty() {
             written.extend(store.provide(now())?);
@@ -43,6 +46,9 @@ pub(super) fn provide(
                 eprint(&format!("{WARNING}warning:{WARNING:#} {why}: {advice}\n"));
             }
         }
+    }
+    if !is_wanted(Hosts.name()) {
+        return Ok(written);
     }
     // The copies of the local engine stay: they never leave this machine, and members that are yet to be replaced still read them.
     let hosts = workspace.generated.join(compiled.name.as_str());
@@ -54,6 +60,14 @@ pub(super) fn provide(
         }
     }
     Ok(written)
+}
+
+/// Whether the folder of a cluster has a CA for its hosts, or a part of one. Otherwise [`provide_for`] would make a new one.
+pub(super) fn has_ca(cluster: &Utf8Path) -> io::Result<bool> {
+    let store = cluster.join(FOLDER).join(Tls::FOLDER).join(Hosts.name());
+    let has = |name| entries(&store.join(name)).map(|all| !all.is_empty());
+    // At the end of a rotation, `current` is moved away before `next` takes its place.
+    Ok(has(store::CURRENT)? || (has(store::NEXT)? && store.join(rotation::ROTATION).exists()))
 }
 
 /// The stores of all targets of a cluster.

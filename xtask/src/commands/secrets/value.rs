@@ -65,7 +65,7 @@ pub(super) fn judge(
                 return None;
             };
             Some(format!(
-                "line {line}: the value of {name} {why}; choose another value, or delete the line to generate one"
+                "line {line}: the value of {name} {why}; put back the value that the cluster runs with; for a new one, choose another value, or delete the line to generate one"
             ))
         })
         .collect()

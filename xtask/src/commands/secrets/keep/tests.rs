@@ -104,6 +104,9 @@ fn an_edited_password_of_a_running_cluster_leads_to_its_steps() {
         };
         let command = format!("`cargo xtask secrets rotate shop {NAME}`");
         assert!(why.contains(&command), "{why}");
+        // The store may as well have the true value, and the copies an invented one.
+        assert!(why.contains("`cargo xtask secrets fetch shop`"), "{why}");
+        assert!(why.contains("came from a colleague"), "{why}");
         assert!(!why.contains("of-my-own") && !why.contains(&old), "{why}");
         assert_eq!(place.value("local/.env", NAME), old);
     }

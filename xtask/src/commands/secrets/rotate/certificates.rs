@@ -75,6 +75,7 @@ impl Rotation<'_> {
             on.name()
         );
         let begun = store.must_allow(first)?;
+        self.engine.must_have_moved()?;
         let end = store.first_end(now())?;
         let run = Run {
             rotation: self,

@@ -14,10 +14,13 @@ use lurus_spec::targets::compose::{Made, ServiceKind, answers, digests};
 use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::local::Local;
 
+use super::super::{fetch_command, hosts};
 use super::steps::Step;
 use super::{On, pods};
 use crate::commands::rollout::carry_out::Shell;
 use crate::commands::rollout::stage::ready;
+use crate::commands::status;
+use crate::outcome::Failure;
 use crate::remote::{each, last_line};
 
 /// Runs a line in a shell. Returns what it printed, or why it failed.
@@ -57,6 +60,28 @@ impl Engine<'_> {
             self.problems_at(folder, *host, steps, has_begun)
         });
         once(problems.into_iter().flatten())
+    }
+
+    /// Refuses hosts that have their files in another folder than the one in which the steps replace them. Whoever does not answer is
+    /// named by [`problems`](Self::problems).
+    pub(super) fn must_have_moved(&self) -> Result<(), Failure> {
+        if self.on != On::Hosts {
+            return Ok(());
+        }
+        let usual = Hosts::folder(&self.plan.cluster);
+        let elsewhere = each(&hosts::names(self.plan), |host| {
+            let answer = (self.ask)(&Hosts::state(self.plan, host, &[])).ok()?;
+            let folder = answers(&answer).get("folder")?.ok()?.trim();
+            (folder != usual).then(|| format!("\n  {host} has them in {folder}"))
+        });
+        let elsewhere: String = elsewhere.into_iter().flatten().collect();
+        if elsewhere.is_empty() {
+            return Ok(());
+        }
+        let cluster = &self.plan.folder;
+        Err(Failure::Machine(format!(
+            "nothing was changed, because the files of {cluster} are not in {usual} yet:{elsewhere}\nfirst run `cargo xtask rollout {cluster}`, which moves them"
+        )))
     }
 
     /// The host with the engine of a member; `None` for the engine of this machine.
@@ -100,7 +125,8 @@ impl Engine<'_> {
             && !self.has_files(folder, host, sums)
         {
             problems.push(format!(
-                "{host} does not have the current files and secrets"
+                "{host} does not have the current files and secrets of this clone; if the clone lacks its secrets, run `{}`",
+                fetch_command(&self.plan.folder)
             ));
         }
         problems
@@ -108,23 +134,19 @@ impl Engine<'_> {
 
     /// Whether a host has the files and secrets of this machine. `sums` is what `sha256sum` printed there.
     fn has_files(&self, folder: &Utf8Path, host: &str, sums: &str) -> bool {
-        let sums: BTreeMap<&str, &str> = sums
-            .lines()
-            .filter_map(|line| line.split_once("  "))
-            .map(|(sum, path)| (path, sum))
-            .collect();
-        let secrets = fs::read(folder.join(Hosts.name()).join(host).join(".env"));
-        let secrets = secrets.ok().map(|text| (".env", digest(&text)));
+        let sums = status::sums(sums);
+        // Without the copy, nothing shows that the values of this clone are those of the host.
+        let Ok(secrets) = fs::read(folder.join(Hosts.name()).join(host).join(".env")) else {
+            return false;
+        };
         let own = format!("{}/{}/{host}/", self.compiled.name, Hosts.name());
         let files = self.compiled.tree.iter();
         let files = files.filter_map(|(path, file)| {
             let path = path.as_str().strip_prefix(&own)?;
             Some((path, file.digest()))
         });
-        files.chain(secrets).all(|(path, sum)| {
-            let there = format!("{}/{path}", self.plan.cluster);
-            sums.get(there.as_str()) == Some(&sum.as_str())
-        })
+        let mut all = files.chain([(".env", digest(&secrets))]);
+        all.all(|(path, sum)| sums.get(path) == Some(&sum.as_str()))
     }
 
     /// Gives the values in the copy to Kubernetes, which has them once for all members. A host gets its copy with each member.
@@ -148,7 +170,9 @@ impl Engine<'_> {
         }
         // The interruption may have left it without a running container, and `cargo xtask up` waits for the end of the change.
         let (project, name) = (self.plan.identity().project(), &step.member.name);
-        let ssh = self.host(step.member).map(|host| format!("ssh {host} "));
+        let ssh = self
+            .host(step.member)
+            .map(|host| format!("ssh {host} sudo "));
         let ssh = ssh.unwrap_or_default();
         let runs = format!("{ssh}docker compose -p {project} ps -q --status running {name}");
         let start = self.anew(step, has_begun)?.join(" && ");

@@ -22,7 +22,7 @@ const APP: &str = "NATS_APP_PASSWORD";
 const PROGRAMS: &str = r#"
 did() {
     case $1 in
-        *" ps -q "*) [ "${1##* }" = "$ill" ] || echo id ;;
+        *" ps -q "*) echo "$1" >>asked; [ "${1##* }" = "$ill" ] || echo id ;;
         *" ps "*) echo "${1##* }:running::0" ;;
         *)
             input=$(cat)
@@ -82,6 +82,8 @@ struct Place {
     ill: Mutex<(&'static str, &'static str)>,
     /// What hosts have in the place of their secrets, if it is not what this machine has for them.
     secrets: Option<&'static str>,
+    /// Where hosts have their files.
+    folder: &'static str,
     /// How many hosts are asked at this moment, and how many were at most.
     asked: Mutex<(usize, usize)>,
 }
@@ -106,6 +108,7 @@ impl Place {
             fails: "nothing",
             ill: Mutex::new(("nobody", "")),
             secrets: None,
+            folder: "/opt/lurus/shop",
             asked: Mutex::default(),
         };
         place.update().unwrap();
@@ -200,7 +203,7 @@ impl Place {
                 let own =
                     own.filter(|(own, _)| own.as_str() == format!("shop/hosts/{host}/{path}"));
                 let own = own.map(|(_, file)| file).next().unwrap_or(file);
-                Some(format!("{}  shop/{path}\n", own.digest()))
+                Some(format!("{}  ./{path}\n", own.digest()))
             });
             let files: String = files.collect();
             let own = line.split(' ').nth(1).unwrap_or_default();
@@ -210,9 +213,10 @@ impl Place {
                 .join(format!("shop/hosts/{own}/.env"));
             let secrets = fs::read_to_string(own).unwrap_or_default();
             let secrets = self.secrets.unwrap_or(&secrets);
-            let files = format!("{files}{}  shop/.env", digest(secrets.as_bytes()));
+            let files = format!("{files}{}  ./.env", digest(secrets.as_bytes()));
             return Ok(format!(
-                "==> files 0\n{files}\n==> containers 0\n{}",
+                "==> folder 0\n{}\n==> files 0\n{files}\n==> containers 0\n{}",
+                self.folder,
                 members.concat()
             ));
         }
@@ -464,6 +468,38 @@ fn a_host_with_other_secrets_is_brought_up_to_date_first() {
     };
     let says = "node-1 does not have the current files and secrets";
     assert!(why.contains(says), "{why}");
+}
+
+#[test]
+fn a_continued_change_asks_docker_on_hosts_as_root() {
+    let mut place = Place::new();
+    place.fails = "nats-2 sh";
+    let names = ["NATS_ROUTE_PASSWORD"];
+    place.rotate(&names, On::Hosts).unwrap_err();
+    place.fails = "nothing";
+    place.rotate(&names, On::Hosts).unwrap();
+    let asked = fs::read_to_string(place.root().join("asked")).unwrap();
+    assert!(asked.starts_with("ssh node-1 sudo docker "), "{asked}");
+}
+
+#[test]
+fn files_in_a_home_folder_are_moved_by_a_rollout_first() {
+    let mut place = Place::new();
+    place.folder = "/home/admin/shop";
+    let store = place.read(".env");
+    let why = format!("{:?}", place.rotate(&[APP], On::Hosts).unwrap_err());
+    assert!(why.contains("run `cargo xtask rollout shop`"), "{why}");
+    assert_eq!((place.read(".env"), place.ends().len()), (store, 0));
+}
+
+/// The host would get every other value of this clone too.
+#[test]
+fn a_clone_without_copies_for_hosts_changes_nothing_there() {
+    let place = Place::new();
+    fs::remove_dir_all(place.workspace.generated.join("shop/hosts")).unwrap();
+    let why = format!("{:?}", place.rotate(&[APP], On::Hosts).unwrap_err());
+    assert!(why.contains("`cargo xtask secrets fetch shop`"), "{why}");
+    assert_eq!(place.ends().len(), 0);
 }
 
 #[test]

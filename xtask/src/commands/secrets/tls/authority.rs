@@ -130,8 +130,17 @@ impl Authority {
         self.note(member, &Signed { names, valid })
     }
 
-    /// The certificate of a member; `None` if it has none.
+    /// The certificate of a member; `None` if it has none. It is noted for the next command.
     pub(super) fn signed(&self, member: &str, now: i64) -> Examined<Option<Signed>> {
+        let examined = self.examined(member, now)?;
+        if let Ok(Some(signed)) = &examined {
+            self.note(member, signed)?;
+        }
+        Ok(examined)
+    }
+
+    /// The same, without writing anything.
+    pub(super) fn examined(&self, member: &str, now: i64) -> Examined<Option<Signed>> {
         let folder = self.folder.join(member);
         match [Content::CHAIN, Content::KEY].map(|file| (file, folder.join(file).exists())) {
             [(_, false), (_, false)] => return Ok(Ok(None)),
@@ -161,9 +170,7 @@ impl Authority {
             return Ok(Err(why));
         }
         let names = all.remove(0).names.into_iter().collect();
-        let signed = Signed { names, valid };
-        self.note(member, &signed)?;
-        Ok(Ok(Some(signed)))
+        Ok(Ok(Some(Signed { names, valid })))
     }
 
     /// Why members would refuse the certificate of this one.

@@ -3,7 +3,10 @@
 use std::collections::BTreeSet;
 
 use fs_err as fs;
+use lurus_spec::plan::Platform as _;
+use lurus_spec::targets::hosts::Hosts;
 
+use super::super::fetch_command;
 use super::super::file::{put, read};
 use super::authority::CERTIFICATE;
 use super::store::{CURRENT, NEXT, Store};
@@ -13,7 +16,7 @@ use crate::outcome::Failure;
 pub(super) const CERTIFICATES: &str = "certificates";
 pub(super) const AUTHORITY: &str = "authority";
 
-const ROTATION: &str = "rotation.txt";
+pub(super) const ROTATION: &str = "rotation.txt";
 
 /// A part of a rotation. Every member is through with one before the next begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,9 +62,11 @@ impl Store<'_> {
             )));
         }
         if !self.folder.join(CERTIFICATE).exists() {
-            let why =
-                "there is no authority: it is on the machine from which the cluster was started";
-            return Err(self.refusal(&self.folder, why));
+            let then = match self.target == Hosts.name() {
+                true => format!("run `{}`", fetch_command(cluster)),
+                false => "it is on the machine from which the cluster was started".to_owned(),
+            };
+            return Err(self.refusal(&self.folder, &format!("there is no CA: {then}")));
         }
         match self.progress()? {
             Some((begun, _)) if begun.replaces() != first.replaces() => {
@@ -79,6 +84,10 @@ impl Store<'_> {
     pub(crate) fn prepare(&self, first: Phase, now: i64) -> Result<(), Failure> {
         let current = self.authority(CURRENT, false, now)?;
         if first == Phase::Renew {
+            // Nobody brings certificates of a CA that Lurus made, so members would get the ones that they have.
+            if current.is_plain && !current.signs {
+                return Err(self.refusal(&current.folder, &self.without_key()));
+            }
             return self.complete(&current, true, now);
         }
         let next = self.folder.join(NEXT);

@@ -157,6 +157,7 @@ impl<'a> Store<'a> {
                     due.push(holder);
                     None
                 }
+                (Ok(None), false) if authority.is_plain => Some("it has none".to_owned()),
                 (Ok(None), false) => Some(format!("bring a certificate for {names}")),
                 (Ok(Some(own)), false) => match &own.lacks(&holder.names)[..] {
                     [] if renews && own.valid[1] < now + SOON * DAY => Some(format!(
@@ -179,6 +180,7 @@ impl<'a> Store<'a> {
                     "delete the folder of such a member, and it gets a new certificate\nif you have exchanged the authority while members use the former one, put that back and yours into {next}, and run `{}`",
                     self.rotate(AUTHORITY)
                 ),
+                false if authority.is_plain => self.without_key(),
                 false => format!(
                     "put {} and {}, for servers and for clients, into a folder with the name of each; or put {KEY} beside {CERTIFICATE}, and Lurus makes them",
                     Content::CHAIN,
@@ -268,11 +270,21 @@ impl<'a> Store<'a> {
     fn ends(&self, authority: &Authority, now: i64) -> Result<[(&'static str, i64); 2], Failure> {
         let mut first = authority.valid[1];
         for holder in self.servers() {
-            if let Ok(Some(own)) = authority.signed(holder.name.as_str(), now)? {
+            if let Ok(Some(own)) = authority.examined(holder.name.as_str(), now)? {
                 first = first.min(own.valid[1]);
             }
         }
         Ok([(AUTHORITY, authority.valid[1]), (CERTIFICATES, first)])
+    }
+
+    /// What to do about a CA whose key this clone lacks.
+    pub(crate) fn without_key(&self) -> String {
+        let key = self.folder.join(CURRENT).join(KEY);
+        format!(
+            "new members and renewals need the key of the CA, which no host has: copy {} from a colleague; if it is lost, check out the commit that runs, and replace the CA with `{}`",
+            self.workspace.shown(&key),
+            self.rotate(AUTHORITY)
+        )
     }
 
     pub(super) fn advice(&self, what: &str) -> String {

@@ -29,7 +29,7 @@ impl Place {
         place
     }
 
-    fn serve(&mut self, names: &[&str]) {
+    pub(crate) fn serve(&mut self, names: &[&str]) {
         let serves = Serves {
             renewal: Cost::Reload("reload".to_owned()),
             fronts: Vec::new(),
@@ -95,7 +95,7 @@ pub(crate) fn of_team(days: u32, more: &str) -> String {
 #[test]
 fn each_host_gets_the_keys_of_its_own_servers_and_no_other() {
     let mut place = Place::new();
-    provide(&place.workspace, &place.compiled).unwrap();
+    provide_for(&place.workspace, &place.compiled, |_| true).unwrap();
     let files = |place: &Place| place.sh("hosts", "find . -type f | sort | xargs");
     assert_eq!(
         files(&place).replace("provided/tls.d/", ""),
@@ -111,17 +111,17 @@ fn each_host_gets_the_keys_of_its_own_servers_and_no_other() {
         &format!("for as in sslserver sslclient; do {STRICT} -purpose $as -verify_ip {address} tls.crt; done; ! {STRICT} -verify_hostname pg-2 tls.crt"),
     );
     assert!(
-        provide(&place.workspace, &place.compiled)
+        provide_for(&place.workspace, &place.compiled, |_| true)
             .unwrap()
             .is_empty()
     );
 
     let key = place.read("hosts/node-2/provided/tls.d/pg-2/tls.key");
     place.give("pg", None);
-    provide(&place.workspace, &place.compiled).unwrap();
+    provide_for(&place.workspace, &place.compiled, |_| true).unwrap();
     assert_eq!(files(&place), "./node-1/provided/tls.d/cache-1/ca.crt\n");
     place.serve(&[]);
-    provide(&place.workspace, &place.compiled).unwrap();
+    provide_for(&place.workspace, &place.compiled, |_| true).unwrap();
     assert_eq!(key, place.read("hosts/node-2/provided/tls.d/pg-2/tls.key"));
 }
 

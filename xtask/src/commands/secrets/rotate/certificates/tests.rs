@@ -30,7 +30,7 @@ const OWN: &str = "local/provided/tls.d/pg-1";
 
 fn place() -> Place {
     let place = Place::new();
-    super::super::super::tls::provide(&place.workspace, &place.compiled).unwrap();
+    super::super::super::tls::provide_for(&place.workspace, &place.compiled, |_| true).unwrap();
     place
 }
 
@@ -46,6 +46,7 @@ fn rotate(place: &Place, on: On, first: Phase, fails: &str) -> (Result<(), Failu
         ["cache-1", "pg-1", "pg-2"].map(|name| format!("1\t{name}\trunning\tUp\ti\td\tf\n"));
     let ask = |line: &str| match line {
         "ssh node-2 date +%s" if fails == "clock" => Ok((now() - DAY).to_string()),
+        _ if fails == "home" => Ok("==> folder 0\n/home/admin/shop\n".to_owned()),
         _ => Ok(format!("==> containers 0\n{}", running.concat())),
     };
     let engine = Engine {
@@ -131,6 +132,20 @@ fn an_interrupted_change_of_the_authority_is_named_and_goes_on_where_it_ended() 
 }
 
 #[test]
+fn without_its_key_a_ca_renews_nothing_and_can_be_replaced() {
+    let place = place();
+    place.sh("provided/tls.d/local/current", "rm ca.key");
+    let old = place.read(&format!("{OWN}/ca.crt"));
+    let (result, told) = rotate(&place, On::Local, Phase::Renew, "nothing");
+    assert!(why(result).contains("ca.key from a colleague") && told.is_empty());
+    rotate(&place, On::Local, Phase::TrustBoth, "nothing")
+        .0
+        .unwrap();
+    assert!(!place.read(&format!("{OWN}/ca.crt")).contains(&old));
+    assert!(place.path("provided/tls.d/local/current/ca.key").exists());
+}
+
+#[test]
 fn a_team_brings_its_next_authority_and_the_same_root_costs_no_restart() {
     let (place, store) = (place(), "provided/tls.d/local");
     let run = || rotate(&place, On::Local, Phase::TrustBoth, "nothing");
@@ -171,6 +186,8 @@ fn a_host_gets_only_its_certificates_and_only_if_its_clock_is_right() {
         .store(&Hosts)
         .record(Phase::Renew, &BTreeSet::new())
         .unwrap();
+    let (result, told) = rotate(&place, On::Hosts, Phase::Renew, "home");
+    assert!(why(result).contains("`cargo xtask rollout shop`") && told.is_empty());
     let (result, told) = rotate(&place, On::Hosts, Phase::Renew, "clock");
     assert!(why(result).contains("the clock of node-2 is behind") && told.is_empty());
     let (result, told) = rotate(&place, On::Hosts, Phase::Renew, "nothing");

@@ -1,0 +1,60 @@
+//! Keeps what `secrets fetch` replaces, in a numbered folder that git ignores and that only its owner can enter.
+
+use camino::{Utf8Path, Utf8PathBuf};
+use fs_err as fs;
+
+use super::file::{parent, put, read};
+use super::provided::{FOLDER, make_private};
+use crate::outcome::Failure;
+
+/// The backup of one run. Its folder is created when the first file needs it.
+pub(super) struct Backup {
+    cluster: Utf8PathBuf,
+    folder: Utf8PathBuf,
+}
+
+impl Backup {
+    /// A backup for files in the folder of a cluster.
+    pub(super) fn of(cluster: &Utf8Path) -> Self {
+        // No provided certificate has a dot in its name.
+        let all = cluster.join(FOLDER).join("backup.d");
+        let mut number = 1;
+        while all.join(number.to_string()).exists() {
+            number += 1;
+        }
+        Self {
+            cluster: cluster.to_owned(),
+            folder: all.join(number.to_string()),
+        }
+    }
+
+    /// Its folder, if anything was kept.
+    pub(super) fn folder(&self) -> Option<&Utf8Path> {
+        self.folder.exists().then_some(&self.folder)
+    }
+
+    /// Keeps a copy of a file.
+    pub(super) fn copy(&self, path: &Utf8Path) -> Result<(), Failure> {
+        put(&self.place(path)?, &fs::read_to_string(path)?).map(drop)
+    }
+
+    /// Moves a folder into the backup.
+    pub(super) fn take(&self, path: &Utf8Path) -> Result<(), Failure> {
+        Ok(fs::rename(path, self.place(path)?)?)
+    }
+
+    /// Writes a file below `provided/`, and keeps what it had if that differs.
+    pub(super) fn replace(&self, path: &Utf8Path, text: &str) -> Result<(), Failure> {
+        if read(path)?.is_some_and(|before| before != text) {
+            self.copy(path)?;
+        }
+        make_private(&self.cluster.join(FOLDER), parent(path))?;
+        put(path, text).map(drop)
+    }
+
+    fn place(&self, path: &Utf8Path) -> Result<Utf8PathBuf, Failure> {
+        let place = self.folder.join(path.strip_prefix(&self.cluster)?);
+        make_private(&self.cluster.join(FOLDER), parent(&place))?;
+        Ok(place)
+    }
+}

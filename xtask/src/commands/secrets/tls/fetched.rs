@@ -1,0 +1,56 @@
+//! Takes the certificates that members have on their hosts into a store.
+
+use std::collections::BTreeMap;
+
+use lurus_spec::plan::Content;
+
+use super::super::backup::Backup;
+use super::super::certificate::now;
+use super::super::provided::put_readable;
+use super::authority::{Authority, CERTIFICATE, KEY};
+use super::store::{CURRENT, Store};
+use crate::outcome::Failure;
+
+/// The files for TLS between members that hosts have.
+pub(crate) struct Fetched<'t> {
+    /// What members trust.
+    pub(crate) roots: &'t str,
+    /// Certificates and keys, by the names of the member and of the file.
+    pub(crate) files: BTreeMap<(&'t str, &'t str), &'t str>,
+}
+
+impl Fetched<'_> {
+    /// The CA's certificate as a store has it: the intermediate ones that all members show, and then the roots.
+    fn ca(&self) -> String {
+        let files = self.files.iter();
+        let chains = files.filter(|((_, file), _)| *file == Content::CHAIN);
+        let chains: Vec<&str> = chains.map(|(_, text)| *text).collect();
+        let first = chains.first().copied().unwrap_or_default();
+        let signers = first.split_inclusive("-----END CERTIFICATE-----\n").skip(1);
+        let between = signers.filter(|signer| {
+            !self.roots.contains(signer) && chains.iter().all(|chain| chain.contains(signer))
+        });
+        between.chain([self.roots]).collect()
+    }
+}
+
+impl Store<'_> {
+    /// Makes these the current certificates; returns whether the store has the key of their CA. Another CA goes into the backup,
+    /// with everything that it signed.
+    pub(crate) fn adopt(&self, fetched: &Fetched<'_>, backup: &Backup) -> Result<bool, Failure> {
+        let current = self.folder.join(CURRENT);
+        let is_same = current.join(CERTIFICATE).exists()
+            && Authority::read(&current, now())?.is_ok_and(|own| own.roots == fetched.roots);
+        if !is_same {
+            if self.folder.exists() {
+                backup.take(&self.folder)?;
+            }
+            backup.replace(&current.join(CERTIFICATE), &fetched.ca())?;
+        }
+        for ((member, file), text) in &fetched.files {
+            backup.replace(&current.join(member).join(file), text)?;
+        }
+        put_readable(&self.folder.join(CERTIFICATE), fetched.roots.as_bytes())?;
+        Ok(current.join(KEY).exists())
+    }
+}
