@@ -137,6 +137,8 @@ fn in_image(service: &Service, image: &str, words: &[String], container: &str) -
     command.args(["run", "--rm", "--pull", "never", "--name", container]);
     command.args(["--network", "none", "--read-only", "--tmpfs", "/tmp"]);
     command.args(["--cap-drop", "ALL", "--security-opt", "no-new-privileges"]);
+    // The kernel refuses to start a program that has this file capability, such as Caddy, if the container lacks it.
+    command.args(["--cap-add", "NET_BIND_SERVICE"]);
     // Some programs open the address that they will listen on, which belongs to the host and does not exist here.
     command.args(["--sysctl", "net.ipv4.ip_nonlocal_bind=1"]);
     for mount in &service.mounts {
