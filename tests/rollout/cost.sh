@@ -1,19 +1,25 @@
 #!/usr/bin/env bash
-# Measures what TLS costs each store: starts three fresh hosts at `accepted`, where both kinds are served, and lets a client on a fourth
-# send small requests over 4 connections, plain and encrypted by turns. Needs root, Docker, pgbench, redis-benchmark and an idle machine.
+# Measures what TLS costs each store: starts three fresh hosts at `accepted`, where both kinds are served, and lets a client on the laptop
+# send small requests over 4 connections, plain and encrypted by turns. Needs what `machines.sh` needs, pgbench, redis-benchmark and an
+# idle machine.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/hosts.sh
 . tests/rollout/hosts.sh
 
-first stores accepted
-"$make" up --share "$work" node-1=10.0.9.11 node-2=10.0.9.12 node-3=10.0.9.13
-"$make" up --bare --share "$work" node-4=10.0.9.14
+remove_all
+trap remove_all EXIT
+new_repository
+get_programs lurus-tests fresh
+describe STAGE=accepted
+get_images "$work/generated/stores/hosts/node-1"
+"$machines" up --docker --laptop 10.0.9.14 node-1=10.0.9.11 node-2=10.0.9.12 node-3=10.0.9.13
+lurus secrets stores >/dev/null
 lurus rollout stores --yes >/dev/null
 cp tests/rollout/writers.py "$work/"
 authority=$work/generated/stores/hosts/node-1/provided/tls.d/pg-1/ca.crt
 secret() { sed -n "s/^$1=//p" "$work/generated/stores/.env"; }
-client() { "$make" exec node-4 "$@"; }
+client() { "${laptop[@]}" "$@"; }
 echo 'SELECT 1' >"$work/select.sql"
 
 # Each of these prints the requests per second, `plain` or with `tls`.

@@ -1,44 +1,135 @@
 #!/usr/bin/env bash
-# What the tests of `rollout` share: a repository, and the way to hosts that are parts of this machine. These have no systemd, so doubles
-# answer for it. A test that starts a client names it in `writer`; it has to end when the file `writes` is gone.
-make=$PWD/xtask/e2e/src/hosts/make-hosts.sh
-work=$(mktemp -d)
-doubles=$work/doubles
+# What the tests on the hosts of `machines.sh` share. Such a test is a list of scenarios, each a function that continues from the one before.
+#
+#   TEST.sh                    runs all of them, and removes the hosts however it ends
+#   KEEP=1 TEST.sh             leaves the hosts and the repository, and says how to reach them
+#   KEEP=1 TEST.sh SCENARIO…   runs only these, on the hosts that were left, or on new ones if the first scenario is among them
+#   TEST.sh down               removes what was left
+#
+# MACHINES gives a run another name than the script's, so that two can run side by side.
+# shellcheck disable=SC2034,SC2154
+export MACHINES=${MACHINES:-$(basename "$0" .sh)}
+machines=$PWD/tests/rollout/machines.sh
+work=/var/lib/lurus-machines-$MACHINES.work
+# shellcheck source=tests/rollout/repository.sh
+. tests/rollout/repository.sh
+laptop=("$machines" laptop admin)
+via=("${laptop[@]}")
+# The process of a client, which has to end when the file `writes` is gone.
 writer=
 
+on() { "$machines" exec "$@"; }
+
+remove_all() {
+    "$machines" down
+    rm --recursive --force --one-file-system "$work"
+}
+
 finish() {
+    # A second signal must not interrupt this.
+    trap '' HUP INT TERM
     rm -f "$work/writes"
-    [ -z "$writer" ] || wait "$writer" || true
-    "$make" down
-    rm -rf "$work"
-}
-trap finish EXIT
-
-fail() { echo "FAILED: $*" >&2; exit 1; }
-
-sh xtask/e2e/src/hosts/doubles.sh "$doubles" "$make"
-export PATH=$doubles:$PATH
-
-# A copy, so that the sources may change while the test runs. FRESH names one that is built already.
-[ -n "${FRESH:-}" ] || cargo build --quiet --package lurus-tests --bin fresh
-cp "${FRESH:-${CARGO_TARGET_DIR:-target}/debug/fresh}" "$work/fresh"
-lurus() { CARGO_MANIFEST_DIR=$PWD/tests "$work/fresh" --generated "$work/generated" "$@"; }
-
-# describe STAGE: the files that this stage describes, committed.
-describe() {
-    export STAGE=$1
-    lurus gen >/dev/null
-    git -C "$work" add generated
-    git -C "$work" -c user.name=test -c user.email=test@example.com commit --quiet --message "stage $1"
+    if [ -z "${KEEP:-}" ]; then
+        remove_all
+        return
+    fi
+    cat >&2 <<END
+The hosts and the repository in $work are kept.
+  a laptop:  MACHINES=$MACHINES $machines laptop admin bash --rcfile $work/bashrc    (it has the command \`lurus\`)
+  a host:    MACHINES=$MACHINES $machines exec node-1 bash
+  continue:  MACHINES=$MACHINES KEEP=1 $0 SCENARIO…    (${scenarios[*]})
+  remove:    MACHINES=$MACHINES $0 down
+END
 }
 
-# first CLUSTER STAGE: the first stage, with its secrets. Hosts reach no source of packages, so this machine builds what has a recipe.
-first() {
-    describe "$2"
-    lurus secrets "$1" >/dev/null
-    docker compose --file "$work/generated/$1/hosts/node-1/docker-compose.yml" build --quiet
+# run_scenarios ARGUMENT…: runs the named ones of the array `scenarios`, or all. The test defines `programs`, which calls `get_programs`.
+run_scenarios() {
+    local scenario begin
+    if [ "$*" = down ]; then
+        remove_all
+        return
+    fi
+    [ $# -gt 0 ] || set -- "${scenarios[@]}"
+    for scenario; do
+        [[ " ${scenarios[*]} ${optional:-} " == *" $scenario "* ]] || fail "there is no scenario $scenario, only: ${scenarios[*]} ${optional:-}"
+    done
+    if [ "$1" = "${scenarios[0]}" ]; then
+        remove_all
+        new_repository
+    else
+        [ -e "$work/settings" ] || fail "no hosts were kept: begin with ${scenarios[0]}"
+        # shellcheck disable=SC1091
+        . "$work/settings"
+    fi
+    trap finish EXIT
+    programs
+    cat >"$work/bashrc" <<END
+cd $work
+lurus() (program=$program && . $work/settings && CARGO_MANIFEST_DIR=$PWD/$package $work/bin/\$program --generated $work/generated "\$@")
+END
+    for scenario; do
+        echo "== $scenario, at $SECONDS s"
+        begin=$SECONDS
+        "$scenario"
+        echo "scenario $scenario passed after $((SECONDS - begin)) s"
+    done
 }
 
-cp xtask/lurus/template/gitignore "$work/.gitignore"
-git -C "$work" init --quiet
-"$make" down
+# get_images FOLDER…: builds or pulls the images of these hosts' folders on this machine. Hosts reach no registry, and get them from here.
+get_images() {
+    local folder compose image
+    for folder; do
+        grep -oE '\$\{[A-Z0-9_]+' "$folder/docker-compose.yml" | sed 's/^..\(.*\)/\1=unused/' >"$work/unused.env"
+        compose=(docker compose --env-file "$work/unused.env" --file "$folder/docker-compose.yml")
+        "${compose[@]}" build --quiet
+        for image in $("${compose[@]}" config --images); do
+            docker image inspect "$image" >/dev/null 2>&1 || docker image inspect "hosts-only/$image" >/dev/null 2>&1 || docker pull --quiet "$image"
+        done
+    done
+}
+
+# each FUNCTION HOST…: calls it for all hosts, side by side.
+each() {
+    local host job jobs=()
+    for host in "${@:2}"; do
+        "$1" "$host" &
+        jobs+=($!)
+    done
+    for job in "${jobs[@]}"; do wait "$job"; done
+}
+
+# eventually COMMAND…: repeats it until it succeeds. The limit only keeps a failure from hanging.
+eventually() {
+    local end=$((SECONDS + 400)) said
+    until said=$("$@" 2>&1); do
+        [ "$SECONDS" -lt "$end" ] || fail "\`$*\` does not succeed: $said"
+        sleep 2
+    done
+}
+
+# is_ready HOST: it has containers, and each is healthy, has no health check, or has finished its work.
+is_ready() {
+    local states
+    states=$(on "$1" docker ps --all --format '{{.Names}} {{.Status}}') && [ -n "$states" ] &&
+        ! grep -vE ' (Up [^(]*(\(healthy\))?|Exited \(0\).*)$' <<<"$states"
+}
+
+# says TEXT COMMAND…: the command succeeds, and prints the text.
+says() {
+    "${@:2}" 2>&1 | tee "$work/said"
+    grep -qF -- "$1" "$work/said" || fail "\`${*:2}\` does not say: $1"
+}
+
+# refuses TEXT COMMAND…: the command exits with 1, and prints the text.
+refuses() {
+    local status=0
+    "${@:2}" 2>&1 | tee "$work/said" || status=$?
+    [ "$status" = 1 ] || fail "\`${*:2}\` exits with $status, not with 1"
+    grep -qF -- "$1" "$work/said" || fail "\`${*:2}\` does not say: $1"
+}
+
+# etcd_members CLUSTER URL: the number of etcd members that are on the list and have started.
+etcd_members() { on node-1 docker exec "lurus-$1-etcd-1-1" etcdctl "--endpoints=$2" member list | grep -c ', started,'; }
+
+# has_firewall HOST CLUSTER
+has_firewall() { [[ $(on "$1" nft list table inet "lurus-$2") == *"policy drop"* ]] || fail "$1 has not loaded the firewall"; }

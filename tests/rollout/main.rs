@@ -43,7 +43,8 @@ fn cluster() -> Cluster {
         return pods(stage);
     }
     let stage: usize = stage.parse().unwrap_or_default();
-    // First a setting, then two more hosts, then another image, and then three hosts again.
+    // `releases/ffced69d.tar.gz` has what that release made of stage 0.
+    // First a setting, then two more hosts, then another image, then three hosts again, and then fewer connections.
     let count = if [2, 3].contains(&stage) { 5 } else { 3 };
     let haproxy = if stage < 3 {
         "haproxy:2.8.27-alpine"
@@ -67,6 +68,9 @@ fn cluster() -> Cluster {
         postgres = postgres
             .parameter("max_files_per_process", 2000)
             .parameter("max_worker_processes", 12);
+    }
+    if stage > 4 {
+        postgres = postgres.max_connections(150);
     }
     let postgres = cluster.add(postgres);
     cluster.add(HaProxy::new("haproxy").on(on()).postgres(&postgres));

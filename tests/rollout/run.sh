@@ -1,65 +1,145 @@
 #!/usr/bin/env bash
-# Takes three fresh hosts to a running cluster with `rollout` alone, and then changes it while a client writes: a setting, with a run that
-# is killed in the middle, two more hosts, a newer image from a folder, and three hosts again. No acknowledged write may be lost.
-# Needs root, Docker, psql and nft.
+# Takes a cluster that release ffced69d has set up through changes with `rollout`, while a client writes: settings, with a run that is killed
+# in the middle, two more hosts, a newer image from a folder, three hosts again, and fewer connections. No acknowledged write may be lost.
+# At last it starts the cluster on fresh hosts. `hosts.sh` describes the arguments. Needs what `machines.sh` needs, and psql.
 set -euo pipefail
+shopt -s inherit_errexit
 cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/hosts.sh
 . tests/rollout/hosts.sh
 # shellcheck source=tests/rollout/client.sh
 . tests/rollout/client.sh
-hosts=(node-1=10.0.9.11 node-2=10.0.9.12 node-3=10.0.9.13 node-4=10.0.9.14 node-5=10.0.9.15)
 
-pinned() { sed -n "s/^$1 = \"\(.*\)\"/\1/p" xtask/lurus/template/spec/images.toml; }
+scenarios=(old_release upgrade more_hosts image_from_folder fewer_hosts fewer_connections no_write_lost fresh_hosts)
+programs() { get_programs lurus-tests fresh; }
+hosts=(node-1 node-2 node-3)
+within=("$machines" client node-1)
 
-# Hosts get the images of this machine. Where no registry has the older one, the newer one stands for it.
-older=haproxy:2.8.27-alpine
-newer=$(pinned haproxy)
-docker image inspect "$older" >/dev/null 2>&1 || docker pull --quiet "$older" || docker tag "$newer" "$older"
-first fresh 0
-"$make" up --share "$work" "${hosts[@]}"
+writing() { write_to fresh "host=10.0.9.11,10.0.9.12,10.0.9.13 port=5000"; }
+voters() { etcd_members fresh http://10.0.9.11:2379; }
+rolled_out() {
+    says "rolled out:" lurus rollout fresh --yes "$@"
+    echo "longest pause of writes: $(pause)"
+}
 
-echo "== three fresh hosts"
-lurus rollout fresh --yes
-lurus rollout fresh | grep "nothing to do"
+# set_up_as_released HOST: the steps of that release's rollout, up to the start of the members.
+set_up_as_released() {
+    local next=.lurus-fresh/next
+    # Without a time server, that release would wait for three minutes and lose its firewall meanwhile.
+    on "$1" ln --symbolic /dev/null /etc/systemd/system/chrony-wait.service
+    on "$1" usermod --append --groups docker admin
+    cp "$work/generated/fresh/hosts/$1/.env" "$work/released/fresh/hosts/$1/"
+    tar -cf - -C "$work/released/fresh" settings.txt -C "hosts/$1" . | "${laptop[@]}" ssh "$1" "mkdir -p $next && tar -C $next -xpf -"
+    "${laptop[@]}" ssh "$1" sudo sh $next/rollout.sh set-up >/dev/null
+    "${laptop[@]}" ssh "$1" "sudo sh $next/rollout.sh reached && sh $next/rollout.sh take && echo mine >fresh/notes.txt"
+    on "$1" systemctl --quiet unmask chrony-wait.service
+}
 
-write_to fresh "host=10.0.9.11,10.0.9.12,10.0.9.13 port=5000"
+start_as_released() {
+    "${laptop[@]}" ssh "$1" "docker compose --progress quiet -f fresh/docker-compose.yml up -d &&
+        sh .lurus-fresh/next/rollout.sh wait 300 && sh .lurus-fresh/next/rollout.sh done"
+}
 
-echo "== a setting, and a run that is killed after its first member of PostgreSQL"
-describe 1
-twice lurus rollout fresh --yes
-echo "longest pause of writes: $(pause)"
+replicas_stream() { [ "$(on node-1 docker exec lurus-fresh-pg-1-1 curl -fsS http://10.0.9.11:8008/cluster | grep -o '"streaming"' | wc -l)" = 2 ]; }
 
-# The number of members of etcd that run and are on its list.
-voters() { ssh node-1 docker compose -p lurus-fresh exec -T etcd-1 etcdctl --endpoints=http://10.0.9.11:2379 member list | grep -c ', started,'; }
+old_release() {
+    # Where no registry has the older image, the newer one stands for it.
+    local older=haproxy:2.8.27-alpine
+    docker image inspect "$(pinned haproxy)" >/dev/null 2>&1 || docker pull --quiet "$(pinned haproxy)"
+    docker image inspect "$older" >/dev/null 2>&1 || docker pull --quiet "$older" || docker tag "$(pinned haproxy)" "$older"
+    mkdir "$work/released"
+    tar -xzf tests/releases/ffced69d.tar.gz -C "$work/released"
+    cp -a "$work/released" "$work/generated"
+    describe STAGE=0
+    get_images "$work"/{released,generated}/fresh/hosts/node-1
+    "$machines" up --docker node-1=10.0.9.11 node-2=10.0.9.12 node-3=10.0.9.13
+    lurus secrets fresh >/dev/null
+    each set_up_as_released "${hosts[@]}"
+    each start_as_released "${hosts[@]}"
+    eventually replicas_stream
+    eventually on node-1 docker exec lurus-fresh-haproxy-1-1 sh -c \
+        "wget -q -O - http://10.0.9.11:8404/metrics | grep 'server_status{proxy=\"postgres_rw\".*\"UP\"} 1'"
+    for host in "${hosts[@]}"; do has_firewall "$host" fresh; done
+}
 
-echo "== two more hosts, with members of etcd"
-describe 2
-# What has a recipe is built once, and the new host gets it from another.
-ssh node-4 docker rmi --force "$(pinned patroni)" >/dev/null
-lurus rollout fresh --yes
-[ "$(voters)" = 5 ] || fail "the new members of etcd have not joined"
-echo "longest pause of writes: $(pause)"
+# New settings, by a run that is killed after its first PostgreSQL member. It also moves the files out of the home folder.
+upgrade() {
+    writing
+    describe STAGE=1
+    twice lurus rollout fresh --yes
+    echo "longest pause of writes: $(pause)"
+    for host in "${hosts[@]}"; do
+        on "$host" test -e /opt/lurus/fresh/docker-compose.yml -a -e /opt/lurus/fresh/.env || fail "$host has no files in /opt/lurus/fresh"
+        [ "$(on "$host" cat /home/admin/fresh/notes.txt)" = mine ] || fail "$host has lost a file that Lurus did not bring"
+        [ -z "$(on "$host" find /home/admin -name .env)" ] || fail "$host keeps secrets in the home folder"
+        if on "$host" sh -c 'docker inspect --format "{{range .Mounts}}{{println .Source}}{{end}}" $(docker ps --quiet)' | grep ^/home/; then
+            fail "members on $host still read the home folder"
+        fi
+        has_firewall "$host" fresh
+    done
+    says "nothing to do" lurus rollout fresh
+}
 
-echo "== a newer image, which only a folder has"
-describe 3
-for host in node-1 node-5; do ssh "$host" docker rmi --force "$newer" >/dev/null; done
-# Empty files stand for images of an earlier call. They may neither be written again, which takes minutes, nor be brought to a host.
-mkdir "$work/images"
-for name in etcd prometheus postgres-exporter; do
-    image=$(pinned "$name")
-    touch "$work/images/$(tr /: += <<<"$image")@$(docker image inspect --format '{{slice .Id 7 19}}' "$image").tar"
-done
-lurus images fresh --save "$work/images"
-[ "$(find "$work/images" -empty | wc -l)" = 3 ] || fail "images that the folder has were saved again"
-lurus rollout fresh --yes --images "$work/images"
-echo "longest pause of writes: $(pause)"
+more_hosts() {
+    writing
+    "$machines" up --docker node-4=10.0.9.14 node-5=10.0.9.15
+    describe STAGE=2
+    # An image with a Dockerfile is built once, and the new host gets it from another.
+    on node-4 docker rmi --force "$(pinned patroni)" >/dev/null
+    rolled_out
+    [ "$(voters)" = 5 ] || fail "the new etcd members have not joined"
+}
 
-echo "== three hosts again"
-describe 4
-lurus rollout fresh --yes
-[ -z "$("$make" exec node-4 docker ps --quiet)" ] || fail "node-4 still runs members"
-[ "$(voters)" = 3 ] || fail "etcd still counts members that have left"
-echo "longest pause of writes: $(pause)"
+image_from_folder() {
+    local name image
+    writing
+    describe STAGE=3
+    for host in node-1 node-5; do on "$host" docker rmi --force "$(pinned haproxy)" >/dev/null; done
+    # Empty files stand for images of an earlier call. They may neither be written again, which takes minutes, nor be brought to a host.
+    mkdir -p "$work/images"
+    for name in etcd prometheus postgres-exporter; do
+        image=$(pinned "$name")
+        touch "$work/images/$(tr /: += <<<"$image")@$(docker image inspect --format '{{slice .Id 7 19}}' "$image").tar"
+    done
+    lurus images fresh --save "$work/images"
+    [ "$(find "$work/images" -empty | wc -l)" = 3 ] || fail "images that the folder has were saved again"
+    rolled_out --images "$work/images"
+}
 
-count_writes
+fewer_hosts() {
+    local running
+    writing
+    describe STAGE=4
+    rolled_out
+    running=$(on node-4 docker ps --quiet)
+    [ -z "$running" ] || fail "node-4 still runs members"
+    [ "$(voters)" = 3 ] || fail "etcd still counts members that have left"
+    "$machines" kill node-4 node-5
+}
+
+# A replica cannot start with a lower limit than its primary has, so the order of restarts matters.
+fewer_connections() {
+    writing
+    describe STAGE=5
+    rolled_out
+    for number in 1 2 3; do
+        [ "$(address="${address/host=* port=5000/host=10.0.9.1$number port=5432} target_session_attrs=any" ask 'SHOW max_connections')" = 150 ] ||
+            fail "pg-$number does not use the lower max_connections"
+    done
+}
+
+no_write_lost() {
+    writing
+    count_writes
+}
+
+fresh_hosts() {
+    "$machines" down
+    "$machines" up node-1=10.0.9.11
+    "$machines" up --docker node-2=10.0.9.12 node-3=10.0.9.13
+    says "rolled out:" lurus rollout fresh --yes
+    says "nothing to do" lurus rollout fresh
+    for host in "${hosts[@]}"; do has_firewall "$host" fresh; done
+}
+
+run_scenarios "$@"

@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# What all tests of `rollout` share: a git repository in the folder `work`, and the program that fills it.
+# shellcheck disable=SC2154
+
+fail() { echo "FAILED: $*" >&2; exit 1; }
+pinned() { sed -n "s/^$1 = \"\(.*\)\"/\1/p" xtask/lurus/template/spec/images.toml; }
+
+# The program that has the description, its package, the clone in which it runs, and the words before it.
+program=fresh package=tests clone=$work via=()
+lurus() { "${via[@]}" env "CARGO_MANIFEST_DIR=$PWD/$package" "$work/bin/$program" --generated "$clone/generated" "$@"; }
+
+# get_programs PACKAGE NAME…: copies them, so that the sources may change while the test runs. PROGRAMS names a folder with built ones.
+get_programs() {
+    local name
+    mkdir -p "$work/bin"
+    for name in "${@:2}"; do
+        [ -n "${PROGRAMS:-}" ] || cargo build --quiet --package "$1" --bin "$name"
+        install "${PROGRAMS:-${CARGO_TARGET_DIR:-target}/debug}/$name" "$work/bin/"
+    done
+}
+
+new_repository() {
+    mkdir -p "$work"
+    cp xtask/lurus/template/gitignore "$work/.gitignore"
+    git -C "$work" init --quiet
+}
+
+# describe NAME=VALUE…: sets variables that the description reads, and commits the generated files.
+describe() {
+    local setting
+    for setting; do
+        export "${setting?}"
+        printf 'export %q\n' "$setting" >>"$work/settings"
+    done
+    # Generating needs no host.
+    local via=()
+    lurus gen >"$work/gen.log" 2>&1 || fail "$(<"$work/gen.log")"
+    git -C "$work" add .gitignore generated
+    git -C "$work" -c user.name=test -c user.email=test@example.com commit --quiet --allow-empty --message "Describe $*"
+}

@@ -1,0 +1,244 @@
+#!/usr/bin/env bash
+# Takes the cluster of `lurus new` from three hosts to serving requests, and then through bad days while a client writes. node-3 is in use
+# already, and has to keep all that it has. No acknowledged write may be lost.
+# `hosts.sh` describes the arguments. Needs what `machines.sh` needs, psql, curl and openssl.
+set -euo pipefail
+shopt -s inherit_errexit
+cd "$(dirname "$0")/../.."
+# shellcheck source=tests/rollout/hosts.sh
+. tests/rollout/hosts.sh
+# shellcheck source=tests/rollout/client.sh
+. tests/rollout/client.sh
+
+scenarios=(new_hosts refused first_start broken_release second_account killed_set_up dead_host replaced_host rebooted_host no_write_lost)
+program=shop package=tests/shop
+programs() { get_programs shop shop shop-edited; }
+hosts=(node-1 node-2 node-3)
+domain=shop.example.com
+state=/opt/lurus/shop.state
+timers=(lurus-shop-backups-pg.timer lurus-shop-backups-pg-try.timer)
+# Two more releases of the application.
+broken=lurus-test/web:1.0.1 urgent=lurus-test/web:1.0.2
+# The client is on the one host that is neither killed nor rebooted.
+within=("$machines" client node-1)
+
+writing() { write_to shop "host=10.0.0.11 port=5000 sslmode=require"; }
+rolled_out() { says "rolled out:" lurus rollout shop --yes "$@"; }
+is_clean() { lurus status shop --on hosts || fail "status is not clean"; }
+
+# web NUMBER FIELD…: what Docker says about this instance.
+web() { on "node-$1" docker inspect --format "${*:2}" "lurus-shop-web-$1-1"; }
+
+# serves NUMBER…: the edge of each of these hosts answers, whichever instance it asks.
+serves() {
+    local number
+    for number; do
+        for _ in 1 2 3; do
+            [ "$("${laptop[@]}" curl --silent --show-error --fail --max-time 60 --noproxy '*' --cacert "$work/generated/shop/provided/web/tls.crt" \
+                --resolve "$domain:443:10.0.0.1$number" "https://$domain/")" = "It runs." ] || fail "the edge of node-$number does not serve the application"
+        done
+    done
+}
+
+has_timers() {
+    local timer
+    for timer in "${timers[@]}"; do
+        on node-3 sh -c "systemctl --quiet is-enabled $timer && systemctl --quiet is-active $timer" || fail "$timer is not enabled and active"
+    done
+}
+
+# What node-3 had before Lurus came, and has to keep.
+own_things() {
+    on node-3 sh -ec 'cat /etc/docker/daemon.json /home/admin/shop/notes.txt
+        docker info --format {{.DockerRootDir}}
+        docker inspect --format "{{.Id}} {{.State.Status}}" own
+        docker exec own cat /data/file
+        nft list table inet own
+        # The rules by which its container reaches the network.
+        iptables --table nat --list-rules POSTROUTING'
+}
+keeps_own_things() {
+    own_things | diff "$work/own" - || fail "node-3 has not kept what it had"
+    on node-3 cat /etc/nftables.local.conf | diff "$work/own.conf" - || fail "node-3 has not kept its nftables.conf"
+}
+own_start() { on node-3 docker inspect --format '{{.State.StartedAt}}' own; }
+
+new_hosts() {
+    describe program=shop
+    get_images "$work"/generated/shop/hosts/node-{1,3}
+    docker tag "$(pinned web)" "$urgent"
+    # Its entry point ignores the command.
+    mkdir "$work/broken"
+    cat >"$work/broken/answer" <<'END'
+while read -r line && [ ${#line} -gt 1 ]; do :; done
+printf 'HTTP/1.0 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n'
+END
+    printf '%s\n' "FROM $(pinned web)" 'COPY answer /' 'ENTRYPOINT ["sh", "-c", "exec busybox nc -ll -p 8000 -e sh /answer"]' >"$work/broken/Dockerfile"
+    docker build --quiet --tag "$broken" "$work/broken" >/dev/null
+    "$machines" up node-1=10.0.0.11 node-2=10.0.0.12
+    "$machines" up --data-root /srv/docker --ssh-port 2222 node-3=10.0.0.13
+    # shellcheck disable=SC2016
+    "${laptop[@]}" sh -c 'printf "%s\n" "ControlMaster auto" "ControlPath $HOME/.ssh/%n" "ControlPersist 30m" "ServerAliveInterval 15" >"$HOME/.ssh/options"'
+    # This opens the shared connections. The first sudo also leaves a file in the home folder.
+    for host in "${hosts[@]}"; do "${laptop[@]}" ssh "$host" sudo true; done
+
+    cat >"$work/own.conf" <<'END'
+#!/usr/sbin/nft -f
+flush ruleset
+table inet own {
+    chain input {
+        type filter hook input priority -10; policy accept;
+        tcp dport 9999 drop
+    }
+}
+END
+    on node-3 sh -ec "cat >/etc/nftables.conf
+        systemctl --quiet enable --now nftables
+        systemctl restart docker
+        docker run --detach --name own --init --restart always --volume own:/data $(pinned web) sleep 1000000 >/dev/null
+        docker exec own sh -c 'echo mine >/data/file'
+        runuser -u admin -- sh -c 'mkdir /home/admin/shop && echo mine >/home/admin/shop/notes.txt'" <"$work/own.conf"
+    own_things >"$work/own"
+    own_start >"$work/own.start"
+
+    mkdir -p "$work/generated/shop/provided/web"
+    (cd "$work/generated/shop/provided/web" && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 \
+        -subj "/CN=$domain" -addext "subjectAltName=DNS:$domain" -keyout tls.key -out tls.crt 2>/dev/null)
+    lurus secrets shop >/dev/null
+}
+
+# All that a refused rollout has to leave as it is.
+systems() {
+    for host in "${hosts[@]}"; do
+        on "$host" sh -ec 'find /etc /home /var/lib/dpkg/status -type f -exec md5sum {} + | sort -k 2
+            [ ! -e /opt/lurus/shop ] || echo /opt/lurus/shop
+            if command -v nft; then nft --stateless list ruleset 2>&1 && docker ps --all --quiet; fi'
+    done
+}
+
+# The template's firewall would close the port of node-3's sshd.
+refused() {
+    systems >"$work/systems"
+    refuses ssh_port lurus rollout shop --yes
+    systems | diff "$work/systems" - || fail "a refused rollout has changed the hosts"
+}
+
+first_start() {
+    local keys readable
+    describe program=shop-edited SSH_PORT=2222
+    lurus rollout shop --plan "$work/plan.sh"
+    "${laptop[@]}" env --chdir "$work" sh plan.sh
+    serves 1 2 3
+    for host in "${hosts[@]}"; do
+        on "$host" test ! -e $state/lock -a ! -e $state/pending || fail "the script has left its lock, or an unfinished set-up, on $host"
+        has_firewall "$host" shop
+        keys=$(on "$host" find /opt/lurus /home -name '*.key' -o -name .env)
+        [[ $keys == *tls.key* ]] || fail "$host has no keys in /opt/lurus"
+        # shellcheck disable=SC2016
+        readable=$(on "$host" runuser -u nobody -- sh -c 'while read -r key; do [ ! -r "$key" ] || echo "$key"; done' <<<"$keys")
+        [ -z "$readable" ] || fail "every user of $host can read: $readable"
+    done
+    keeps_own_things
+    [ "$(own_start)" = "$(<"$work/own.start")" ] || fail "node-3's own container was restarted"
+    has_timers
+    is_clean
+    says "nothing to do" lurus rollout shop
+}
+
+broken_release() {
+    local before
+    others() { for number in 2 3; do web "$number" '{{.Id}} {{.State.StartedAt}} {{.State.Status}}'; done; }
+    writing
+    before=$(others)
+    describe "WEB_IMAGE=$broken"
+    for _ in first repeated; do
+        refuses web-1 lurus rollout shop --yes --patience 10
+        if grep -F "rolled out:" "$work/said"; then fail "a broken release counts as rolled out"; fi
+        [ "$(others)" = "$before" ] || fail "a broken release has reached more than one instance"
+    done
+    describe "WEB_IMAGE=$(pinned web)"
+    rolled_out
+    [ "$(web 1 '{{.Config.Image}}')" = "$(pinned web)" ] || fail "web-1 still runs the broken release"
+    eventually serves 1 2 3
+}
+
+second_account() {
+    writing
+    "$machines" add-user colleague "${hosts[@]}"
+    # `lurus` reads both.
+    # shellcheck disable=SC2034
+    local clone=$work/clone via=("$machines" laptop colleague)
+    rm -rf "$clone"
+    git clone --quiet "$work" "$clone"
+    refuses "secrets fetch" lurus rollout shop --yes
+    [ -z "$(find "$clone" -name .env -o -name '*.key')" ] || fail "a refused rollout has made new secrets"
+    lurus secrets fetch shop
+    says "nothing to do" lurus rollout shop
+}
+
+# node-3 gets a new firewall rule, and has lost its timers. The connection ends when their files are back, and nothing has enabled them yet.
+killed_set_up() {
+    local rollout watcher
+    writing
+    on node-3 sh -ec "systemctl --quiet disable --now ${timers[*]}; cd /etc/systemd/system; rm ${timers[*]}; systemctl daemon-reload"
+    describe OPEN_PORT=8443/tcp
+    on node-3 timeout 400 sh -c "until [ -e $state/pending ] && [ -e /etc/systemd/system/${timers[0]} ]; do sleep 0.01; done
+        for _ in 1 2 3; do cat /sys/fs/cgroup/user.slice/user-\$(id -u admin).slice/session-*/cgroup.procs | xargs -r kill -KILL; done 2>/dev/null
+        true" &
+    watcher=$!
+    lurus rollout shop --yes &
+    rollout=$!
+    wait "$watcher" || fail "no set-up has put the timers back"
+    kill_job "$rollout"
+    on node-3 test -e $state/pending || fail "the set-up ended before it could be killed"
+
+    rolled_out
+    on node-3 test ! -e $state/pending || fail "the set-up has not finished"
+    has_timers
+    has_firewall node-3 shop
+    [[ $(on node-3 nft list table inet lurus-shop) == *8443* ]] || fail "node-3 has not loaded the new firewall rule"
+    keeps_own_things
+    is_clean
+}
+
+dead_host() {
+    writing
+    "$machines" kill node-2
+    describe "WEB_IMAGE=$urgent"
+    refuses "--without node-2" lurus rollout shop --yes
+    # If node-2 had the primary, the cluster is healthy only after the failover.
+    eventually ask 'SELECT 1'
+    rolled_out --without node-2
+    for number in 1 3; do
+        [ "$(web "$number" '{{.Config.Image}}')" = "$urgent" ] || fail "the change has not reached node-$number"
+    done
+    eventually serves 1 3
+}
+
+replaced_host() {
+    writing
+    "$machines" replace node-2
+    rolled_out
+    [ "$(etcd_members shop https://10.0.0.11:2379)" = 3 ] || fail "etcd does not have three started members"
+    [ "$(web 2 '{{.Config.Image}}')" = "$urgent" ] || fail "node-2 has not got the change that it missed"
+    has_firewall node-2 shop
+    serves 1 2 3
+    is_clean
+}
+
+rebooted_host() {
+    writing
+    "$machines" reboot node-3
+    eventually keeps_own_things
+    has_firewall node-3 shop
+    eventually has_timers
+    eventually serves 3
+    eventually is_clean
+}
+
+no_write_lost() {
+    writing
+    count_writes
+}
+
+run_scenarios "$@"
