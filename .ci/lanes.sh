@@ -11,10 +11,45 @@ finish() {
 }
 trap finish EXIT
 
-# step NAME COMMAND...: runs it, and says how long it took and what it counted. All else that it prints is shown if it fails.
+steps_of() { declare -f "$1" | sed -n 's/^ *step \([a-z_]*\) .*/\1/p'; }
+
+# The steps of this run, each between spaces.
+chosen=" "
+is_chosen() { [[ $chosen == *" $1 "* ]]; }
+
+# Adds a step, and those that `needs` names for it.
+add() {
+    local needed
+    if is_chosen "$1"; then return; fi
+    chosen+="$1 "
+    for needed in $(needs "$1"); do add "$needed"; done
+}
+
+# choose [NAME...]: the lanes and steps to run; without a name, all lanes of the array `all_lanes`.
+# shellcheck disable=SC2154
+choose() {
+    local name lane one is_known
+    [ $# -gt 0 ] || set -- "${all_lanes[@]}"
+    for name; do
+        is_known=
+        for lane in "${all_lanes[@]}"; do
+            for one in $(steps_of "$lane"); do
+                if [ "$name" = "$lane" ] || [ "$name" = "$one" ]; then add "$one" && is_known=yes; fi
+            done
+        done
+        [ -z "$is_known" ] || continue
+        echo "there is no lane or step '$name'. The lanes, and their steps:" >&2
+        for lane in "${all_lanes[@]}"; do echo "  $lane: $(steps_of "$lane" | xargs)" >&2; done
+        exit 2
+    done
+}
+
+# step NAME COMMAND...: runs it if it is chosen, and says how long it took and what it counted. All else that it prints is shown if
+# it fails.
 step() {
     local name=$1 begin=$SECONDS code
     shift
+    is_chosen "$name" || return 0
     # As a condition, a function would go on after a failure.
     set +e
     (set -e; "$@") >"$logs/$name.log" 2>&1 </dev/null
@@ -28,13 +63,14 @@ step() {
     fi
     echo "$name" >>"$logs/passed"
     printf '==> %s: passed after %d s, at %d s\n' "$name" $((SECONDS - begin)) "$SECONDS"
-    sed -En 's/^((\w+: )?[0-9]+ (passed|confirmed writes), |skipped: |test result: ok. [1-9])/    &/p' "$logs/$name.log"
+    sed -En 's/^((\w+: )?[0-9]+ (passed|confirmed writes), |skipped: |scenario \w+ passed |test result: ok. [1-9])/    &/p' "$logs/$name.log"
 }
 
-# after STEP...: waits until other lanes have passed these steps.
+# after STEP...: waits until other lanes have passed those of these steps that are chosen.
 after() {
     local name
     for name; do
+        is_chosen "$name" || continue
         until grep -qx "$name" "$logs/passed"; do sleep 1; done
     done
 }

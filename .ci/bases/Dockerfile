@@ -30,6 +30,14 @@ COPY --from=programs /programs/usr/bin/redis-cli /usr/local/bin/
 FROM scratch AS nats
 COPY --from=programs /programs/usr/sbin/nats-server /
 
+FROM lurus-ci/debian:bookworm AS nginx-exporter
+RUN apt-get update \
+ && apt-get download prometheus-nginx-exporter \
+ && dpkg-deb --extract prometheus-nginx-exporter_*.deb /exporter \
+ && rm -rf /var/lib/apt/lists/* ./*.deb
+USER 1001
+ENTRYPOINT ["/exporter/usr/bin/prometheus-nginx-exporter"]
+
 # As docker-library/postgres has it, which is without Python, curl and certificate authorities.
 FROM lurus-ci/debian:$SUITE AS postgres
 ARG MAJOR=15
