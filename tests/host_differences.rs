@@ -12,7 +12,7 @@ use crate::rules::site::{NODES, empty};
 const ENGINE: &str = r#"#!/bin/sh
 case $* in
     compose*) cat services ;;
-    *config_files*) echo "$PWD/test/docker-compose.yml" ;;
+    *working_dir*) echo 'name: lurus-test' > test/docker-compose.yml; echo "$PWD/test" ;;
     *) cat containers ;;
 esac
 "#;

@@ -1,8 +1,10 @@
-//! Runs what a rollout does on a host. The engine is a double, and the home is a folder of the test.
+//! Runs what a rollout does on a host, without root: its folders are below one of the test, and its programs are doubles.
+//! `rollout/` has the same on real hosts; these are the cases that would each need a host of their own.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Output};
 
 use lurus_spec::prelude::*;
 use tempfile::TempDir;
@@ -11,19 +13,67 @@ use crate::compiled::{compiled, read};
 use crate::doubles::folder;
 use crate::rules::site::{NODES, empty};
 
-/// The home on a host, to which new files have come.
+const HOME: &str = "opt/lurus/test";
+const STATE: &str = "opt/lurus/test.state";
+const NEXT: &str = "opt/lurus/test.state/next";
+
+/// Answers as Debian 13 does, except where a file of the test says otherwise. It notes what it is told to change.
+const SYSTEM: &str = r#"#!/bin/sh
+cd "$ROOT"
+for last; do :; done
+case "${0##*/} $*" in
+    'dpkg-query '*Status*) grep -qsx "$last" packages && echo installed ;;
+    'apt-cache policy '*) sed -n "s/^$last /  Candidate: /p" candidates ;;
+    'dpkg --compare-versions'*) [ -n "$2" ] && [ "$(printf '%s\n' "$2" "$4" | sort -V | head -n 1)" = "$4" ] ;;
+    'systemctl is-'*) grep -qsx "$last" enabled ;;
+    'getent passwd') echo "admin:x:1000:1000::$ROOT/home:/bin/sh" ;;
+    'ufw status') cat ufw-status ;;
+    'nft list ruleset') cat ruleset ;;
+    'nft list table'*) cat loaded ;;
+    'unshare '*) echo rules ;;
+    'ss '*) cat listeners ;;
+    'sysctl '*) [ ! -e broken ] ;;
+    *) echo "${0##*/} $*" >> told ;;
+esac
+"#;
+
+/// The root of a host, to which new files have come.
 struct Home(TempDir);
 
 impl Home {
     /// `engine` is the body of the double of `docker`.
     fn new(engine: &str) -> Self {
+        let programs = "dpkg-query dpkg apt-cache apt-get systemctl systemd-tmpfiles getent ufw nft iptables unshare ss sysctl flock setsid";
+        let mut programs: Vec<_> = programs.split(' ').map(|name| (name, SYSTEM)).collect();
+        let engine = format!("#!/bin/sh\n{engine}\n");
+        programs.push(("docker", &engine));
+        let home = Self(folder(&programs));
+        home.write("packages", "chrony\ncurl\nnftables\n");
+        home.write("etc/hosts", "127.0.0.1 localhost\n");
+        home.write("run/booted", "");
+        home.receives();
+        home
+    }
+
+    /// Gets the generated files, as a rollout sends them.
+    fn receives(&self) {
         let mut cluster = empty();
         cluster.add(Service::new("web", ImageRef::new("app")).on([NODES[0]]));
         let compiled = compiled(&cluster);
-        let script = read(&compiled, "test/hosts/node-1/rollout.sh");
-        let home = Self(folder(&[("docker", &format!("#!/bin/sh\n{engine}\n"))]));
-        home.write(".lurus-test/next/rollout.sh", script);
-        home
+        let root = self.path().display();
+        for (path, file) in compiled.tree.iter() {
+            let Some(path) = path.as_str().strip_prefix("test/hosts/node-1/") else {
+                continue;
+            };
+            // The script finds a system file by its whole path, which has the root of the test in it.
+            let path = path.replace("system/etc/", &format!("system{root}/etc/"));
+            self.write(&format!("{NEXT}/{path}"), &file.text);
+        }
+        let mut script = read(&compiled, "test/hosts/node-1/rollout.sh").to_owned();
+        for top in ["/opt/", "/etc/", "/run/", "/var/"] {
+            script = script.replace(top, &format!("{root}{top}"));
+        }
+        self.write(&format!("{NEXT}/rollout.sh"), &script);
     }
 
     fn path(&self) -> &Path {
@@ -40,49 +90,239 @@ impl Home {
         fs::read_to_string(self.path().join(name)).ok()
     }
 
-    /// Whether the script did it.
-    fn does(&self, words: &[&str]) -> bool {
+    fn run(&self, words: &[&str]) -> Output {
         let others = std::env::var("PATH").unwrap();
         let mut shell = Command::new("sh");
-        shell.arg(".lurus-test/next/rollout.sh").args(words);
-        shell.current_dir(self.path()).env("HOME", self.path());
+        shell.arg(format!("{NEXT}/rollout.sh")).args(words);
+        shell.current_dir(self.path()).env("ROOT", self.path());
         shell.env("PATH", format!("{}:{others}", self.path().display()));
-        shell.output().unwrap().status.success()
+        shell.output().unwrap()
+    }
+
+    /// Whether the script did it.
+    fn does(&self, words: &[&str]) -> bool {
+        self.run(words).status.success()
+    }
+
+    /// What the script prints for a word that has to succeed.
+    #[track_caller]
+    fn says(&self, word: &str) -> String {
+        let output = self.run(&[word]);
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    }
+
+    /// What its programs were told to change since the last call.
+    fn told(&self) -> String {
+        let told = self.text("told").unwrap_or_default();
+        self.write("told", "");
+        told
     }
 }
+
+/// A Docker with a new compose plugin, and the containers in the file `containers`.
+const DOCKER: &str =
+    r#"case $* in *version*) echo 2.26.1 ;; *Names*) cat "$ROOT/containers" ;; esac"#;
 
 #[test]
 fn files_are_replaced_and_the_older_ones_kept_until_all_is_done() {
     let home = Home::new("");
     for (name, text) in [
-        ("same", "1"),
         ("changed", "old"),
-        ("gone", "1"),
+        ("config/gone", "1"),
         (".env", "A=1"),
+        ("provided/web/tls.key", "secret"),
     ] {
-        home.write(&format!("test/{name}"), text);
+        home.write(&format!("{NEXT}/{name}"), text);
     }
-    home.write("test/provided/web/tls.key", "secret");
-    home.write(".lurus-test/next/same", "1");
-    home.write(".lurus-test/next/changed", "new");
+    home.says("put");
+    for folder in [HOME, STATE, &format!("{HOME}/provided")] {
+        let mode = fs::metadata(home.path().join(folder))
+            .unwrap()
+            .permissions();
+        assert_eq!(mode.mode() & 0o777, 0o700, "{folder}");
+    }
+    home.write(&format!("{HOME}/dump.sql"), "not ours");
+    home.receives();
+    home.write(&format!("{NEXT}/changed"), "new");
+    let text = |name: &str| home.text(&format!("{HOME}/{name}"));
     // Whoever repeats it does not lose the files that the members were made from.
     for _ in 0..2 {
-        assert!(home.does(&["take"]));
-        assert_eq!(home.text("test/changed").as_deref(), Some("new"));
+        home.says("take");
+        assert_eq!(text("changed").as_deref(), Some("new"));
         assert_eq!(
-            home.text(".lurus-test/before/changed").as_deref(),
+            home.text(&format!("{STATE}/before/changed")).as_deref(),
             Some("old")
         );
-        assert_eq!(home.text("test/gone"), None);
-        // Secrets and certificates may have come by another way.
-        assert_eq!(home.text("test/.env").as_deref(), Some("A=1"));
-        assert_eq!(
-            home.text("test/provided/web/tls.key").as_deref(),
-            Some("secret")
-        );
+        assert_eq!(text("config/gone"), None);
+        // Members that still run need them.
+        assert_eq!(text(".env").as_deref(), Some("A=1"));
+        assert_eq!(text("provided/web/tls.key").as_deref(), Some("secret"));
     }
-    assert!(home.does(&["done"]));
-    assert!(!home.path().join(".lurus-test/before").exists());
+    home.says("done");
+    assert!(!home.path().join(STATE).join("before").exists());
+    assert_eq!(text("provided/web/tls.key"), None);
+    assert_eq!(text("dump.sql").as_deref(), Some("not ours"));
+}
+
+#[test]
+fn a_folder_of_the_same_name_is_left_alone() {
+    let home = Home::new(DOCKER);
+    home.write("home/test/.env", "the only copy");
+    home.write(&format!("{HOME}/notes"), "");
+    assert!(
+        home.says("survey")
+            .contains("has files that are not this cluster's")
+    );
+    assert!(!home.does(&["set-up"]));
+    assert_eq!(home.told().replace("iptables -S INPUT\n", ""), "");
+    fs::remove_dir_all(home.path().join(HOME)).unwrap();
+    home.says("put");
+    assert_eq!(
+        home.text("home/test/.env").as_deref(),
+        Some("the only copy")
+    );
+}
+
+#[test]
+fn a_firewall_that_would_drop_the_cluster_is_refused_and_one_that_is_off_is_not() {
+    let refused = |file: &str, text: &str| {
+        let home = Home::new(DOCKER);
+        // Ubuntu's unit is active in any case.
+        home.write("enabled", "ufw\n");
+        home.write(file, text);
+        home.says("survey").contains("refuse")
+    };
+    assert!(!refused("ufw-status", "Status: inactive\n"));
+    assert!(refused("ufw-status", "Status: active\n"));
+    let table = |name: &str, hook: &str, rest: &str| {
+        format!(
+            "table inet {name} {{\n\tchain a {{\n\t\ttype filter hook {hook} priority filter; {rest}\n\t}}\n}}\n"
+        )
+    };
+    for (text, expected) in [
+        (table("own", "input", "policy drop;"), true),
+        (
+            table(
+                "own",
+                "input",
+                "policy accept;\n\t\tcounter packets 1 bytes 2 reject",
+            ),
+            true,
+        ),
+        (
+            table(
+                "own",
+                "input",
+                "policy accept;\n\t\tip saddr 192.0.2.1 drop",
+            ),
+            false,
+        ),
+        (table("own", "forward", "policy drop;"), false),
+        (table("lurus-test", "input", "policy drop;"), false),
+    ] {
+        assert_eq!(refused("ruleset", &text), expected, "{text}");
+    }
+}
+
+#[test]
+fn what_is_not_ours_is_named_first() {
+    let home = Home::new(DOCKER);
+    home.write("packages", "systemd-timesyncd\n");
+    home.write("containers", "wiki other\n");
+    home.write("etc/sysctl.d/60-lurus-test.conf", "by hand");
+    home.write(
+        "listeners",
+        "tcp LISTEN 0 1 *:8080 *:* users:((\"nginx\",pid=1,fd=3))\ntcp LISTEN 0 1 127.0.0.1:25 *:*\nudp UNCONN 0 0 *:68 *:* users:((\"dhclient\",pid=2,fd=3))\n",
+    );
+    let said = home.says("survey");
+    for text in [
+        "60-lurus-test.conf on node-1 is not this cluster's",
+        "note Docker keeps its own settings and is not restarted; these containers stay as they are: wiki;",
+        "note chrony replaces systemd-timesyncd",
+    ] {
+        assert!(said.contains(text), "{said}");
+    }
+    assert!(said.ends_with("servers\nport 8080/tcp nginx\n"), "{said}");
+}
+
+#[test]
+fn packages_have_the_names_of_each_distribution_or_nothing_is_installed() {
+    let installed = |candidates: &str| {
+        let home = Home::new("exit 1");
+        home.write("candidates", candidates);
+        let said = String::from_utf8(home.run(&["set-up"]).stderr).unwrap();
+        let told = home.told();
+        let install = told.lines().find_map(|line| line.split_once(" install "));
+        assert!(install.is_none_or(|(options, _)| options.contains("DPkg::Lock::Timeout")));
+        install.map_or(said, |(_, packages)| packages.to_owned())
+    };
+    let ubuntu = "docker.io 27.5.1-0ubuntu3\ndocker-compose-v2 2.33.0+ds1-0ubuntu1\ndocker-compose 1.29.2-6ubuntu1\n";
+    assert!(installed(ubuntu).ends_with(" docker-compose-v2"));
+    assert!(installed("docker-compose 2.26.1-4\n").ends_with(" docker-compose"));
+    // Debian 12, with and without lists of packages.
+    for old in ["docker.io 20.10.24\ndocker-compose 1.29.2-3\n", ""] {
+        assert!(installed(old).contains("add Docker's own"), "{old}");
+    }
+}
+
+#[test]
+fn a_set_up_that_stopped_in_the_middle_is_finished_by_the_next() {
+    let home = Home::new(DOCKER);
+    home.write("broken", "");
+    assert!(!home.does(&["set-up"]));
+    assert!(home.says("drift").contains("a set-up was interrupted"));
+    fs::remove_file(home.path().join("broken")).unwrap();
+    home.told();
+    home.says("set-up");
+    let told = home.told();
+    for text in [
+        "daemon-reload",
+        "reload-or-restart chrony",
+        "restart docker",
+    ] {
+        assert!(told.contains(text), "{told}");
+    }
+    home.says("set-up");
+    assert!(!home.told().contains("restart"));
+}
+
+#[test]
+fn a_firewall_that_is_not_loaded_is_not_confirmed() {
+    let home = Home::new(DOCKER);
+    home.says("set-up");
+    assert!(!home.does(&["reached"]));
+    assert_eq!(home.text("etc/nftables.conf"), None);
+    home.write("loaded", "rules\n");
+    home.says("reached");
+    assert_eq!(home.says("drift"), "");
+}
+
+#[test]
+fn what_is_no_longer_described_is_stopped_and_removed() {
+    let home = Home::new(DOCKER);
+    home.says("set-up");
+    let ours = home.text("etc/sysctl.d/60-lurus-test.conf").unwrap();
+    let mut listed = home.text(&format!("{STATE}/system")).unwrap();
+    for (name, text) in [
+        ("keepalived.conf", &*ours),
+        ("a.timer", &ours),
+        ("taken-over.conf", "by hand"),
+    ] {
+        home.write(&format!("etc/{name}"), text);
+        listed += &format!("{}/etc/{name}\n", home.path().display());
+    }
+    home.write(&format!("{STATE}/system"), &listed);
+    home.write(&format!("{STATE}/units"), "chrony\nkeepalived\n");
+    home.says("set-up");
+    let told = home.told();
+    let stopped = told
+        .lines()
+        .filter_map(|line| line.strip_prefix("systemctl disable --quiet --now "));
+    assert_eq!(stopped.collect::<Vec<_>>(), ["keepalived", "a.timer"]);
+    let left = ["keepalived.conf", "a.timer", "taken-over.conf"]
+        .map(|name| home.text(&format!("etc/{name}")).is_some());
+    assert_eq!(left, [false, false, true]);
 }
 
 #[test]

@@ -17,8 +17,7 @@ echo "$*" >> told
 /// An engine with the files of the host, in which there is one task. Its newest container is from `docker run`, and names no files.
 const ENGINE: &str = r#"#!/bin/sh
 case $* in
-    *config_files\ --format*) echo "$PWD/compose.yml" ;;
-    *config_files*) printf '\n%s\n' "$PWD/compose.yml" ;;
+    *working_dir*) echo 'name: lurus-test' > docker-compose.yml; printf '\n%s\n' "$PWD" ;;
     *--services*) echo report ;;
 esac
 "#;

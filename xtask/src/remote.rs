@@ -1,18 +1,67 @@
 //! How commands reach hosts, many of them at the same time, and the reason that a failed one gives.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::process::Command;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+
+use lurus_spec::plan::Plan;
+use lurus_spec::targets::hosts::quoted;
 
 use crate::threads;
 
 /// A host that asks for a password, or does not answer, is not waited for.
-pub(crate) const SSH: &str = "ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15";
+const SSH: &str = "ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15";
 
 /// The maximum number of lines that run at the same time: each has a process here, and may have a connection.
 const AT_ONCE: usize = 32;
 
+/// The same behind a jump host, whose sshd drops logins beyond ten at a time.
+const THROUGH_ONE: usize = 8;
+
+/// Whether hosts are reached through a jump host.
+static IS_RELAYED: AtomicBool = AtomicBool::new(false);
+
+/// Asks ssh whether it reaches these hosts through another one, and then opens fewer connections at a time.
+pub(crate) fn mind_jump_hosts(hosts: &[&str]) {
+    if hosts.len() <= THROUGH_ONE {
+        return;
+    }
+    let relayed = each(hosts, |host| {
+        let settings = Command::new("ssh").args(["-G", host]).output();
+        settings.is_ok_and(|settings| is_relayed(&String::from_utf8_lossy(&settings.stdout)))
+    });
+    IS_RELAYED.store(relayed.contains(&true), Ordering::Relaxed);
+}
+
+fn is_relayed(settings: &str) -> bool {
+    let mut lines = settings.lines();
+    lines.any(|line| line.starts_with("proxyjump ") || line.starts_with("proxycommand "))
+}
+
+/// Shell lines that make `ssh HOST` use the address, user and port that the inventory says. What it does not say is left to
+/// ~/.ssh/config.
+pub(crate) fn ssh_function(plan: &Plan) -> String {
+    let said = plan.inventory.hosts().iter().filter_map(|host| {
+        let options = host
+            .ssh_options()
+            .into_iter()
+            .map(|option| format!("-o{option}"));
+        let options: Vec<String> = options.collect();
+        let options = quoted(&options.iter().map(String::as_str).collect::<Vec<_>>());
+        (!options.is_empty())
+            .then(|| format!("            {}) set -- {options} \"$@\" ;;\n", host.name))
+    });
+    format!(
+        "ssh() {{\n    for word; do\n        case $word in\n            -*) continue ;;\n{}        esac\n        break\n    done\n    command {SSH} \"$@\"\n}}\n",
+        said.collect::<String>()
+    )
+}
+
 /// Calls a function for each value, for many values at the same time, and returns the results in the order of the values.
 pub(crate) fn each<T: Sync, R: Send>(values: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
-    few(AT_ONCE, values, work)
+    match IS_RELAYED.load(Ordering::Relaxed) {
+        true => few(THROUGH_ONE, values, work),
+        false => few(AT_ONCE, values, work),
+    }
 }
 
 /// The same, for this many values at the same time: all of them ask one server.
@@ -37,14 +86,6 @@ pub(crate) fn few<T: Sync, R: Send>(
     done.into_iter().map(|(_, result)| result).collect()
 }
 
-/// A line of the runbook, with the options of [`SSH`] if it runs on a host.
-pub(crate) fn impatient(line: &str) -> String {
-    match line.strip_prefix("ssh ") {
-        Some(rest) => format!("{SSH} {rest}"),
-        None => line.to_owned(),
-    }
-}
-
 /// The last line that says something.
 pub(crate) fn last_line(text: &str) -> Option<&str> {
     text.lines().map(str::trim).rfind(|line| !line.is_empty())
@@ -53,6 +94,8 @@ pub(crate) fn last_line(text: &str) -> Option<&str> {
 #[cfg(test)]
 mod tests {
     use std::sync::Barrier;
+
+    use lurus_spec::model::Inventory;
 
     use super::*;
 
@@ -71,11 +114,33 @@ mod tests {
     }
 
     #[test]
-    fn a_host_is_not_waited_for() {
+    fn a_jump_host_is_known_by_the_settings_of_ssh() {
+        assert!(is_relayed("user admin\nproxyjump gate\n"));
+        assert!(!is_relayed("user admin\nproxyusefdpass no\n"));
+    }
+
+    #[test]
+    fn a_host_is_reached_as_the_inventory_says_and_is_not_waited_for() {
+        let mut plan =
+            lurus_spec::compile(&released::clusters()[0]).unwrap().plans["hosts"].clone();
+        let mut hosts = plan.inventory.hosts().to_vec();
+        hosts[0] = hosts[0].clone().with_ssh_port(lurus_spec::port!(2222));
+        plan.inventory = Inventory::new(Vec::new(), hosts, Vec::new());
+        let typed = |line: &str| {
+            let script = format!(
+                "{}command() {{ echo \"$@\"; }}; {line}",
+                ssh_function(&plan)
+            );
+            let output = Command::new("sh").args(["-c", &script]).output().unwrap();
+            String::from_utf8(output.stdout).unwrap()
+        };
         assert_eq!(
-            impatient("ssh node-1 true"),
-            "ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15 node-1 true"
+            typed("ssh -C node-1 true"),
+            format!("{SSH} -oPort=2222 -C node-1 true\n")
         );
-        assert_eq!(impatient("docker ps"), "docker ps");
+        assert_eq!(
+            typed("ssh node-2 ping node-1"),
+            format!("{SSH} node-2 ping node-1\n")
+        );
     }
 }

@@ -1,6 +1,6 @@
 //! Whether a command prints what the runbook shows.
 //!
-//! In: a plan, a command, and what it should print. Out: a call of `shown`, a function of the shell. Members and addresses match any
+//! In: a plan, a command, and what it should print. Out: a call of `awaits`, a function of the shell. Members and addresses match any
 //! other, because the leader is decided at run time.
 
 use std::collections::BTreeMap;
@@ -36,8 +36,13 @@ impl Shown {
 
     /// A line that repeats a command until it prints what is expected, and fails after so many seconds.
     pub fn line(&self, seconds: &str, typed: &str, expect: &str) -> String {
+        self.awaits(&format!("this output: {expect}"), seconds, typed, expect)
+    }
+
+    /// The same, and what the line waits for in an operator's words.
+    pub(crate) fn awaits(&self, what: &str, seconds: &str, typed: &str, expect: &str) -> String {
         let patterns = patterns(expect, &self.names);
-        let words = ["shown", seconds, typed].into_iter();
+        let words = ["awaits", what, seconds, typed].into_iter();
         let words = words.chain(patterns.iter().map(String::as_str));
         quoted(&words.collect::<Vec<_>>())
     }

@@ -260,7 +260,7 @@ fn volumes_are_deleted_together_with_their_members() {
     let acts: Vec<_> = members.map(|member| (member, &Act::Erase)).collect();
     let volumes = "lurus-test_redis-1-data lurus-test_redis-5-data";
     let expected = format!(
-        "ssh node-1 'docker compose -f test/docker-compose.yml rm --force --stop redis-1 redis-5 && docker volume rm --force {volumes}'"
+        "ssh node-1 'sudo docker compose -f /opt/lurus/test/docker-compose.yml rm --force --stop redis-1 redis-5 && sudo docker volume rm --force {volumes}'"
     );
     assert_eq!(target.commands(plan, &acts), [expected]);
 }

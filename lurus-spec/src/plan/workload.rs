@@ -67,6 +67,8 @@ pub struct Workload {
     pub health: Option<Health>,
     /// The network check that tells others that a member can serve.
     pub ready: Option<Probe>,
+    /// The check that a rolling restart asks from the member's host, and that has to pass before the next member is replaced.
+    pub gate: Option<Probe>,
     /// The network check that decides whether to restart a member. It must not depend on anything else. `None` if the
     /// program exits by itself when it cannot continue.
     pub live: Option<Probe>,
@@ -105,6 +107,8 @@ pub struct Workload {
     pub resizing: Option<Resizing>,
     /// The same for a rollout; `None` if they need a person.
     pub membership: Option<Membership>,
+    /// How each member gets back into its running group after it has lost its data; empty if an ordinary start does that.
+    pub rejoins: BTreeMap<Name, super::Joining>,
     /// Roles of its members to which the platform routes clients automatically.
     pub roles: Vec<Role>,
     /// The leader election of its members, if the platform stores it.

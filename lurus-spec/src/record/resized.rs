@@ -24,6 +24,14 @@ impl Record {
         hosts.map_or(0, |hosts| hosts.split(", ").count())
     }
 
+    /// Whether a component is placed on this host.
+    pub fn has_members_on(&self, host: &str) -> bool {
+        let mut placed = self
+            .subjects()
+            .filter_map(|subject| self.one(subject, "on"));
+        placed.any(|hosts| hosts.split(", ").any(|own| own == host))
+    }
+
     /// The steps for the member with this number, which is no longer described while others of its group are; `None` if the
     /// component does not say what becomes of its data.
     pub fn left(&self, workload: &Workload, number: usize) -> Option<Cost> {

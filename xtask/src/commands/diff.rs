@@ -29,7 +29,6 @@ use self::lost::lost;
 use self::moved::moved;
 pub(super) use self::objects::Objects;
 use self::resized::{Earlier, earlier};
-#[cfg(test)]
 pub(super) use self::rounds::Round;
 pub(super) use self::story::{Deed, Stale, Turn, order};
 use self::story::{Price, Reason, orders, prices, reasons};

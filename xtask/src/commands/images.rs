@@ -266,7 +266,9 @@ fn save(
         };
         let file = folder.join(file_name(image, short(&found.id), architecture));
         let before = kept.0.get(image);
-        if before.is_some_and(|(_, before)| *before == file) {
+        if let Some((_, before)) = before.filter(|(id, _)| id == short(&found.id)) {
+            // Release 0.2 left the processor out of the name.
+            fs::rename(before, &file)?;
             continue;
         }
         eprint(&format!("saving {image}\n"));

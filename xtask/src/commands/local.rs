@@ -20,6 +20,7 @@ use crate::description::{self, Description, Warnings, clusters};
 use crate::engine::{LocalProject, containers, last_health, last_lines};
 use crate::neighbours;
 use crate::outcome::{Failure, Verdict};
+use crate::target::On;
 use crate::terminal::{ERROR, GOOD, count, eprint, print};
 use crate::workspace::Workspace;
 
@@ -100,7 +101,7 @@ pub(crate) fn up(workspace: &Workspace, arguments: &Up) -> Result<Verdict, Failu
     }
     let last = passes.pop();
     for pass in &passes {
-        let between = pass.written(workspace, cluster)?;
+        let between = pass.written(workspace, cluster, On::Local)?;
         pass.begins()?;
         start(
             &between.workspace,

@@ -14,11 +14,13 @@ mod kubernetes;
 mod left;
 mod lock;
 mod membership;
+mod outage;
 mod passes;
 mod pause;
 mod problems;
 pub(super) mod stage;
 mod steps;
+mod survey;
 mod there;
 pub(super) mod watch;
 
@@ -36,9 +38,8 @@ use tempfile::TempDir;
 
 use self::carry_out::{FUNCTIONS, Shell};
 use self::encryption::Pass;
-use self::pause::Pauses;
 use self::problems::problems;
-use self::stage::Stage;
+use self::stage::{PATIENCE, Stage};
 use self::steps::Places;
 use self::there::There;
 use super::images::Kept;
@@ -47,9 +48,9 @@ use super::secrets::{self, Absent};
 use crate::commit::uncommitted;
 use crate::description::{self, Description, Warnings};
 use crate::outcome::{Failure, Verdict};
-use crate::remote::each;
+use crate::remote::{self, each};
 use crate::target::On;
-use crate::terminal::{GOOD, HEADING, count, is_agreed, print};
+use crate::terminal::{GOOD, HEADING, WARNING, count, is_agreed, print};
 use crate::workspace::Workspace;
 
 /// Bring running or fresh hosts to the committed files, while clients keep working
@@ -59,17 +60,18 @@ Examples:
   cargo xtask rollout minimal                      show the steps, ask, and carry them out
   cargo xtask rollout minimal --plan rollout.sh    write the steps as a script, and change nothing
   cargo xtask rollout minimal --images images      bring the images too, from `cargo xtask images`
+  cargo xtask rollout minimal --without node-2     node-2 is down: change the others
   cargo xtask rollout minimal --on k3s             install K3S on the hosts, and apply the manifests
   cargo xtask rollout minimal --on local           the same as `cargo xtask up minimal`
 
 The first start of fresh hosts, a changed setting, one more host and a newer image take the same
 command. Hosts need SSH with a key, and a user who may become root by `sudo` without a password.
 
-Before anything changes, every host is asked what it runs, gets the new files beside the old ones,
-and gets the images. Then members of a component that keep data change one after the other, the
-leading one last, and the component's own check has to succeed before the next one.
+Before anything changes, every host is asked what it runs, and the steps name whatever they touch
+that is not Lurus's. Then comes a rolling restart, primary last: the component's own check, or a
+service's readiness check, has to pass before the next member is replaced.
 
-At the first failure it stops and says where. The same command goes on from there.")]
+At the first failure it stops and says where. The same command resumes from there.")]
 pub(crate) struct Arguments {
     /// The cluster's name
     cluster: String,
@@ -85,7 +87,14 @@ pub(crate) struct Arguments {
     /// Do not ask before it begins
     #[arg(long)]
     yes: bool,
-    /// Begin although members do not work, steps by hand are left, or `generated/` is not committed
+    /// Leave out a host that is down; the next rollout catches it up. May be repeated
+    #[arg(long, value_name = "HOST")]
+    without: Vec<String>,
+    /// How long an instance of a service may take to pass its readiness check [default: 180]
+    #[arg(long, value_name = "SECONDS")]
+    patience: Option<u64>,
+    /// Begin although members do not work, manual steps are left, ports of other programs would be closed, a store would restart
+    /// while a host is down, or `generated/` is not committed
     #[arg(long)]
     anyway: bool,
     /// Remove the lock that an interrupted rollout of somebody else has left behind
@@ -100,8 +109,13 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         ("--unlock", arguments.unlock),
         ("--plan", arguments.plan.is_some()),
     ];
-    let unused = on_hosts.into_iter().find(|(_, is_said)| *is_said);
-    if let (Some((option, _)), On::Local) = (unused, arguments.on) {
+    let only_hosts = [
+        ("--without", !arguments.without.is_empty()),
+        ("--patience", arguments.patience.is_some()),
+    ];
+    let unused = on_hosts.into_iter().filter(|_| arguments.on == On::Local);
+    let mut unused = unused.chain(only_hosts.into_iter().filter(|_| arguments.on != On::Hosts));
+    if let Some((option, _)) = unused.find(|(_, is_said)| *is_said) {
         return Err(Failure::Usage(format!(
             "`{option}` does nothing on {}: leave it out",
             arguments.on.name()
@@ -134,18 +148,14 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
                 "{name} is between two values: first run `{command}`, which goes on with its change"
             )));
         }
-        secrets::must_be_deployed(workspace, compiled)?;
-        let kept = secrets::keep(workspace, compiled, Absent::Named)?;
-        if let Some(missing) = kept.missing(workspace) {
-            return Err(Failure::Machine(missing));
-        }
-        must_be_provided(workspace, compiled, plan)?;
         let images = arguments.images.as_deref();
         let images = images.map(|folder| saved(folder, cluster, plan));
         let rollout = Rollout {
             images: &images.transpose()?.unwrap_or_default(),
             pass: &Pass::default(),
-            first: FUNCTIONS,
+            first: &format!("{FUNCTIONS}{}", remote::ssh_function(plan)),
+            without: &arguments.without,
+            patience: arguments.patience.unwrap_or(PATIENCE),
             narrow: &|_| (),
             workspace,
             description: &description,
@@ -153,6 +163,16 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             plan,
             root,
         };
+        // Removing a lock needs no secret.
+        if !arguments.unlock {
+            rollout.must_have_secrets(arguments.on)?;
+            secrets::must_be_deployed(workspace, compiled)?;
+            let kept = secrets::keep(workspace, compiled, Absent::Named)?;
+            if let Some(missing) = kept.missing(workspace) {
+                return Err(Failure::Machine(missing));
+            }
+            must_be_provided(workspace, compiled, plan)?;
+        }
         rollout.run(arguments)?;
     }
     Ok(Verdict::Fine)
@@ -179,6 +199,8 @@ pub(super) fn on_trial(
             quoted(&[tools.as_str()])
         ),
         narrow,
+        without: &[],
+        patience: PATIENCE,
         workspace,
         description: &description,
         compiled,
@@ -190,6 +212,8 @@ pub(super) fn on_trial(
         on: On::Hosts,
         plan: None,
         images: None,
+        without: Vec::new(),
+        patience: None,
         yes: true,
         anyway: false,
         unlock: false,
@@ -266,6 +290,10 @@ struct Rollout<'a> {
     images: &'a Kept,
     /// The step of encryption that it takes.
     pass: &'a Pass,
+    /// The hosts that are left out because they are down.
+    without: &'a [String],
+    /// How many seconds an instance may take to pass its readiness check.
+    patience: u64,
     /// What each shell reads first.
     first: &'a str,
     /// Takes out of a plan what a test does without.
@@ -311,12 +339,36 @@ impl Rollout<'_> {
                 count(hosts.len(), "host")
             ));
         }
-        agreed(cluster, stages, arguments, || {
-            self.lock(hosts)?;
-            let done = self.shell().all(stages);
-            self.unlock(hosts.keys().map(String::as_str))?;
-            done
-        })
+        if let Some(file) = &arguments.plan {
+            let first = format!("{}\n{}", self.first, self.script_lock(hosts));
+            fs::write(file, carry_out::script(cluster, &first, stages))?;
+            let notes = stages.iter().flat_map(|stage| &stage.notes);
+            let notes: String = notes.map(|note| format!("{note}\n")).collect();
+            return print(&format!(
+                "{notes}{GOOD}written:{GOOD:#} {file}, {}; nothing was changed\n",
+                count(stages.len(), "step")
+            ));
+        }
+        print(&text(cluster, stages))?;
+        if !self.without.is_empty() {
+            print(&format!(
+                "{WARNING}left out:{WARNING:#} {}, until the next rollout; readiness checks are asked, but neither alerts nor checks that need every host\n",
+                self.without.join(", ")
+            ))?;
+        }
+        must_agree(cluster, arguments)?;
+        self.lock(hosts)?;
+        let start = Instant::now();
+        let done = self.shell().all(stages);
+        self.unlock(hosts.keys().map(String::as_str))?;
+        let was_running = |there: &There| !there.made.is_empty() || !there.k3s.is_empty();
+        let is_first = |there: &There| !was_running(there) || there.marks.contains("first");
+        let pauses = done.map_err(|failure| stopped(failure, hosts.values().all(is_first)))?;
+        print(&format!(
+            "{GOOD}rolled out:{GOOD:#} {cluster} after {} s\n{}",
+            start.elapsed().as_secs(),
+            pauses.text()
+        ))
     }
 
     /// Asks all hosts at the same time. Fails with the names of all that do not answer. The folder has the copies of their files.
@@ -327,12 +379,33 @@ impl Rollout<'_> {
         let services = self.plan.host_services.iter();
         let services = services.map(|service| service.member.host.as_str());
         let names: BTreeSet<&str> = members.chain(services).collect();
-        let names: Vec<&str> = names.into_iter().collect();
+        if let Some(other) = self
+            .without
+            .iter()
+            .find(|host| !names.contains(host.as_str()))
+        {
+            let names: Vec<&str> = names.into_iter().collect();
+            return Err(Failure::Usage(format!(
+                "`--without {other}`: the hosts of {} are {}",
+                self.plan.folder,
+                names.join(", ")
+            )));
+        }
+        let names = names
+            .into_iter()
+            .filter(|name| self.without.iter().all(|host| host != name));
+        let names: Vec<&str> = names.collect();
+        if names.is_empty() && !self.without.is_empty() {
+            return Err(Failure::Usage(
+                "`--without` leaves no host to roll out to".to_owned(),
+            ));
+        }
+        remote::mind_jump_hosts(&names);
         let look = copies.join("look.sh");
-        fs::write(&look, include_str!("rollout/look.sh"))?;
+        fs::write(&look, There::script(self.plan))?;
         let shell = self.shell();
         let answers = each(&names, |host| match on {
-            On::K3s => There::look(self.plan, host, &look, &shell),
+            On::K3s => There::look(host, &look, &shell),
             On::Hosts | On::Local => There::ask(self.plan, host, copies, &look, &shell),
         });
         let mut hosts = BTreeMap::new();
@@ -340,13 +413,68 @@ impl Rollout<'_> {
         for (name, answer) in names.into_iter().zip(answers) {
             match answer {
                 Ok(there) => drop(hosts.insert(name.to_owned(), there)),
-                Err(why) => silent.push(format!(
-                    "{name} does not answer: {why}; see `ssh {name} true`"
-                )),
+                Err(why) => silent.push((name, why)),
             }
         }
-        refuse(silent)?;
+        let others_run = on == On::Hosts && hosts.values().any(|there| !there.made.is_empty());
+        let silent = silent.into_iter().map(|(name, why)| {
+            let way = match (why.contains("Could not resolve"), others_run) {
+                (true, _) => format!("write `ssh_address` under [hosts.{name}] in spec/, or name it in ~/.ssh/config"),
+                (false, true) => format!("see `ssh {name} true`; if it is down, `--without {name}` rolls out to the others"),
+                (false, false) => format!("see `ssh {name} true`"),
+            };
+            format!("{name} does not answer: {why}; {way}")
+        });
+        refuse(silent.collect())?;
         Ok((folder, hosts))
+    }
+
+    /// Refuses to create secrets that the cluster has already. Hosts are asked only if this clone lacks some.
+    fn must_have_secrets(&self, on: On) -> Result<(), Failure> {
+        let lacks = secrets::guard::lacks(self.workspace, self.compiled)?;
+        if lacks.secrets.is_empty() && !lacks.ca {
+            return Ok(());
+        }
+        let (cluster, (_copies, hosts)) = (&self.plan.folder, self.ask(on)?);
+        let has_none = !self
+            .workspace
+            .generated
+            .join(cluster.as_str())
+            .join(".env")
+            .exists();
+        let running = hosts.iter().filter(|(_, there)| {
+            let has_ca = there
+                .certificates
+                .keys()
+                .any(|path| path.ends_with("/ca.crt"));
+            let has_secrets = there
+                .secrets
+                .keys()
+                .any(|name| lacks.secrets.contains(name));
+            has_secrets
+                || (lacks.ca && has_ca)
+                || (on == On::K3s && has_none && !there.done.is_empty())
+        });
+        let running: Vec<&str> = running.map(|(host, _)| host.as_str()).collect();
+        let way = match on {
+            On::K3s => format!(
+                "copy generated/{cluster}/.env and generated/{cluster}/provided from whoever has rolled it out"
+            ),
+            On::Hosts | On::Local => format!(
+                "run `cargo xtask secrets fetch {cluster}`, which copies them from the hosts"
+            ),
+        };
+        let closed = hosts.iter().filter(|(_, there)| !there.sudo.is_empty());
+        let mut found: Vec<String> = closed
+            .flat_map(|(host, there)| problems(self.plan, host, there, "", true))
+            .collect();
+        if !running.is_empty() {
+            found.push(format!(
+                "{cluster} is already on {}, with secrets that this clone lacks: {way}",
+                running.join(", ")
+            ));
+        }
+        refuse(found)
     }
 
     /// Refuses to begin while anything speaks against it.
@@ -363,10 +491,16 @@ impl Rollout<'_> {
             found.extend(problems(self.plan, host, there, &secrets, anyway));
             if certificates::has_other_authority(&self.folder(host), there) {
                 found.push(format!(
-                    "{host} trusts another authority than this machine has: copy generated/{0}/provided from the machine that has the secrets of this cluster; `cargo xtask secrets rotate {0} --authority --on hosts` replaces an authority",
+                    "{host} trusts another CA than this clone has: `cargo xtask secrets fetch {0}` gets the certificates of the hosts",
                     self.plan.folder
                 ));
             }
+            found.extend(problems::processor(
+                self.plan,
+                host,
+                there,
+                self.images.architecture(),
+            ));
             if !there.lock.is_empty() && !lock::is_own(&there.lock) {
                 locks.insert(there.lock.clone());
             }
@@ -394,38 +528,22 @@ impl Rollout<'_> {
     }
 }
 
-/// Shows the stages, and lets `work` carry them out if the operator agrees; or writes them as a script.
-fn agreed(
-    cluster: &str,
-    stages: &[Stage],
-    arguments: &Arguments,
-    work: impl FnOnce() -> Result<Pauses, Failure>,
-) -> Result<(), Failure> {
-    if let Some(file) = &arguments.plan {
-        fs::write(file, carry_out::script(cluster, stages))?;
-        return print(&format!(
-            "{GOOD}written:{GOOD:#} {file}, {}; nothing was changed\n",
-            count(stages.len(), "step")
-        ));
-    }
-    print(&text(cluster, stages))?;
-    must_agree(cluster, arguments)?;
-    let start = Instant::now();
-    let pauses = work().map_err(|failure| match failure {
-        Failure::Machine(why) => Failure::Machine(format!(
-            "{why}\nthe steps before it are done, and clients are served by the members that it does not name\nto go on, mend the cause and repeat the command; to go back, roll out the commit that ran before with `--anyway`, unless `diff` has said `no way back`"
-        )),
+/// Adds to the failure of a step what the operator can do.
+fn stopped(failure: Failure, is_first: bool) -> Failure {
+    let next = match is_first {
+        true => "the cluster is not fully started yet: fix the cause and run the command again",
+        false => {
+            "the steps before it are done, and later members run as before\nto resume, fix the cause and run the command again; to roll back, roll out the commit that ran before with `--anyway`, unless `diff` has said `no way back`"
+        }
+    };
+    match failure {
+        Failure::Machine(why) => Failure::Machine(format!("{why}\n{next}")),
         other @ (Failure::Usage(_) | Failure::Refused) => other,
-    })?;
-    print(&format!(
-        "{GOOD}rolled out:{GOOD:#} {cluster} after {} s\n{}",
-        start.elapsed().as_secs(),
-        pauses.text()
-    ))
+    }
 }
 
 fn must_agree(cluster: &str, arguments: &Arguments) -> Result<(), Failure> {
-    match arguments.yes || is_agreed(&format!("bring {cluster} there?"))? {
+    match arguments.yes || is_agreed(&format!("deploy {cluster}?"))? {
         true => Ok(()),
         false => Err(Failure::Machine(
             "nothing was changed, because the answer was not `y`".to_owned(),
@@ -467,6 +585,7 @@ fn text(cluster: &str, stages: &[Stage]) -> String {
                 ""
             );
         }
+        out.extend(stage.notes.iter().map(|note| format!("{:>9}{note}\n", "")));
     }
     out
 }

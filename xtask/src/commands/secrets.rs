@@ -157,7 +157,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
                 )));
             }
             for compiled in &compiled(workspace, cluster)?.compiled {
-                fetch::fetch(workspace, compiled, unreachable, &hosts::ask)?;
+                fetch::fetch(workspace, compiled, unreachable, &hosts::ask(compiled))?;
             }
             Ok(Verdict::Fine)
         }
@@ -209,7 +209,7 @@ fn create(
     };
     let mut verdict = Verdict::Fine;
     for compiled in &description.compiled {
-        guard::must_not_run(workspace, compiled, unreachable, &hosts::ask)?;
+        guard::must_not_run(workspace, compiled, unreachable, &hosts::ask(compiled))?;
         let kept = update(workspace, compiled, Absent::Named, edited)?;
         let mut text = format!(
             "{GOOD}{}:{GOOD:#} {} created, {} already there\n",

@@ -31,7 +31,7 @@ use crate::commands::status::place::Place;
 use crate::description::{self, Warnings};
 use crate::engine::LocalProject;
 use crate::outcome::{Failure, Verdict};
-use crate::remote::each;
+use crate::remote::{self, each};
 use crate::target::On;
 use crate::terminal::{ERROR, GOOD, WARNING, count, print};
 use crate::workspace::Workspace;
@@ -154,7 +154,9 @@ fn compared(
         let secrets = plan.workloads.iter().flat_map(|group| group.secrets());
         let secrets = secrets.map(|(name, spelling)| spelling.variable(name).to_string());
         let secrets: BTreeSet<String> = secrets.collect();
-        let ask = |line: &str, input: Option<&Utf8Path>| ask(line, input, &secrets);
+        let ssh = remote::ssh_function(plan);
+        let ask =
+            |line: &str, input: Option<&Utf8Path>| ask(&format!("{ssh}{line}"), input, &secrets);
         let (members, found) = if arguments.on == On::K3s {
             let cluster = Cluster::of(&workspace.generated, compiled, plan)?;
             let (found, running) = cluster.compare(&ask);
@@ -162,6 +164,8 @@ fn compared(
             (cluster.size(), found)
         } else {
             let places = places(workspace, compiled, plan, arguments.on)?;
+            let hosts: Vec<&str> = places.iter().filter_map(|place| place.host).collect();
+            remote::mind_jump_hosts(&hosts);
             let members = places.iter().map(|place| place.project.started().count());
             let members = members.sum();
             (members, compare(plan, arguments.on, &places, &ask))

@@ -3,7 +3,10 @@
 //! All members have the same flags, and the image has no shell, so a member cannot find out whether the others already run: without
 //! data it forms a new cluster with those that have none either. So a rollout or an operator lets it join.
 
+use std::collections::BTreeMap;
+
 use crate::component::{Lowering, Peer};
+use crate::literal::Name;
 use crate::plan::{
     Comparison, Joining, Lookup, MemberSteps, Membership, MostMembers, Order, Resizing,
 };
@@ -55,33 +58,71 @@ pub(super) fn resizing(members: usize) -> Resizing {
 
 /// The commands behind these steps. The first member gets them: it never joins or leaves.
 pub(super) fn membership(etcd: &Etcd, lowering: &Lowering<'_>) -> Option<Membership> {
-    let name = &etcd.meta.name.value;
-    let state = lowering.site.encryption(name);
-    let first = lowering.peers(name, CLIENT).into_iter().next()?;
-    let order = |words: &[&str]| Order::new(&first.name, etcdctl(state, &first, words));
-    let removal = |line: String| Order {
-        lookup: Some(Lookup {
-            command: order(&["member", "list"]).command,
-            line: format!("([0-9a-f]+), [a-z]+, {line}, .*"),
-        }),
-        ..order(&["member", "remove", Order::FOUND])
+    let peers = lowering.peers(&etcd.meta.name.value, CLIENT);
+    let list = List {
+        etcd,
+        lowering,
+        keeper: peers.first()?,
     };
-    let peers = (1..).zip(lowering.peers(name, tls::peer_port(state)));
-    let joins = peers.skip(1).map(|(number, peer)| {
+    let joins = (1..peers.len()).map(|at| list.joining(at, at + 1));
+    Some(Membership {
+        joins: joins.collect(),
+        leaves: list.removal(Membership::NAME),
+    })
+}
+
+/// The others remember a member that has lost its disk, and refuse a blank one in its place: it has to leave and join again.
+pub(super) fn rejoins(etcd: &Etcd, lowering: &Lowering<'_>) -> BTreeMap<Name, Joining> {
+    let peers = lowering.peers(&etcd.meta.name.value, CLIENT);
+    let rejoins = (0..peers.len()).filter_map(|at| {
+        let list = List {
+            etcd,
+            lowering,
+            keeper: peers.get(usize::from(at == 0))?,
+        };
+        Some(list.joining(at, peers.len()))
+    });
+    rejoins.collect()
+}
+
+/// The list of members, and the running member through which it is changed.
+struct List<'a> {
+    etcd: &'a Etcd,
+    lowering: &'a Lowering<'a>,
+    keeper: &'a Peer,
+}
+
+impl List<'_> {
+    fn order(&self, words: &[&str]) -> Order {
+        let state = self.lowering.site.encryption(&self.etcd.meta.name.value);
+        Order::new(&self.keeper.name, etcdctl(state, self.keeper, words))
+    }
+
+    fn removal(&self, line: &str) -> Order {
+        Order {
+            lookup: Some(Lookup {
+                command: self.order(&["member", "list"]).command,
+                line: format!("([0-9a-f]+), [a-z]+, {line}, .*"),
+            }),
+            ..self.order(&["member", "remove", Order::FOUND])
+        }
+    }
+
+    /// How the member at this place joins, so that the cluster has this number of members.
+    fn joining(&self, at: usize, members: usize) -> (Name, Joining) {
+        let name = &self.etcd.meta.name.value;
+        let state = self.lowering.site.encryption(name);
+        let peer = &self.lowering.peers(name, tls::peer_port(state))[at];
         let urls = format!("--peer-urls={}://{peer}", tls::scheme(state));
         let joining = Joining {
             // Until it has started, it has no name on the list.
-            forget: removal(format!("[^,]*, [a-z]+:..{peer}")),
-            admit: order(&["member", "add", peer.name.as_str(), &urls]),
-            first: lower::command(etcd, lowering, lower::EXISTING, number),
+            forget: self.removal(&format!("[^,]*, [a-z]+:..{peer}")),
+            admit: self.order(&["member", "add", peer.name.as_str(), &urls]),
+            first: lower::command(self.etcd, self.lowering, lower::EXISTING, members),
             until: "ready to serve client requests".to_owned(),
         };
-        (peer.name, joining)
-    });
-    Some(Membership {
-        joins: joins.collect(),
-        leaves: removal(Membership::NAME.to_owned()),
-    })
+        (peer.name.clone(), joining)
+    }
 }
 
 /// The image has no shell, so this says only what one command does: it prints a line for each alarm, and otherwise nothing.

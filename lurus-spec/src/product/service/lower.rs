@@ -80,6 +80,7 @@ pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload>
             Some(number) => format!("127.0.0.1:{number}"),
             None => format!("{}:{}", Symbol::OwnAddress, Symbol::OwnPort(port.clone())),
         }),
+        gate: service.ready(),
         live: live.and_then(|set| set.value.probe(first)),
         stop: Stop {
             signal: None,

@@ -62,7 +62,8 @@ pub use variable::{
 #[component(kind = "service")]
 pub struct Service {
     meta: Meta,
-    /// The application's image.
+    /// The application's image. Containers run without capabilities, so a program with a file capability, such as that of the public
+    /// Caddy image, fails with "operation not permitted": remove it in your image with `setcap -r PROGRAM`.
     #[option(required, cost = "recreate", plain)]
     image: Setting<ImageRef>,
     /// A named port on which each instance listens. Probes and metrics use the first port, unless a probe names another.
@@ -163,8 +164,8 @@ pub struct Service {
     /// each other.
     #[option(default = "both", cost = "nothing", plain, values(RedisClient))]
     speaks: Option<Setting<RedisClient>>,
-    /// The check that shows whether an instance can serve requests. An instance that fails it gets no requests, but is
-    /// not restarted.
+    /// The check that shows whether an instance can serve requests. On servers, a rollout asks it before it replaces the next instance.
+    /// Behind Caddy, and where the platform routes requests, an instance that fails it gets none; it is not restarted.
     #[option(
         default = "no check",
         cost = "recreate",

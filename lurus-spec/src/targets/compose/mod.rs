@@ -69,6 +69,22 @@ impl Delivery {
     }
 }
 
+/// Whether commands call Docker as root. On hosts they do, so that no account needs more than sudo.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Sudo {
+    Yes,
+    No,
+}
+
+impl Sudo {
+    fn before(self, line: String) -> String {
+        match self {
+            Self::Yes => format!("sudo {line}"),
+            Self::No => line,
+        }
+    }
+}
+
 /// The command that an operator types on the engine's machine to act on a member; `None` if an engine cannot do it. Commands
 /// for existing containers name only the project, so they work wherever the compose file is, and without the secrets. Those that
 /// stop or remove one name the file: from the containers alone, compose refuses both for all services as soon as a container is gone
@@ -77,6 +93,7 @@ impl Delivery {
 /// `fill` fills the symbols of the member.
 pub(super) fn command(
     plan: &Plan,
+    sudo: Sudo,
     file: &str,
     member: &Member,
     act: &Act,
@@ -88,7 +105,7 @@ pub(super) fn command(
     let known = ["docker", "compose", "-p", &project];
     let described = ["docker", "compose", "-f", file];
     let with = |head: [&str; 4], words: &[&str]| shell::line(head.iter().chain(words));
-    Some(match act {
+    Some(sudo.before(match act {
         // An engine has no scheduler, and keeps nothing about a run that has ended.
         Act::OnHost(_)
         | Act::Forget
@@ -108,7 +125,7 @@ pub(super) fn command(
         }
         Act::Run(words) => with(known, &inside(&["exec", "-T", name], words)),
         Act::Logs => with(known, &["logs", "--tail", "50", name]),
-        Act::Stop | Act::Start | Act::Erase => return at_once(plan, file, &[member], act),
+        Act::Stop | Act::Start | Act::Erase => return at_once(plan, sudo, file, &[member], act),
         Act::Restart => with(known, &["restart", name]),
         Act::Repeat => shell::line([
             "docker",
@@ -122,14 +139,21 @@ pub(super) fn command(
             let run = ["run", "--rm", "--no-deps", "--use-aliases", name];
             with(described, &inside(&run, &words))
         }
-    })
+    }))
 }
 
 /// The command that does the same to several members of one engine; `None` if each needs its own.
-pub(super) fn at_once(plan: &Plan, file: &str, members: &[&Member], act: &Act) -> Option<String> {
+pub(super) fn at_once(
+    plan: &Plan,
+    sudo: Sudo,
+    file: &str,
+    members: &[&Member],
+    act: &Act,
+) -> Option<String> {
     let names: Vec<&str> = members.iter().map(|member| member.name.as_str()).collect();
     let described = ["docker", "compose", "-f", file];
-    let with = |words: &[&str]| shell::line(described.iter().chain(words).chain(&names));
+    let with =
+        |words: &[&str]| sudo.before(shell::line(described.iter().chain(words).chain(&names)));
     match act {
         Act::Stop => Some(with(&["stop"])),
         Act::Start => Some(with(&["up", "-d", "--no-deps"])),
@@ -145,7 +169,7 @@ pub(super) fn at_once(plan: &Plan, file: &str, members: &[&Member], act: &Act) -
             Some(format!(
                 "{} && {}",
                 with(&["rm", "--force", "--stop"]),
-                shell::line(rm.into_iter().chain(volumes))
+                sudo.before(shell::line(rm.into_iter().chain(volumes)))
             ))
         }
         Act::Run(_)

@@ -17,9 +17,9 @@ impl Hosts {
 
     /// The command that replaces the packet filter of a host with the one in its current folder.
     pub fn shut_out(plan: &Plan, host: &str) -> String {
-        let (cluster, filter) = (&plan.cluster, "/etc/nftables.conf");
+        let (folder, filter) = (Hosts::folder(plan), "/etc/nftables.conf");
         format!(
-            "ssh {host} 'sudo install -m 0644 {cluster}/system{filter} {filter} && sudo nft -f {filter}'"
+            "ssh {host} 'sudo install -m 0644 {folder}/system{filter} {filter} && sudo nft -f {filter}'"
         )
     }
 }

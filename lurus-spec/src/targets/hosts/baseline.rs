@@ -14,7 +14,11 @@ use crate::words::Words;
 use crate::yaml::{map, seq};
 
 /// The packages of the distribution that every host needs.
-pub(super) const PACKAGES: [&str; 2] = ["chrony", "nftables"];
+pub(super) const PACKAGES: [&str; 3] = ["chrony", "curl", "nftables"];
+/// The path of Docker's settings, below the root.
+pub(super) const DOCKER_SETTINGS: &str = "etc/docker/daemon.json";
+/// How many seconds Docker waits at boot for the clock to be set.
+const CLOCK_WAIT: u32 = 15;
 /// The units that start at boot, in the order in which they are reloaded. The packet filter is last, so that what it lets in
 /// already runs.
 pub(super) const UNITS: [&str; 2] = ["chrony", "nftables"];
@@ -91,7 +95,7 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 3] {
         |path, reader: &str, text: String, cost| (path, File::text(text).read_by(reader, cost));
     [
         file(
-            "etc/docker/daemon.json".to_owned(),
+            DOCKER_SETTINGS.to_owned(),
             "the host's engine",
             engine(plan),
             Cost::Procedure(Words::new(
@@ -104,8 +108,8 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 3] {
             "the host's engine",
             unit(plan),
             Cost::Procedure(Words::new(
-                "copy it to the host, run `systemctl daemon-reload`, then `systemctl restart docker`; containers keep running",
-                "复制到主机，先 `systemctl daemon-reload`，再 `systemctl restart docker`：容器继续运行",
+                "copy it to the host and run `systemctl daemon-reload`; it applies from the next start of Docker on",
+                "复制到主机并运行 `systemctl daemon-reload`：从 Docker 下一次启动起生效",
             )),
         ),
         file(
@@ -136,12 +140,12 @@ fn unit(plan: &Plan) -> String {
     format!(
         "# {}\n\
          [Unit]\n\
-         # Nobody listens before the packet filter is loaded, and nobody starts before the clock is right: chrony-wait.service\n\
-         # ends when it is, and after three minutes in any case.\n\
-         After=nftables.service systemd-sysctl.service time-sync.target\n\
-         Wants=nftables.service time-sync.target chrony-wait.service\n\
+         # Nobody listens before the firewall is loaded.\n\
+         After=nftables.service systemd-sysctl.service chrony.service\n\
          \n\
          [Service]\n\
+         # Leases and certificates need the right time, but a host without a time server has to come back too.\n\
+         ExecStartPre=-/bin/sh -c \"chronyc waitsync {CLOCK_WAIT} 0.1 0 1 > /dev/null || echo No time server answered within {CLOCK_WAIT} s: Docker starts with the clock as it is.\"\n\
          LimitNOFILE={MOST_OPEN_FILES}\n",
         header(&plan.cluster)
     )

@@ -13,8 +13,8 @@ use serde::Serialize;
 use crate::file_tree::{File, header};
 use crate::literal::{HostName, Name};
 use crate::plan::{Act, Comparison, Content, Cost, Index, Plan, Symbol, Tls, told_by_tasks};
-use crate::targets::compose::{command, of_project};
-use crate::targets::hosts::{state, task};
+use crate::targets::compose::{Sudo, command, of_project};
+use crate::targets::hosts::{Hosts, state, task};
 use crate::targets::{copied, shell};
 use crate::template;
 
@@ -31,6 +31,8 @@ const TEMPLATE: &str = include_str!("differences.sh.hbs");
 struct Script {
     header: String,
     cluster: String,
+    /// The file that lists the system files in whose place the host keeps its own.
+    left_alone: String,
     /// What prints the packet filter that a file describes, and the one that is loaded.
     described: String,
     loaded: String,
@@ -88,6 +90,7 @@ fn common(plan: &Plan) -> String {
     let script = Script {
         header: header(&plan.cluster),
         cluster: plan.cluster.to_string(),
+        left_alone: Hosts::left_alone(plan),
         described,
         loaded,
         containers,
@@ -108,7 +111,8 @@ fn question(
     let members = comparison.members.iter();
     let members = members.filter_map(|name| index.member(name));
     let here = members.filter(|(_, member)| &member.host == host);
-    let asked = here.filter_map(|(_, member)| command(plan, "", member, &act, &Symbol::token));
+    let asked =
+        here.filter_map(|(_, member)| command(plan, Sudo::No, "", member, &act, &Symbol::token));
     // Only the words of a member that could compare count.
     let asked = asked.map(|line| format!("$(timeout 60 {line})"));
     let silent = shell::line([format!("{} cannot be compared", comparison.what)]);

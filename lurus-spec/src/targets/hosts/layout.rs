@@ -2,21 +2,18 @@
 //!
 //! In: a plan. Out: paths, and shell lines that find the files where they were deployed elsewhere.
 
-use crate::literal::Name;
 use crate::plan::Plan;
 use crate::targets::hosts::Hosts;
 
-const ROOT: &str = "/opt/lurus";
-
 impl Hosts {
-    /// The folder on a host with the compose file, the configuration and the secrets of a cluster.
-    pub fn folder(cluster: &Name) -> String {
-        format!("{ROOT}/{cluster}")
+    /// The folder on a host with the compose file, the configuration and the secrets of a cluster: `/opt/lurus/shop`.
+    pub fn folder(plan: &Plan) -> String {
+        format!("/opt/{}/{}", plan.identity().word(), plan.cluster)
     }
 
     /// The folder on a host with the lock, and with what Lurus has to remember there. No cluster has a dot in its name.
     pub fn state_folder(plan: &Plan) -> String {
-        format!("{ROOT}/{}.state", plan.cluster)
+        format!("{}.state", Hosts::folder(plan))
     }
 
     /// The file on a host that lists, one path in each line, the described system files in whose place the host keeps its own.
@@ -28,12 +25,12 @@ impl Hosts {
     /// only another one has them: release 0.2 used a home folder, and whoever deploys with other tools may use any.
     pub fn find_folder(plan: &Plan) -> String {
         let (cluster, project) = (&plan.cluster, plan.identity().project());
-        let usual = Hosts::folder(cluster);
+        let usual = Hosts::folder(plan);
         format!(
             r#"label=com.docker.compose.project
 folder=$({{
     echo {usual}
-    docker ps --all --filter "label=$label={project}" --format "{{{{.Label \"$label.working_dir\"}}}}"
+    docker ps --all --filter "label=$label={project}" --filter label=com.docker.compose.oneoff=False --format "{{{{.Label \"$label.working_dir\"}}}}"
     getent passwd | cut -d : -f 6 | sed 's|$|/{cluster}|'
 }} 2> /dev/null | while IFS= read -r at; do
     if grep -qsxE 'name: "?{project}"?' "$at/docker-compose.yml"; then echo "$at" && break; fi

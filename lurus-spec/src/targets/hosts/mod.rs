@@ -27,7 +27,7 @@ use crate::file_tree::FileTree;
 use crate::literal::{Cidr, HostName, Name};
 use crate::model::{Identity, Inventory, TargetFeature};
 use crate::plan::{Act, Index, Member, Plan, Platform, Symbol, Text};
-use crate::targets::compose::{self, command};
+use crate::targets::compose::{self, Sudo, command};
 use crate::targets::tls::floating;
 use crate::targets::{BookStep, Kept, Names, SecretCopies, Target, each, shell};
 use crate::words::Words;
@@ -108,6 +108,11 @@ impl Target for Hosts {
             ),
             BookStep::rollout(plan, ""),
             BookStep::new(
+                "The same command brings back a host that was replaced by an empty machine with the same name and addresses. While a host is down, this changes the others:",
+                "主机被名称和地址相同的空白机器替换后，同一命令会让它重新加入。某台主机宕机期间，用以下命令变更其余主机：",
+                format!("cargo xtask rollout {} --without HOST", plan.folder),
+            ),
+            BookStep::new(
                 "The rest of this chapter is for a change that the command refuses, and for hosts on which nothing may start yet, as when a lost site comes back. Copy each host's folder to that host:",
                 "本章其余内容用于该命令拒绝的变更，以及暂时不能启动任何成员的主机（例如恢复丢失的站点时）。把各主机的目录分发过去：",
                 format!(
@@ -128,7 +133,7 @@ impl Target for Hosts {
 
     fn command(&self, plan: &Plan, member: &Member, act: &Act) -> Option<String> {
         let host = member.host.as_str();
-        let file = format!("{}/docker-compose.yml", plan.cluster);
+        let file = compose_file(plan);
         if let Some(line) = task::command(plan, member, act) {
             return Some(shell::remote(host, &line, shell::Terminal::None));
         }
@@ -159,7 +164,7 @@ impl Target for Hosts {
         };
         let index = LazyCell::new(|| Index::of(plan));
         let fill = |symbol: &Symbol| render::fill(&index, member, symbol);
-        let line = command(plan, &file, member, act, &fill)?;
+        let line = command(plan, Sudo::Yes, &file, member, act, &fill)?;
         Some(shell::remote(host, &line, terminal))
     }
 
@@ -169,7 +174,7 @@ impl Target for Hosts {
         let words = words.iter().map(|word| word.resolve(|symbol| fill(symbol)));
         // Without compose, which costs a host several times as much.
         let container = format!("{}-{}-1", plan.identity().project(), member.name);
-        let exec = ["docker".to_owned(), "exec".to_owned(), container];
+        let exec = ["sudo", "docker", "exec", &container].map(str::to_owned);
         let (host, line) = (
             member.host.as_str(),
             shell::line(exec.into_iter().chain(words)),
@@ -179,7 +184,7 @@ impl Target for Hosts {
 
     /// A host is told once, when it is the turn of the last of its members: those that others need are in front of them.
     fn commands(&self, plan: &Plan, acts: &[(&Member, &Act)]) -> Vec<String> {
-        let file = format!("{}/docker-compose.yml", plan.cluster);
+        let file = compose_file(plan);
         let at_once = compose::alike(acts).and_then(|(act, members)| {
             if let (Act::OnHost(_), [first, _, ..]) = (act, &members[..]) {
                 let hosts: Vec<&str> = members.iter().map(|member| member.host.as_str()).collect();
@@ -198,7 +203,7 @@ impl Target for Hosts {
                 hosts.push((&member.host, of_host));
             }
             let lines = hosts.into_iter().map(|(host, members)| {
-                let line = compose::at_once(plan, &file, &members, act)?;
+                let line = compose::at_once(plan, Sudo::Yes, &file, &members, act)?;
                 Some(shell::remote(host.as_str(), &line, shell::Terminal::None))
             });
             lines.collect()
@@ -238,72 +243,76 @@ impl Target for Hosts {
 impl Hosts {
     /// The command that replaces the files on a host with the current ones.
     pub fn bring(plan: &Plan, host: &str) -> String {
-        let (cluster, folder) = (&plan.cluster, &plan.folder);
-        format!("rsync -a --delete \"generated/{folder}/hosts/{host}/\" \"{host}:{cluster}/\"")
+        let send = Hosts::send(plan, host, "settings.txt");
+        format!("{send} && {}", Hosts::roll(plan, host, "put"))
     }
 
     /// The command that replaces only one file or folder of a host, once all of it has arrived. Folders stay the same ones, and the host
     /// needs no more than for a rollout.
     pub fn put(plan: &Plan, host: &str, path: &str) -> String {
-        let (cluster, folder) = (&plan.cluster, &plan.folder);
-        let new = format!("{}/put", Hosts::rollout_folder(plan));
-        let moved = format!(
-            r#"find . -type f | while read -r file; do mv "$file" "$HOME/{cluster}/$file" || exit; done"#
+        let (home, folder) = (Hosts::folder(plan), &plan.folder);
+        let (new, unpack) = (
+            format!("{}/put", Hosts::state_folder(plan)),
+            rollout::UNPACK,
         );
+        let moved = format!("find . -type f | xargs -I FILE mv FILE {home}/FILE");
         format!(
-            "tar -cf - -C generated/{folder}/hosts/{host} {path} | ssh {host} 'rm -rf {new} && mkdir -p -m 700 {new} && cd {new} && tar -xpf - && {moved}'"
+            "tar -cf - -C generated/{folder}/hosts/{host} {path} | ssh {host} 'sudo sh -ec \"rm -rf {new}; install -d -m 700 {new}; cd {new}; {unpack}; {moved}\"'"
         )
     }
 
     /// The command that starts the named members of a host, or recreates them if their files have changed. Other containers
     /// stay, even those that are no longer described: the members that replace them may be started later.
-    pub fn up(cluster: &Name, host: &str, members: &str) -> String {
-        format!("ssh {host} {} up -d --no-deps {members}", compose(cluster))
+    pub fn up(plan: &Plan, host: &str, members: &str) -> String {
+        format!("ssh {host} {} up -d --no-deps {members}", compose(plan))
     }
 
     /// The same command for members whose image has another recipe than the one that the host has built.
-    pub fn build(cluster: &Name, host: &str, members: &str) -> String {
-        let compose = compose(cluster);
+    pub fn build(plan: &Plan, host: &str, members: &str) -> String {
+        let compose = compose(plan);
         format!("ssh {host} {compose} up -d --no-deps --build {members}")
     }
 
     /// The command that starts all members that a host lacks. It first removes containers that are no longer described, since one
     /// of them may use the port of a new member.
-    pub fn exchange(cluster: &Name, host: &str, members: &str) -> String {
-        let compose = compose(cluster);
+    pub fn exchange(plan: &Plan, host: &str, members: &str) -> String {
+        let compose = compose(plan);
         format!("ssh {host} {compose} up -d --no-deps --remove-orphans {members}")
     }
 
     /// The command at the end of a change: it removes containers that are no longer described.
-    pub fn rest(cluster: &Name, host: &str) -> String {
-        format!("ssh {host} {} up -d --remove-orphans", compose(cluster))
+    pub fn rest(plan: &Plan, host: &str) -> String {
+        format!("ssh {host} {} up -d --remove-orphans", compose(plan))
     }
 
     /// The command that waits until every member on the host is ready. It fails if it cannot find out.
-    pub fn ready(cluster: &Name, host: &str) -> String {
+    pub fn ready(plan: &Plan, host: &str) -> String {
         let states = "{{.State}} {{.Health}} {{.ExitCode}}";
         let ready = "running (healthy)? ?0|exited  ?0";
         format!(
             "ssh {host} 'while s=$({} ps --all --format \"{states}\") || exit; printf %s \"$s\" | grep -qvxE \"{ready}\"; do sleep 2; done'",
-            compose(cluster)
+            compose(plan)
         )
     }
 }
 
-fn compose(cluster: &Name) -> String {
-    format!("docker compose -f {cluster}/docker-compose.yml")
+fn compose_file(plan: &Plan) -> String {
+    format!("{}/docker-compose.yml", Hosts::folder(plan))
+}
+
+fn compose(plan: &Plan) -> String {
+    format!("sudo docker compose -f {}", compose_file(plan))
 }
 
 /// How to start or change members without a rollout.
 fn by_hand(plan: &Plan) -> BookStep {
-    let cluster = &plan.cluster;
     BookStep::new(
         "The usual commands start `MEMBERS` on `HOST`, and wait until they are ready. `cargo xtask diff` lists them in their [order](#order), and prints what differs from these lines. Take one host at a time, leaders last, and complete the [check](#check) in between. The last line is for each host at the very end: it removes what is no longer described:",
         "以下通常的命令在 `HOST` 上启动 `MEMBERS`，并等待其就绪。`cargo xtask diff` 会按[顺序](#order)列出成员，以及与这些命令不同之处。每次一台主机，主节点最后，其间完成[检查](#check)。最后一行在全部结束时对每台主机执行：它会移除不再描述的内容：",
         [
-            Hosts::up(cluster, "HOST", "MEMBERS"),
-            Hosts::ready(cluster, "HOST"),
-            Hosts::rest(cluster, "HOST"),
+            Hosts::up(plan, "HOST", "MEMBERS"),
+            Hosts::ready(plan, "HOST"),
+            Hosts::rest(plan, "HOST"),
         ]
         .join("\n"),
     )

@@ -9,7 +9,6 @@ use crate::plan::Plan;
 use crate::targets::BookStep;
 
 pub(super) fn steps(plan: &Plan) -> Vec<BookStep> {
-    let cluster = &plan.cluster;
     let table = plan.identity().project();
     let nft = |rules: &str| format!("ssh HOST sudo nft -f - <<'END'\n{rules}\nEND");
     let both = nft(&format!(
@@ -37,8 +36,8 @@ insert rule inet {table} input ct original ip daddr THERE ip protocol tcp reject
             format!(
                 "ssh HOST {compose} stop\n{}\nssh HOST {compose} up -d\n{}",
                 Hosts::bring(plan, "HOST"),
-                Hosts::ready(cluster, "HOST"),
-                compose = compose(cluster),
+                Hosts::ready(plan, "HOST"),
+                compose = compose(plan),
             ),
         ),
         BookStep::new(

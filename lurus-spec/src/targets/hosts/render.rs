@@ -41,7 +41,10 @@ pub(super) fn render(plan: &Plan) -> FileTree {
         if let Some(script) = scripts.remove(host) {
             files.put(differences::SCRIPT, File::text(script));
         }
-        files.put(rollout::SCRIPT, rollout::script(plan, host, &names));
+        files.put(
+            rollout::SCRIPT,
+            rollout::script(plan, host, &names, &system),
+        );
         mount(&mut files, "system", system);
         mount(&mut tree, host.as_str(), files);
     }

@@ -4,52 +4,93 @@
 
 use serde::Serialize;
 
-use crate::file_tree::{File, header};
+use crate::file_tree::{File, FileTree, header};
 use crate::literal::HostName;
-use crate::plan::{Member, Plan, Workload};
-use crate::targets::hosts::{Hosts, system, task};
-use crate::targets::shell;
+use crate::plan::{Ask, Member, Plan, Workload, told_by_tasks};
+use crate::targets::hosts::{Hosts, baseline, state, system, task};
+use crate::targets::{packet_filter, shell};
 use crate::template;
 
 /// The name of the script in the folder of a host.
 pub(super) const SCRIPT: &str = "rollout.sh";
 
-const TEMPLATE: &str = include_str!("rollout.sh.hbs");
+const TEMPLATE: &str = concat!(
+    include_str!("rollout/head.sh.hbs"),
+    include_str!("rollout/survey.sh.hbs"),
+    include_str!("rollout/system.sh.hbs"),
+    include_str!("rollout/files.sh.hbs"),
+    include_str!("rollout/main.sh.hbs"),
+);
 
-/// Values for `rollout.sh.hbs`.
+/// Unpacks an archive from a laptop as root's files, without those in which macOS keeps attributes.
+pub(super) const UNPACK: &str = "tar --no-same-owner --exclude=._* -xpf -";
+
+/// Values for the templates in `rollout/`.
 #[derive(Debug, Default, Serialize)]
 struct Script {
     header: String,
     cluster: String,
     project: String,
     host: String,
+    folder: String,
+    state: String,
+    find_folder: String,
     packages: String,
     units: String,
+    /// The paths of the system files.
+    system: String,
+    /// The digest of Docker's settings.
+    daemon: String,
+    firewall_unit: String,
+    /// What prints the firewall that its input describes, and the one that is loaded.
+    described: String,
+    loaded: String,
     /// What starts timers, and the timers of the host; empty if it has none.
     start: String,
     timers: String,
+    /// The folder with the results of tasks.
+    told: String,
     /// The names of all hosts, as in `/etc/hosts`.
     names: String,
-    /// The columns by which the engine says how members are.
+    /// The columns in which Docker lists how members are, and whose a container is.
     states: &'static str,
+    containers: &'static str,
 }
 
 /// The script of a host. Nothing that runs reads it. `names` are those of all hosts, as in `/etc/hosts`.
-pub(super) fn script(plan: &Plan, host: &HostName, names: &str) -> File {
+pub(super) fn script(plan: &Plan, host: &HostName, names: &str, files: &FileTree) -> File {
     let project = plan.identity().project();
     let (packages, units) = (system::packages(plan, host), system::units(plan, host));
     let timers = task::timers(plan, host).into_iter().collect::<Vec<_>>();
+    let paths: Vec<String> = files.iter().map(|(path, _)| format!("/{path}")).collect();
+    let mut all = files.iter();
+    let daemon = all.find(|(path, _)| path.as_str() == baseline::DOCKER_SETTINGS);
+    let [described, loaded] = state::packet_filters(plan);
+    let find_folder = Hosts::find_folder(plan);
     let script = Script {
         header: header(&plan.cluster),
         cluster: plan.cluster.to_string(),
         start: format!("/etc/{project}/{}", task::START),
         project,
         host: host.to_string(),
+        folder: Hosts::folder(plan),
+        state: Hosts::state_folder(plan),
+        find_folder: find_folder
+            .lines()
+            .flat_map(|line| ["    ", line, "\n"])
+            .collect(),
         packages: packages.into_iter().collect::<Vec<_>>().join(" "),
         units: units.join(" "),
+        system: paths.join(" "),
+        daemon: daemon.map(|(_, file)| file.digest()).unwrap_or_default(),
+        firewall_unit: packet_filter::unit_path(plan.identity()),
+        described,
+        loaded,
         timers: timers.join(" "),
+        told: told_by_tasks(plan.identity()).to_string(),
         names: names.to_owned(),
         states: "{{.Service}} {{.State}} {{.Health}} {{.ExitCode}}",
+        containers: r#"{{.Names}} {{.Label "com.docker.compose.project"}}"#,
     };
     File::text(template::render(SCRIPT, TEMPLATE, &script))
 }
@@ -57,70 +98,73 @@ pub(super) fn script(plan: &Plan, host: &HostName, names: &str) -> File {
 impl Hosts {
     /// The command that brings the files of a host to it, beside those that it runs with, and a file of the whole cluster with them.
     pub fn send(plan: &Plan, host: &str, beside: &str) -> String {
-        let (folder, next) = (
-            &plan.folder,
-            format!("{}/next", Hosts::rollout_folder(plan)),
-        );
+        let (folder, state) = (&plan.folder, Hosts::state_folder(plan));
         format!(
-            "tar -cf - -C generated/{folder} {beside} -C hosts/{host} . | ssh {host} 'rm -rf {next} && mkdir -p {next} && tar -C {next} -xpf -'"
+            "tar -cf - -C generated/{folder} {beside} -C hosts/{host} . | ssh {host} 'sudo sh -ec \"install -d -m 700 {state}; cd {state}; rm -rf next; mkdir next; cd next; {UNPACK}\"'"
         )
     }
 
     /// The command that says one word to the script among the files that [`send`](Self::send) brought.
     pub fn roll(plan: &Plan, host: &str, words: &str) -> String {
-        let script = format!("{}/next/{SCRIPT}", Hosts::rollout_folder(plan));
-        // Whoever may set up the system may do everything.
-        let sudo = ["judge", "set-up", "reached"]
-            .iter()
-            .any(|word| words.starts_with(word));
-        let sudo = if sudo { "sudo " } else { "" };
-        format!("ssh {host} {sudo}sh {script} {words}")
+        let state = Hosts::state_folder(plan);
+        format!("ssh {host} sudo sh {state}/next/{SCRIPT} {words}")
+    }
+
+    /// The command that confirms a new firewall. A shared connection would pass one that lets nobody in.
+    pub fn confirm(plan: &Plan, host: &str) -> String {
+        let state = Hosts::state_folder(plan);
+        format!("ssh -oControlPath=none {host} sudo sh {state}/next/{SCRIPT} reached")
+    }
+
+    /// The command that says a word to a host which has not got the files: it reads the script that was generated for `like`.
+    pub fn without_files(plan: &Plan, host: &str, like: &str, word: &str) -> String {
+        let folder = &plan.folder;
+        format!("ssh {host} sudo sh -s {word} < generated/{folder}/hosts/{like}/{SCRIPT}")
     }
 
     /// The command with which a member's program reads the files that [`send`](Self::send) brought; `None` if it cannot.
     pub fn tries(plan: &Plan, workload: &Workload, member: &Member) -> Option<String> {
         let (program, words) = workload.tries.as_ref()?.split_first()?;
-        let file = format!("{}/next/docker-compose.yml", Hosts::rollout_folder(plan));
-        let run = [
-            "docker",
-            "compose",
-            "-f",
-            &file,
-            "run",
-            "--rm",
-            "--no-deps",
-            "-T",
-        ];
-        let own = ["--entrypoint", program, member.name.as_str()];
-        let line = shell::line(
-            run.into_iter()
-                .chain(own)
-                .chain(words.iter().map(String::as_str)),
-        );
-        Some(shell::remote(
-            member.host.as_str(),
-            &line,
-            shell::Terminal::None,
-        ))
+        let file = format!("{}/next/docker-compose.yml", Hosts::state_folder(plan));
+        let run = ["sudo", "docker", "compose", "-f", &file, "run"];
+        let options = ["--rm", "--no-deps", "-T", "--entrypoint", program];
+        let head = run.into_iter().chain(options).chain([member.name.as_str()]);
+        let line = shell::line(head.chain(words.iter().map(String::as_str)));
+        let host = member.host.as_str();
+        Some(shell::remote(host, &line, shell::Terminal::None))
     }
 
-    /// The command that starts members anew although their containers are as described, and notes it for whoever repeats the rollout.
+    /// What a member has to answer before the next one is replaced, in words, and the command with which its host asks it. The
+    /// member's image needs no tool for that.
+    pub fn gate(workload: &Workload, member: &Member) -> Option<[String; 2]> {
+        let probe = workload.gate.as_ref()?;
+        let (address, port) = (member.address, member.port(&probe.port)?);
+        let (what, line) = match &probe.asks {
+            Ask::Http(path) => {
+                let url = format!("http://{address}:{port}{path}");
+                let curl = ["curl", "-fsSg", "-m", "4", "-o", "/dev/null", "--noproxy"];
+                let line = shell::line(curl.into_iter().chain([&*address.to_string(), &url]));
+                (format!("answer GET {path}"), line)
+            }
+            Ask::Tcp => {
+                let connect = format!(": < /dev/tcp/{address}/{port}");
+                let line = shell::line(["timeout", "4", "bash", "-c", &connect]);
+                (format!("accept a connection on port {port}"), line)
+            }
+        };
+        let host = member.host.as_str();
+        Some([what, shell::remote(host, &line, shell::Terminal::None)])
+    }
+
+    /// The command that recreates members although their containers are as described, and notes it for whoever repeats the rollout.
     pub fn renew(plan: &Plan, host: &str, members: &str) -> String {
-        let (cluster, notes) = (&plan.cluster, Hosts::rollout_folder(plan));
+        let (folder, state) = (Hosts::folder(plan), Hosts::state_folder(plan));
         format!(
-            "ssh {host} 'docker compose -f {cluster}/docker-compose.yml up -d --no-deps --force-recreate {members} && mkdir -p {notes}/renewed && cd {notes}/renewed && touch {members}'"
+            "ssh {host} 'sudo sh -ec \"docker compose -f {folder}/docker-compose.yml up -d --no-deps --force-recreate {members}; mkdir -p {state}/renewed; cd {state}/renewed; touch {members}\"'"
         )
     }
 
-    /// The folder on a host with the files that its members were made from, if an earlier rollout was not done; and the usual one.
-    pub fn folders(plan: &Plan) -> [String; 2] {
-        [
-            format!("{}/before", Hosts::rollout_folder(plan)),
-            plan.cluster.to_string(),
-        ]
-    }
-
-    /// The folder on a host with what a rollout needs until it is done.
+    /// The folder, in the home of the ssh account, in which rollouts note what they have done for K3S.
     pub fn rollout_folder(plan: &Plan) -> String {
         format!(".{}", plan.identity().project())
     }

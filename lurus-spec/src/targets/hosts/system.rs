@@ -9,7 +9,7 @@ use crate::file_tree::{File, FileTree, Impact, header};
 use crate::literal::HostName;
 use crate::plan::{KernelSetting, Member, Plan, Symbol, Workload};
 use crate::targets::hosts::time_servers::TimeServers;
-use crate::targets::hosts::{baseline, differences, inside, rollout, task};
+use crate::targets::hosts::{Hosts, baseline, differences, inside, rollout, task};
 use crate::targets::{BookStep, copied};
 use crate::yaml::{Node, document, map, seq};
 
@@ -86,12 +86,12 @@ pub(super) fn start(plan: &Plan) -> Option<BookStep> {
     if hosts.is_empty() {
         return None;
     }
-    let script = format!("{}/{}", plan.cluster, rollout::SCRIPT);
+    let script = format!("{}/{}", Hosts::folder(plan), rollout::SCRIPT);
     Some(BookStep::new(
-        "Set up the systems of the hosts before anything runs on them: packages, the Docker engine if there is none, the packet filter, host names, kernel settings and timers. This can be repeated. The packet filter keeps SSH open; to be sure of that, it takes itself back after a minute unless the second command, which comes by a new connection, confirms it:",
-        "在启动服务之前，先配置各主机的系统：软件包、Docker 引擎（如果没有）、数据包过滤规则、主机名、内核参数和定时器。可以重复执行。过滤规则会保留 SSH；为了确保这一点，如果第二条命令没有通过新的连接加以确认，新规则会在一分钟后自动撤销：",
+        "Set up the systems of the hosts before anything runs on them: packages, Docker if there is none, the firewall, host names, kernel settings and timers. This can be repeated. The firewall lets in SSH on the described port; it is rolled back after a minute unless the second command, which opens a new connection, confirms it:",
+        "在启动服务之前，先配置各主机的系统：软件包、Docker 引擎（如果没有）、防火墙、主机名、内核参数和定时器。可以重复执行。防火墙会放行所描述端口上的 SSH；如果第二条命令没有通过新的连接加以确认，新规则会在一分钟后自动撤销：",
         format!(
-            "for host in {}; do\n  ssh \"$host\" sudo sh {script} set-up && ssh \"$host\" sudo sh {script} reached || break\ndone",
+            "for host in {}; do\n  ssh \"$host\" sudo sh {script} set-up && ssh -oControlPath=none \"$host\" sudo sh {script} reached || break\ndone",
             hosts.join(" ")
         ),
     ))

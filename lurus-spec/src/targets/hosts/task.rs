@@ -103,14 +103,9 @@ pub(super) fn unit_costs(start: &str) -> [Cost; 2] {
 
 /// Lines of a script that set `file` to the compose file on the host, wherever it was copied to.
 pub(super) fn find_files(plan: &Plan) -> String {
-    let project = plan.identity().project();
-    let cluster = &plan.cluster;
     format!(
-        r#"# The containers of the cluster name their compose file. If there are none, look for it in the users' home folders.
-label=com.docker.compose.project
-file=$(docker ps --all --filter "label=$label={project}" --filter "label=$label.config_files" --format "{{{{.Label \"$label.config_files\"}}}}" | head -n 1)
-[ -f "$file" ] || file=$(getent passwd | cut -d : -f 6 | sort -u | sed 's|$|/{cluster}/docker-compose.yml|' | xargs -d '\n' ls 2> /dev/null | head -n 1)
-"#
+        "{}file=$folder/docker-compose.yml\n",
+        Hosts::find_folder(plan)
     )
 }
 

@@ -71,7 +71,7 @@ impl<'a> TimeServers<'a> {
         if !self.servers.contains(host) {
             out += "# When no server outside is reached, these agree among themselves, and this host goes by them.\n";
             for server in servers {
-                let _ = writeln!(out, "server {server}");
+                let _ = writeln!(out, "server {server} iburst");
             }
             return out;
         }

@@ -66,8 +66,9 @@ impl K3s {
                 "ssh {host} 'sudo tee {file}.new > /dev/null && sudo nft -f {file}.new && sudo setsid -f sh -c \"{back}\" > /dev/null 2>&1' < {}{file}",
                 folder(plan, host)
             ),
+            // A shared connection would confirm rules that let nobody in.
             format!(
-                "ssh {host} 'sudo mv {file}.new {file} && sudo systemctl daemon-reload && sudo systemctl enable nftables'"
+                "ssh -oControlPath=none {host} 'sudo mv {file}.new {file} && sudo systemctl daemon-reload && sudo systemctl enable nftables'"
             ),
         ]
     }

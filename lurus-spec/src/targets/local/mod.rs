@@ -92,7 +92,14 @@ impl Target for Local {
     fn command(&self, plan: &Plan, member: &Member, act: &Act) -> Option<String> {
         let engine = LazyCell::new(|| Engine::of(plan));
         let fill = |symbol: &Symbol| engine.fill(member, symbol);
-        command(plan, &path(plan, WHOLE), member, act, &fill)
+        command(
+            plan,
+            compose::Sudo::No,
+            &path(plan, WHOLE),
+            member,
+            act,
+            &fill,
+        )
     }
 
     fn asks(&self, plan: &Plan, member: &Member, words: &[Text]) -> Option<String> {
@@ -104,7 +111,9 @@ impl Target for Local {
 
     fn commands(&self, plan: &Plan, acts: &[(&Member, &Act)]) -> Vec<String> {
         let all = compose::alike(acts);
-        let all = all.and_then(|(act, all)| compose::at_once(plan, &path(plan, WHOLE), &all, act));
+        let all = all.and_then(|(act, all)| {
+            compose::at_once(plan, compose::Sudo::No, &path(plan, WHOLE), &all, act)
+        });
         all.map_or_else(
             || each(acts, |member, act| self.command(plan, member, act)),
             |all| vec![all],

@@ -21,7 +21,9 @@ fn typed(on: &str, members: &[&str], act: &Act) -> Vec<String> {
 fn members_of_one_engine_are_stopped_by_one_command() {
     let all = ["web-1", "web-2", "web-5", "web-3", "web-4"];
     let stop = |host, members| {
-        format!("ssh {host} docker compose -f test/docker-compose.yml stop {members}")
+        format!(
+            "ssh {host} sudo docker compose -f /opt/lurus/test/docker-compose.yml stop {members}"
+        )
     };
     let expected = [
         stop("node-2", "web-2 web-5"),

@@ -53,14 +53,13 @@ fn what_is_written_into_memory_leaves_room_for_the_program() {
 
 #[test]
 fn waiting_for_members_fails_without_an_answer() {
-    let cluster = "test".parse().unwrap();
-    let line = Hosts::ready(&cluster, "HOST");
+    let line = Hosts::ready(&plan(&writers(), "hosts"), "HOST");
     // As the shell of a host runs it, with an engine that answers as it is told.
     let script = line
         .strip_prefix("ssh HOST '")
         .and_then(|line| line.strip_suffix('\''));
     assert!(
-        script.unwrap().starts_with("while s=$(docker compose"),
+        script.unwrap().starts_with("while s=$(sudo docker compose"),
         "{line}"
     );
     assert!(script.unwrap().contains(") || exit;"), "{line}");

@@ -134,9 +134,6 @@ mod tests {
         assert!(why.contains("/no-such-task.service"), "{why}");
         desk.does(&step("eth0 UP 10.0.0.12/…")).await.unwrap();
         let why = desk.does(&step("eth0 DOWN …")).await.unwrap_err();
-        assert!(
-            why.to_string().contains("it does not show: 1 eth0 DOWN"),
-            "{why}"
-        );
+        assert!(why.to_string().contains("this output: eth0 DOWN"), "{why}");
     }
 }

@@ -12,7 +12,7 @@ case ${0##*/} in
         done
         host=$1
         shift
-        exec "$here/hosts" exec "$host" env HOME=/root USER=root "PATH=$here/host:$PATH" sh -c "cd; $*"
+        exec "$here/hosts" exec "$host" env HOME=/root USER=root SSH_CONNECTION= "PATH=$here/host:$PATH" sh -c "cd; $*"
         ;;
     sudo)
         [ "$1" != -n ] || shift

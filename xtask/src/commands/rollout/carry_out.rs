@@ -139,7 +139,7 @@ impl Shell<'_> {
                 thread::sleep(Duration::from_millis(50));
             };
             if !status.success() {
-                return Err(format!("$ {line}\n{}", last(10)?));
+                return Err(format!("$ {line}\n{}", last(20)?));
             }
         }
         Ok(())
@@ -151,20 +151,23 @@ fn last(file: &File, count: usize) -> std::io::Result<String> {
     let mut bytes = vec![0; usize::try_from(file.metadata()?.len()).unwrap_or(0)];
     let read = file.read_at(&mut bytes, 0)?;
     let text = String::from_utf8_lossy(&bytes[..read]).into_owned();
-    let lines: Vec<&str> = text
+    let mut lines: Vec<&str> = text
         .lines()
         .filter(|line| !line.trim().is_empty())
         .collect();
+    // A wait says the same again and again.
+    lines.dedup();
     Ok(lines[lines.len().saturating_sub(count)..].join("\n"))
 }
 
-/// The stages as a script for a shell in the folder with `generated`. It stops at the first failure.
-pub(super) fn script(cluster: &str, stages: &[Stage]) -> String {
+/// The stages as a script for a shell in the folder with `generated`. It begins with `first`, and stops at the first
+/// failure.
+pub(super) fn script(cluster: &str, first: &str, stages: &[Stage]) -> String {
     let mut out = format!(
         "#!/bin/sh\n\
          # What `cargo xtask rollout {cluster}` would do now. Run it in the folder that contains `generated`. It stops at the first failure,\n\
-         # and may be repeated. Write it anew if the hosts have changed since.\n\
-         set -eu\n\n\
+         # and may be repeated. Write it again if the hosts have changed since.\n\
+         set -e\n\n\
          # together COMMAND…: runs commands at the same time, and fails if one does.\n\
          together() {{\n\
          \x20   running=\n\
@@ -172,19 +175,28 @@ pub(super) fn script(cluster: &str, stages: &[Stage]) -> String {
          \x20       (eval \"$command\") &\n\
          \x20       running=\"$running $!\"\n\
          \x20   done\n\
-         \x20   for each in $running; do wait \"$each\"; done\n\
-         }}\n\n{FUNCTIONS}"
+         \x20   failed=0\n\
+         \x20   for each in $running; do wait \"$each\" || failed=1; done\n\
+         \x20   return $failed\n\
+         }}\n\n{first}"
     );
     for (at, stage) in (1..).zip(stages) {
         let says: Vec<&str> = stage.steps.iter().map(|step| step.says.as_str()).collect();
         let says = format!("{at}/{} {}", stages.len(), says.join("; "));
-        let _ = write!(out, "\necho {}\n", quoted(&[&says]));
+        out.push('\n');
+        out.extend(
+            stage
+                .notes
+                .iter()
+                .map(|note| format!("# {}\n", note.replace('\n', " "))),
+        );
+        let _ = writeln!(out, "echo {}", quoted(&[&says]));
         match stage.steps.as_slice() {
-            [step] => out.extend(step.lines.iter().map(|line| format!("{line}\n"))),
+            [step] => out += &lines(step),
             steps => {
                 out += "together";
                 for step in steps {
-                    let lines = quoted(&[&step.lines.join("\n")]);
+                    let lines = quoted(&[lines(step).trim_end()]);
                     let _ = write!(out, " \\\n    {lines}");
                 }
                 out.push('\n');
@@ -192,6 +204,14 @@ pub(super) fn script(cluster: &str, stages: &[Stage]) -> String {
         }
     }
     out
+}
+
+/// The lines of a step in a script. Each runs as it does for the command: in a shell of its own, where only its status counts.
+fn lines(step: &Step) -> String {
+    let lines = step.lines.iter();
+    lines
+        .map(|line| format!("({line}) </dev/null || exit\n"))
+        .collect()
 }
 
 #[cfg(test)]
@@ -244,10 +264,28 @@ mod tests {
     }
 
     #[test]
+    fn a_line_of_a_script_counts_by_its_status_alone() {
+        let run = |line: &str| {
+            let stages = [Stage::of(vec![step("a", &[line, "echo next"])])];
+            let mut shell = Command::new("sh");
+            let output = shell.args(["-c", &script("shop", FUNCTIONS, &stages)]);
+            String::from_utf8(output.output().unwrap().stdout).unwrap()
+        };
+        assert_eq!(run("calm 'echo Old' Old"), "1/1 a\nnext\n");
+        assert_eq!(run("false; true"), "1/1 a\nnext\n");
+        // `set -e` would let this one pass.
+        assert_eq!(run("false && true"), "1/1 a\n");
+    }
+
+    #[test]
     fn the_script_does_the_same() {
         let folder = tempfile::tempdir().unwrap();
         let folder = Utf8Path::from_path(folder.path()).unwrap();
-        std::fs::write(folder.join("rollout.sh"), script("shop", &stages())).unwrap();
+        std::fs::write(
+            folder.join("rollout.sh"),
+            script("shop", FUNCTIONS, &stages()),
+        )
+        .unwrap();
         let run = || {
             let mut shell = Command::new("sh");
             shell

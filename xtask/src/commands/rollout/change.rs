@@ -15,9 +15,9 @@ use lurus_spec::targets::hosts::Hosts;
 use super::stage::Stage;
 use super::steps::{Known, Places, stages};
 use super::watch::{Alarms, leaders};
-use super::{Rollout, certificates, membership};
+use super::{Rollout, certificates, membership, outage, refuse};
 use crate::commands::diff::danger::dangers;
-use crate::commands::diff::{Deed, Stale, Turn, by_hand, by_program, compose_files, order};
+use crate::commands::diff::{Deed, Round, Stale, Turn, by_hand, by_program, compose_files, order};
 use crate::outcome::Failure;
 use crate::sync::Comparison;
 
@@ -53,6 +53,22 @@ impl Rollout<'_> {
             .iter()
             .filter(|(_, steps)| steps.iter().any(|steps| steps.renews));
         let mut anew: BTreeSet<&str> = anew.map(|(member, _)| member.as_str()).collect();
+        let blank = self
+            .plan
+            .members()
+            .filter(|(group, one)| outage::is_blank(hosts, group, one));
+        let (healing, blank): (BTreeSet<&Name>, BTreeSet<String>) = blank
+            .map(|(group, one)| (&group.component, one.name.to_string()))
+            .unzip();
+        for (workload, member) in self.plan.members() {
+            let (name, there) = (member.name.as_str(), hosts.get(member.host.as_str()));
+            // The tasks of a component give a blank member its place again.
+            let heals =
+                healing.contains(&workload.component) && matches!(workload.kind, Kind::Task { .. });
+            if heals || there.is_some_and(|there| there.elsewhere.contains(name)) {
+                anew.insert(name);
+            }
+        }
         let mut reloads: BTreeMap<&Name, Vec<String>> = BTreeMap::new();
         let mut renewing: BTreeSet<&str> = BTreeSet::new();
         let unfinished = hosts.iter().filter(|(_, there)| there.is_unfinished);
@@ -98,13 +114,23 @@ impl Rollout<'_> {
                 self.plan.folder
             )));
         }
+        let (mut resumed, mut restarted) = (BTreeSet::new(), BTreeSet::new());
         for turn in &mut turns {
             if let Deed::Start(_, round, _) = &mut turn.deed {
-                for (_, members) in &mut round.hosts {
-                    members.retain(|member| !done.contains(member.as_str()));
+                for (host, members) in &mut round.hosts {
+                    resumed.extend(members.extract_if(.., |member| done.contains(member.as_str())));
+                    let there = hosts.get(host.as_str());
+                    let running = members
+                        .iter()
+                        .filter(|name| there.is_some_and(|there| there.runs(name)));
+                    restarted.extend(running.cloned());
                 }
                 round.hosts.retain(|(_, members)| !members.is_empty());
             }
+        }
+        if !anyway {
+            let restarted = restarted.iter().map(String::as_str).collect();
+            refuse(outage::too_risky(self.plan, self.without, &restarted))?;
         }
         let changed = comparison.diffs.iter().filter_map(|diff| {
             let path = diff.path.as_str().strip_prefix(&place)?;
@@ -115,7 +141,8 @@ impl Rollout<'_> {
             changed.contains(*host)
                 || renewing.contains(*host)
                 || stale.contains_key(**host)
-                || there.is_unfinished
+                || there.was_interrupted()
+                || !there.drift.is_empty()
         });
         let concerned: Places<'_> = concerned.map(|(host, there)| (*host, *there)).collect();
         if concerned.is_empty() {
@@ -126,18 +153,27 @@ impl Rollout<'_> {
         let mut first = membership::leaves(&Hosts, self.plan, |group| before.members_of(group));
         first.push(self.pass.orders(&Hosts, self.plan));
         first.retain(|stage| !stage.steps.is_empty());
+        let leaders = self.leaders(&concerned, &turns);
+        let mut deeds: Vec<Deed<'_>> = turns.into_iter().map(|turn| turn.deed).collect();
+        resumed.extend(self.started_before(hosts, &stale, &mut deeds));
+        let notes = self.repair_systems(hosts, &mut deeds, anyway)?;
         let known = Known {
-            leaders: self.leaders(&concerned, &turns),
+            leaders,
+            resumed,
+            blank,
+            notes,
+            without: self.without,
+            patience: self.patience,
             anew: anew.into_iter().map(str::to_owned).collect(),
             images: self.images,
             alarms: Alarms::now(&Hosts, self.plan, &self.shell(), |_, member| {
                 runs(hosts, member)
             })
-            .filter(|_| !self.pass.turns_clients()),
+            // While a host is down, its alerts begin to fire one after the other.
+            .filter(|_| !self.pass.turns_clients() && self.without.is_empty()),
             first,
             before,
         };
-        let mut deeds: Vec<Deed<'_>> = turns.into_iter().map(|turn| turn.deed).collect();
         if self.pass.is_falling() {
             clients_first(&mut deeds);
         }
@@ -147,36 +183,103 @@ impl Rollout<'_> {
             ..0,
             reloads.map(|(component, lines)| Deed::Tell(component, lines)),
         );
-        let deeds = self.with_settings(deeds, &steps, hosts);
+        let deeds = with_settings(
+            deeds,
+            settings(self.plan, &steps, |member| runs(hosts, member)),
+        );
         let mut all = vec![self.pass.questions(&Hosts, self.plan)];
         all.retain(|stage| !stage.steps.is_empty());
         all.extend(stages(self.plan, &concerned, &deeds, &known));
         Ok(all)
     }
 
-    /// Adds the commands that change settings of a whole component, before its members start anew and after.
-    fn with_settings<'p>(
+    /// The members that an interrupted rollout has started although their files do not say so: at a first start, or by force. Their
+    /// components get a turn, so that they are checked.
+    fn started_before<'p>(
         &'p self,
-        deeds: Vec<Deed<'p>>,
-        steps: &BTreeMap<String, BTreeSet<Steps>>,
         hosts: &Places<'_>,
-    ) -> Vec<Deed<'p>> {
-        let mut lines = settings(self.plan, steps, |member| runs(hosts, member));
-        let mut out = Vec::new();
-        for deed in deeds {
-            let Some(component) = deed.component() else {
-                out.push(deed);
+        stale: &Stale,
+        deeds: &mut Vec<Deed<'p>>,
+    ) -> BTreeSet<String> {
+        let left = self.plan.members().filter(|(workload, member)| {
+            let (host, name) = (member.host.as_str(), member.name.as_str());
+            let was_started = hosts
+                .get(host)
+                .is_some_and(|there| there.marks.contains("first") || there.renewed.contains(name));
+            let starts = stale.get(host).is_some_and(|stale| stale.contains(name));
+            was_started && !starts && !matches!(workload.kind, Kind::Scheduled(_))
+        });
+        let (components, members): (BTreeSet<&Name>, _) = left
+            .map(|(group, one)| (&group.component, one.name.to_string()))
+            .unzip();
+        let turn = |component: &Name| {
+            self.plan
+                .order
+                .iter()
+                .position(|turn| &turn.component == component)
+        };
+        for component in components {
+            if deeds
+                .iter()
+                .any(|deed| matches!(deed, Deed::Start(own, ..) if *own == component))
+            {
                 continue;
+            }
+            let is_later = |deed: &Deed<'_>| {
+                deed.component()
+                    .is_some_and(|other| turn(other) > turn(component))
             };
-            let [first, last] = lines.remove(component).unwrap_or_default();
-            let set = |lines: BTreeSet<String>| {
-                (!lines.is_empty()).then(|| Deed::Set(component, lines.into_iter().collect()))
+            let at = deeds.iter().position(is_later).unwrap_or(deeds.len());
+            let round = Round {
+                component: component.to_string(),
+                hosts: Vec::new(),
             };
-            out.extend(set(first));
-            out.push(deed);
-            out.extend(set(last));
+            deeds.insert(at, Deed::Start(component, round, false));
         }
-        out
+        members
+    }
+
+    /// Adds the set-up of hosts whose systems have drifted, and returns what the operator has to know about each set-up.
+    fn repair_systems(
+        &self,
+        hosts: &Places<'_>,
+        deeds: &mut Vec<Deed<'_>>,
+        anyway: bool,
+    ) -> Result<BTreeMap<String, Vec<String>>, Failure> {
+        let planned = deeds.iter().flat_map(|deed| match deed {
+            Deed::System { hosts, .. } | Deed::ShutOut(hosts) => hosts.as_slice(),
+            Deed::LetIn(_)
+            | Deed::Move(_)
+            | Deed::Start(..)
+            | Deed::Set(..)
+            | Deed::Tell(..)
+            | Deed::Exchange(..) => &[],
+        });
+        let planned: BTreeSet<String> = planned.cloned().collect();
+        let drifted = hosts.iter().filter(|(host, there)| {
+            let needs = !there.drift.is_empty() || there.marks.contains("pending");
+            needs && !planned.contains(**host)
+        });
+        let drifted: Vec<String> = drifted.map(|(host, _)| (*host).to_owned()).collect();
+        let all: Vec<&str> = planned.iter().chain(&drifted).map(String::as_str).collect();
+        let mut notes = self.survey(&all, anyway)?;
+        for (host, there) in hosts {
+            let drift = there
+                .drift
+                .iter()
+                .map(|what| format!("repairs drift: {what}"));
+            notes.entry((*host).to_owned()).or_default().extend(drift);
+        }
+        if !drifted.is_empty() {
+            deeds.insert(
+                0,
+                Deed::System {
+                    hosts: drifted,
+                    filter: true,
+                },
+            );
+        }
+        Ok(notes)
     }
 
     /// Of the members that are replaced, those that others follow.
@@ -188,7 +291,7 @@ impl Rollout<'_> {
             | Deed::Move(_)
             | Deed::Set(..)
             | Deed::Tell(..)
-            | Deed::Exchange(_)
+            | Deed::Exchange(..)
             | Deed::ShutOut(_) => None,
         });
         let started = rounds.flatten().flat_map(|(_, members)| members);
@@ -199,9 +302,26 @@ impl Rollout<'_> {
     }
 }
 
-fn runs(hosts: &Places<'_>, member: &Member) -> bool {
+pub(super) fn runs(hosts: &Places<'_>, member: &Member) -> bool {
     let there = hosts.get(member.host.as_str());
     there.is_some_and(|there| there.runs(member.name.as_str()))
+}
+
+/// Adds the commands that change settings of a whole component: before its first deed, and after its last one.
+fn with_settings<'p>(
+    mut deeds: Vec<Deed<'p>>,
+    settings: BTreeMap<&'p Name, [BTreeSet<String>; 2]>,
+) -> Vec<Deed<'p>> {
+    for (component, [first, last]) in settings {
+        let is_own = |deed: &Deed<'_>| deed.component() == Some(component);
+        let end = deeds.iter().rposition(is_own).map(|at| at + 1);
+        for (at, lines) in [(end, last), (deeds.iter().position(is_own), first)] {
+            if let Some(at) = at.filter(|_| !lines.is_empty()) {
+                deeds.insert(at, Deed::Set(component, lines.into_iter().collect()));
+            }
+        }
+    }
+    deeds
 }
 
 /// Turns the order of the components around. What is done to whole hosts keeps its place before and after them.
@@ -267,6 +387,16 @@ mod tests {
                 close
             ]
         );
+    }
+
+    #[test]
+    fn the_last_command_of_a_setting_comes_after_all_restarts() {
+        let pg: Name = "pg".parse().unwrap();
+        let tell = |line: &str| Deed::Tell(&pg, vec![line.to_owned()]);
+        let set = |line: &str| Deed::Set(&pg, vec![line.to_owned()]);
+        let lines = ["first", "last"].map(|line| [line.to_owned()].into());
+        let deeds = with_settings(vec![tell("a"), tell("b")], [(&pg, lines)].into());
+        assert_eq!(deeds, [set("first"), tell("a"), tell("b"), set("last")]);
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The check of a component, as the book has it, in lines that wait until it succeeds.
 //!
-//! In: a plan and a component. Out: calls of `shown`, a function of `shown.sh`.
+//! In: a plan and a component. Out: calls of `awaits`, a function of `shown.sh`.
 
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Act, Index, Plan, ProcedureKind};
@@ -40,8 +40,8 @@ fn lines(
     let longest = WHOLE[usize::from(has_data)];
     let procedures = plan.operations.get(component).into_iter().flatten();
     let checks = procedures.filter(|procedure| procedure.kind == ProcedureKind::Check);
-    let steps = checks.flat_map(|check| &check.steps);
-    let lines = steps.filter_map(|step| {
+    let steps = checks.flat_map(|check| check.steps.iter().map(move |step| (check, step)));
+    let lines = steps.filter_map(|(check, step)| {
         let expect = step.expect.as_ref()?;
         let acts = step.acts.iter().map(|(name, act)| match act {
             Act::Run(_) | Act::OnHost(_) => target.command(plan, index.placed(name)?, act),
@@ -61,7 +61,13 @@ fn lines(
         });
         // Some programs do not end their last line.
         let typed: Vec<String> = acts.collect::<Option<_>>()?;
-        Some(shown.line(longest, &typed.join("; echo; "), &expected(expect)))
+        // "List the members" says less than the title does, and "Check that no member waits for a restart" more.
+        let says = step.says.to_string();
+        let sentence = says.split(['.', ':']).next().unwrap_or_default();
+        let claim = sentence.strip_prefix("Check that ").map(str::to_owned);
+        let claim = claim.unwrap_or_else(|| check.title.to_string());
+        let what = format!("{component} to pass its check ({claim})");
+        Some(shown.awaits(&what, longest, &typed.join("; echo; "), &expected(expect)))
     });
     lines.collect()
 }
@@ -119,6 +125,62 @@ mod tests {
         assert!(!is_ready("running", "pg-20:running::0"));
         assert!(is_ready("running|exited", "pg-2:exited::0"));
         assert!(!is_ready("running|exited", "pg-2:exited::1"));
+    }
+
+    /// What a wait prints, with a clock that each pause moves by ten seconds, and a member that crashes at each look if `crashes`.
+    fn waited(line: &str, crashes: bool) -> (bool, String) {
+        let clock = "echo 0 >now; date() { cat now; }; sleep() { echo $(($(cat now) + 10)) >now; }";
+        let count = if crashes { "cat now" } else { "echo 0" };
+        let ssh = format!(
+            "ssh() {{ case $* in *inspect*) {count} ;; *logs*) echo 'out of memory' ;; *) echo web-1:restarting::1 ;; esac; }}"
+        );
+        run(&format!("{clock}; {ssh}; {line} 2>&1"), &[])
+    }
+
+    #[test]
+    fn a_member_that_keeps_crashing_ends_the_wait_with_its_log() {
+        let (is_ready, said) = waited("ready running lurus-shop a web-1", true);
+        let first = "waiting at most 900 s for web-1 to become ready: it is restarting\n";
+        let last = "out of memory\nweb-1 keeps crashing, 40 times so far: it is restarting\n";
+        assert!(
+            !is_ready && said.starts_with(first) && said.ends_with(last),
+            "{said}"
+        );
+    }
+
+    #[test]
+    fn an_instance_that_never_serves_ends_the_wait_with_its_log() {
+        let serves = |asks: &str| {
+            waited(
+                &format!("serves 30 lurus-shop a web-1 'answer GET /' '{asks}'"),
+                false,
+            )
+        };
+        assert_eq!(serves("true"), (true, String::new()));
+        let (is_ready, said) = serves("echo error 503; false");
+        let last = "out of memory\nweb-1 did not answer GET / within 30 s: error 503\n";
+        assert!(!is_ready && said.ends_with(last), "{said}");
+    }
+
+    #[test]
+    fn a_check_says_in_words_what_it_waits_for() {
+        let compiled = lurus_spec::compile(&released::clusters()[0]).unwrap();
+        let lines = super::checks(&Hosts, &compiled.plans["hosts"], &"pg".parse().unwrap());
+        let (_, said) = waited(&lines[1], false);
+        let first = "waiting at most 3600 s for pg to pass its check (no member waits for a restart and that automatic failover is not paused)";
+        assert_eq!(said.lines().next(), Some(first));
+    }
+
+    #[test]
+    fn a_warning_of_sudo_is_no_answer() {
+        assert!(
+            run(
+                "awaits silence 0 'echo sudo: unable to resolve host a >&2'",
+                &[]
+            )
+            .0
+        );
+        assert!(!run("awaits silence 0 'echo alarm:NOSPACE'", &[]).0);
     }
 
     #[test]

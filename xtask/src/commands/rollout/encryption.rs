@@ -21,6 +21,7 @@ use crate::commands::secrets::{self, Absent};
 use crate::description::{self, Description, Warnings};
 use crate::outcome::Failure;
 use crate::sync::{Mode, sync};
+use crate::target::On;
 use crate::terminal::{HEADING, WARNING, print};
 use crate::workspace::Workspace;
 
@@ -165,6 +166,7 @@ impl Pass {
         &self,
         workspace: &Workspace,
         cluster: &str,
+        on: On,
     ) -> Result<Between, Failure> {
         let mut clusters = description::clusters(workspace, Some(cluster))?;
         for described in &mut clusters {
@@ -207,7 +209,12 @@ impl Pass {
                 symlink(original, link)?;
             }
         }
-        secrets::keep(&between, &description.compiled[0], Absent::Named)?;
+        match on {
+            On::Local => secrets::keep_local(&between, &description.compiled[0])?,
+            On::Hosts | On::K3s => {
+                secrets::keep(&between, &description.compiled[0], Absent::Named)?
+            }
+        };
         Ok(Between {
             workspace: between,
             description,

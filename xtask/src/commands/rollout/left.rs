@@ -5,15 +5,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::record::{Record, Subject};
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::Rollout;
 use super::stage::{Stage, Step};
 use super::there::There;
 use crate::remote::each;
+use crate::terminal::{WARNING, eprint};
 
 impl Rollout<'_> {
-    /// Stops the cluster on hosts that have left it. One that does not answer needs nothing.
+    /// Stops the cluster on hosts that have left it.
     pub(super) fn left(&self, hosts: &BTreeMap<String, There>) -> Option<Stage> {
         let before = Record::parse(&self.settings(hosts)?);
         let former = before.subjects().filter_map(|subject| match subject {
@@ -22,30 +23,40 @@ impl Rollout<'_> {
                 None
             }
         });
-        let gone: BTreeSet<&str> = former.filter(|host| !hosts.contains_key(*host)).collect();
+        let stays =
+            |host: &str| hosts.contains_key(host) || self.without.iter().any(|one| one == host);
+        let gone: BTreeSet<&str> = former.filter(|host| !stays(host)).collect();
         let gone: Vec<&str> = gone.into_iter().collect();
         let described = self.plan.inventory.hosts().iter();
-        let described = described.filter(|host| hosts.contains_key(host.name.as_str()));
+        let described = described.filter(|host| stays(host.name.as_str()));
         let addresses = described.flat_map(|host| &host.addresses);
         let addresses: Vec<String> = addresses.map(|address| address.ip.to_string()).collect();
-        let cluster = self.plan.cluster.as_str();
-        let file = format!("{cluster}/docker-compose.yml");
+        let find = Hosts::find_folder(self.plan);
+        let typed = format!("{find}[ ! -e \"$folder/docker-compose.yml\" ] || hostname -I");
+        let typed = quoted(&["sudo", "sh", "-c", &typed]);
         let runs = each(&gone, |host| {
-            let typed = quoted(&[&format!("test -e {file} && hostname -I")]);
-            let answer = self.shell().ask(&format!("ssh {host} {typed}"));
-            // A host with another name is still one of the cluster.
-            answer.is_ok_and(|own| {
-                let mut own = own.split_whitespace();
-                own.all(|own| addresses.iter().all(|address| address != own))
-            })
+            match self.shell().ask(&quoted(&["ssh", host, &typed])) {
+                // A host with another name is still one of the cluster.
+                Ok(own) => {
+                    let mut own = own.split_whitespace().peekable();
+                    own.peek().is_some() && own.all(|own| addresses.iter().all(|one| one != own))
+                }
+                Err(_) if !before.has_members_on(host) => false,
+                Err(why) => {
+                    eprint(&format!(
+                        "{WARNING}warning:{WARNING:#} {host} has left the cluster and does not answer, so nothing is stopped there: {why}\n"
+                    ));
+                    false
+                }
+            }
         });
+        let like = hosts.keys().next()?;
         let gone = gone.into_iter().zip(runs).filter(|(_, runs)| *runs);
         let steps = gone.map(|(host, _)| Step {
-            says: format!("{host} stops what it runs, and keeps its volumes"),
-            lines: vec![
-                format!("ssh {host} docker compose -f {file} down --remove-orphans"),
-                format!("ssh {host} rm {file}"),
-            ],
+            says: format!(
+                "{host} stops what it runs and loses its files; its volumes and its firewall stay"
+            ),
+            lines: vec![Hosts::without_files(self.plan, host, like, "leave")],
         });
         let steps: Vec<Step> = steps.collect();
         (!steps.is_empty()).then(|| Stage::of(steps))

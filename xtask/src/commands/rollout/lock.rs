@@ -1,9 +1,8 @@
 //! The lock on each host that keeps two people from rolling out at the same time.
 
 use std::collections::BTreeMap;
+use std::process::Command;
 
-use camino::Utf8Path;
-use fs_err as fs;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::there::There;
@@ -15,22 +14,15 @@ use crate::terminal::{WARNING, eprint};
 impl Rollout<'_> {
     /// Keeps others from rolling out at the same time.
     pub(super) fn lock(&self, hosts: &BTreeMap<String, There>) -> Result<(), Failure> {
-        let folder = format!("{}/lock", Hosts::rollout_folder(self.plan));
-        let commit = self.shell().ask("git rev-parse --short HEAD");
-        let commit = commit.map(|commit| format!(", with commit {},", commit.trim()));
-        let by = quoted(&[&me(), &commit.unwrap_or_default()]);
+        let state = Hosts::state_folder(self.plan);
+        let by = format!("{}{}", me(), self.commit());
         let names: Vec<(&String, &There)> = hosts.iter().collect();
         let taken = each(&names, |(host, there)| {
+            let mut line = quoted(&["lock", &state, host, &by]);
             // Of a run on this machine that does not live any more.
-            let again = if there.lock.is_empty() {
-                ""
-            } else {
-                "rm -rf \"$l\"; "
-            };
-            let typed = format!(
-                "l={folder}; {again}mkdir -p \"$(dirname \"$l\")\" && mkdir \"$l\" 2>/dev/null && printf '%s%s since %s\\n' {by} \"$(date -u '+%F %R UTC')\" > \"$l/by\" || {{ cat \"$l/by\"; exit 1; }}"
-            );
-            let line = format!("ssh {host} {}", quoted(&[&typed]));
+            if !there.lock.is_empty() {
+                line = format!("unlock {state} {host} && {line}");
+            }
             self.shell().ask(&line).map_err(|why| (host.as_str(), why))
         });
         let refused = taken.iter().filter_map(|taken| taken.as_ref().err());
@@ -45,11 +37,38 @@ impl Rollout<'_> {
         refuse(refused)
     }
 
+    /// The lines with which a script takes the same lock, and gives it back however it ends.
+    pub(super) fn script_lock(&self, hosts: &BTreeMap<String, There>) -> String {
+        let (state, cluster) = (Hosts::state_folder(self.plan), &self.plan.folder);
+        let hosts: Vec<&str> = hosts.keys().map(String::as_str).collect();
+        let (hosts, commit) = (hosts.join(" "), self.commit());
+        format!(
+            r#"locked=
+trap 'for host in $locked; do unlock {state} "$host" || true; done' EXIT
+trap 'exit 1' HUP INT TERM
+for host in {hosts}; do
+    lock {state} "$host" "$(id -un) on $(uname -n) (process $$){commit}" || {{
+        echo "nothing was changed: $host cannot be locked; if the rollout named above has ended, run: cargo xtask rollout {cluster} --unlock" >&2
+        exit 1
+    }}
+    locked="$locked $host"
+done
+"#
+        )
+    }
+
+    /// What is rolled out, for whoever finds the lock.
+    fn commit(&self) -> String {
+        let commit = self.shell().ask("git rev-parse --short HEAD");
+        let commit = commit.map(|commit| format!(", with commit {},", commit.trim()));
+        commit.unwrap_or_default()
+    }
+
     pub(super) fn unlock<'h>(&self, hosts: impl Iterator<Item = &'h str>) -> Result<(), Failure> {
-        let folder = format!("{}/lock", Hosts::rollout_folder(self.plan));
+        let state = Hosts::state_folder(self.plan);
         let hosts: Vec<&str> = hosts.collect();
         let freed = each(&hosts, |host| {
-            self.shell().ask(&format!("ssh {host} rm -rf {folder}"))
+            self.shell().ask(&format!("unlock {state} {host}"))
         });
         for (host, why) in hosts
             .iter()
@@ -57,20 +76,25 @@ impl Rollout<'_> {
             .filter_map(|(host, freed)| Some((host, freed.err()?)))
         {
             eprint(&format!(
-                "{WARNING}warning:{WARNING:#} {host} keeps its lock, {folder}: {why}\n"
+                "{WARNING}warning:{WARNING:#} {host} keeps its lock, {state}/lock: {why}\n"
             ));
         }
         Ok(())
     }
 }
 
+/// What a line prints in a shell of this machine; `None` if it fails. macOS has neither /proc nor /etc/hostname.
+fn here(line: &str) -> Option<String> {
+    let output = Command::new("sh").args(["-c", line]).output().ok()?;
+    let printed = String::from_utf8_lossy(&output.stdout).trim().to_owned();
+    output.status.success().then_some(printed)
+}
+
 /// Who rolls out, for whoever finds the lock.
 fn me() -> String {
-    let name = |names: &[&str]| names.iter().find_map(|name| std::env::var(name).ok());
-    let user = name(&["USER", "LOGNAME"]).unwrap_or_else(|| "somebody".to_owned());
-    let machine = fs::read_to_string("/etc/hostname").unwrap_or_default();
-    let machine = machine.trim();
-    format!("{user} on {machine} (process {})", std::process::id())
+    let who = here(r#"echo "$(id -un) on $(uname -n)""#);
+    let who = who.unwrap_or_else(|| "somebody".to_owned());
+    format!("{who} (process {})", std::process::id())
 }
 
 /// Whether a lock is of this user and machine, and its process has ended.
@@ -81,7 +105,8 @@ pub(super) fn is_own(lock: &str) -> bool {
         .rsplit_once(" (process ")
         .is_some_and(|(me, _)| me == who);
     let process = process.split(')').next().unwrap_or_default();
-    is_same && !process.is_empty() && !Utf8Path::new("/proc").join(process).exists()
+    let has_ended = |process: u32| here(&format!("! kill -0 {process}")).is_some();
+    is_same && process.parse().is_ok_and(has_ended)
 }
 
 #[cfg(test)]
@@ -91,7 +116,8 @@ mod tests {
     #[test]
     fn only_a_lock_whose_process_has_ended_here_is_taken_over() {
         let lock = format!("{}, with commit 1f2e3d4, since 2026-12-25 23:00 UTC", me());
-        let ended = lock.replace(&format!("process {}", std::process::id()), "process 0");
+        let other = format!("process {}", here("echo $$").unwrap());
+        let ended = lock.replace(&format!("process {}", std::process::id()), &other);
         assert!(!is_own(&lock) && is_own(&ended));
         assert!(!is_own(&format!("other-{ended}")));
     }

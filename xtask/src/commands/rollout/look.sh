@@ -1,26 +1,56 @@
-# What a rollout has to know about a host before it begins. Changes nothing. $1 is the cluster, $2 its
-# folder for rollouts.
+# What a rollout has to know about a host before it begins. Runs as root, and changes nothing. Whoever sends it sets `project`, `home`,
+# `state`, `notes` and `folder` first.
 say() { printf '@%s\n' "$1"; }
-say clock; date +%s
-say sudo; sudo -n true 2>&1
-say addresses; hostname -I
-say engine; docker version --format '{{.Server.Version}}' 2>&1
-say compose; docker compose version --short 2>/dev/null
-say project; sed -n 's/^name: "\{0,1\}\([^"]*\).*/\1/p' "$1/docker-compose.yml" 2>/dev/null
-say room
-folder=$(docker info --format '{{.DockerRootDir}}' 2>/dev/null)
-df -Pk "${folder:-/var}" | awk 'NR > 1 { print $4 }'
-say lock; cat "$2/lock/by" 2>/dev/null
-say renewed; ls "$2/renewed" 2>/dev/null
-say secrets
-# Only digests leave the host.
-[ ! -r "$1/.env" ] || grep -E '^[A-Z0-9_]+=.' "$1/.env" | while IFS= read -r line; do
-    printf '%s %s\n' "${line%%=*}" "$(printf '%s' "$line" | sha256sum | cut -c 1-64)"
-done
-say certificates
-# Until a rollout is done, members may not have read the newer ones.
-({ cd "$2/before/provided" || cd "$1/provided"; } && find . -name '*.crt' -exec sha256sum {} +) 2>/dev/null
-say k3s; k3s --version 2>/dev/null
-say images; ! command -v k3s >/dev/null || sudo -n k3s ctr images list --quiet </dev/null 2>/dev/null
-say done; ls "$2/done" 2>/dev/null
-say end
+
+# The files that the members were made from, while a rollout is not done. Release 0.2 kept them beside the folder.
+before=$state/before
+[ -d "$before" ] || [ "$folder" = "$home" ] || before=${folder%/*}/$notes/before
+
+# An archive of Lurus's files, without secrets. The folder may have files of others too.
+files() (
+    if [ "$1" = before ]; then from=$before; else from=$folder; fi
+    cd "$from" 2>/dev/null && [ -e docker-compose.yml ] || exit 0
+    if [ "$from" = "$home" ] && [ -e "$state/brought" ]; then
+        cat "$state/brought"
+    else
+        find docker-compose.yml settings.txt rollout.sh differences.sh build config connections system -type f 2>/dev/null
+    fi | grep -v -e '^\.env$' -e '^provided/' | tar --ignore-failed-read -T - -cf -
+)
+
+look() {
+    say clock; date +%s
+    say connection; echo "$1"
+    say addresses; hostname -I
+    say machine; uname -m
+    say engine; docker version --format '{{.Server.Version}}' 2>&1
+    say compose; docker compose version --short 2>/dev/null
+    say project; sed -n 's/^name: "\{0,1\}\([^"]*\).*/\1/p' "$home/docker-compose.yml" 2>/dev/null
+    say room
+    root=$(docker info --format '{{.DockerRootDir}}' 2>/dev/null)
+    df -Pk "${root:-/var}" | awk 'NR > 1 { print $4 }'
+    say lock; cat "$state/lock/by" 2>/dev/null
+    say marks; ls "$state" 2>/dev/null
+    say before; [ ! -d "$before" ] || echo yes
+    say renewed; ls "$state/renewed" 2>/dev/null
+    say elsewhere
+    label=com.docker.compose
+    docker ps --all --filter "label=$label.project=$project" --filter "label=$label.oneoff=False" \
+        --format "{{.Label \"$label.service\"}} {{.Label \"$label.project.working_dir\"}}" 2>/dev/null | grep -v " $home\$"
+    say volumes; docker volume ls --quiet 2>/dev/null | sed -n "s/^${project}_//p"
+    say drift; [ ! -e "$state/brought" ] || [ -d "$before" ] || sh "$home/rollout.sh" drift 2>/dev/null
+    say secrets
+    # Only digests leave the host.
+    [ ! -r "$folder/.env" ] || grep -E '^[A-Z0-9_]+=.' "$folder/.env" | while IFS= read -r line; do
+        printf '%s %s\n' "${line%%=*}" "$(printf '%s' "$line" | sha256sum | cut -c 1-64)"
+    done
+    say certificates
+    # Until a rollout is done, members may not have read the newer ones.
+    ({ cd "$before/provided" || cd "$folder/provided"; } && find . -name '*.crt' -exec sha256sum {} +) 2>/dev/null
+    say k3s; k3s --version 2>/dev/null
+    say images; ! command -v k3s >/dev/null || k3s ctr images list --quiet 2>/dev/null
+    say done; ls "$notes/done" 2>/dev/null
+    say end
+}
+
+# The script itself is the input.
+"$@" </dev/null

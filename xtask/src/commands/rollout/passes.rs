@@ -44,6 +44,12 @@ impl Rollout<'_> {
         let Some(first) = passes.first() else {
             return change(self, arguments, &hosts);
         };
+        if !self.without.is_empty() {
+            return refuse(vec![format!(
+                "a change of encryption needs every host: take it out of the commit until {} is back",
+                self.without.join(", ")
+            )]);
+        }
         // Other changes come first and alone, unless a step is under way.
         let is_calm = running.values().all(|states| states.len() == 1);
         if is_calm && arguments.plan.is_none() && self.begun(&hosts).is_empty() {
@@ -97,7 +103,7 @@ impl Rollout<'_> {
             let Between {
                 workspace,
                 description,
-            } = &pass.written(self.workspace, cluster)?;
+            } = &pass.written(self.workspace, cluster, arguments.on)?;
             let compiled = &description.compiled[0];
             let mut plan = compiled.plans[arguments.on.name()].clone();
             (self.narrow)(&mut plan);

@@ -5,8 +5,11 @@
 use std::collections::BTreeMap;
 
 use lurus_spec::file_tree::digest;
+use lurus_spec::literal::Ip;
+use lurus_spec::model::Host;
 use lurus_spec::plan::Plan;
 use lurus_spec::targets::compose::ServiceKind;
+use lurus_spec::targets::hosts::Hosts;
 
 use super::there::There;
 
@@ -23,29 +26,28 @@ pub(super) fn problems(
     secrets: &str,
     anyway: bool,
 ) -> Vec<String> {
+    // Nothing else is known of such a host.
+    if !there.sudo.is_empty() {
+        return vec![format!(
+            "{host} does not let this user be root without a password: {}; see `ssh {host} sudo -n true`",
+            there.sudo
+        )];
+    }
     let mut problems = Vec::new();
-    let cluster = &plan.cluster;
     let described = plan.inventory.hosts().iter();
     let mut described = described.filter(|described| described.name.as_str() == host);
-    let planned = described
-        .next()
-        .into_iter()
-        .flat_map(|host| &host.addresses);
+    let described = described.next();
+    problems.extend(described.and_then(|host| lockout(plan, host, there)));
+    let planned = described.into_iter().flat_map(|host| &host.addresses);
     let planned: Vec<String> = planned.map(|address| address.ip.to_string()).collect();
     if !planned
         .iter()
         .any(|address| there.addresses.contains(address))
     {
         problems.push(format!(
-            "`ssh {host}` leads to a machine with the addresses {}, and not to {}: correct `HostName` of {host} in ~/.ssh/config, or the address in spec/",
+            "`ssh {host}` leads to a machine with the addresses {}, and not to {}: correct the addresses or `ssh_address` of {host} in spec/, or its `HostName` in ~/.ssh/config",
             there.addresses.join(", "),
             planned.join(", ")
-        ));
-    }
-    if !there.sudo.is_empty() {
-        problems.push(format!(
-            "{host} does not let this user be root without a password: {}; see `ssh {host} sudo -n true`",
-            there.sudo
         ));
     }
     if there.ahead.abs() > OFF {
@@ -62,20 +64,21 @@ pub(super) fn problems(
     let project = plan.identity().project();
     if !there.project.is_empty() && there.project != project {
         problems.push(format!(
-            "the folder {cluster} on {host} has the files of another cluster, {}: move it away there",
+            "{} on {host} has the files of another cluster, {}: move it away there",
+            Hosts::folder(plan),
             there.project
         ));
     }
     if there.room.is_some_and(|room| room < ROOM) {
         problems.push(format!(
-            "{host} has {} MiB left for images and containers, and needs {ROOM}: `ssh {host} docker system df` shows what takes the room",
+            "{host} has {} MiB left for images and containers, and needs {ROOM}: `ssh {host} sudo docker system df` shows what takes the room",
             there.room.unwrap_or_default()
         ));
     }
     let others = others(there, secrets);
     if !others.is_empty() {
         problems.push(format!(
-            "{host} has other values of {}: if they were changed here, `cargo xtask secrets rotate {folder} --on hosts` changes them there; else copy generated/{folder}/.env from the machine that has the secrets of this cluster",
+            "{host} has other values of {}: if they were changed here, `cargo xtask secrets rotate {folder} --on hosts` changes them there; else `cargo xtask secrets fetch {folder}` gets those of the hosts",
             others.join(", "),
             folder = plan.folder
         ));
@@ -84,6 +87,51 @@ pub(super) fn problems(
         problems.extend(broken(host, there));
     }
     problems
+}
+
+/// Why a host cannot run images that were saved for this architecture.
+pub(super) fn processor(
+    plan: &Plan,
+    host: &str,
+    there: &There,
+    saved: Option<&str>,
+) -> Option<String> {
+    let own = match there.machine.as_str() {
+        "x86_64" => "amd64",
+        "aarch64" => "arm64",
+        _ => return None,
+    };
+    saved.filter(|saved| *saved != own).map(|saved| {
+        format!(
+            "{host} is an {own} machine, and the saved images are for {saved}: `cargo xtask images {} --platform linux/{own} --save FOLDER` saves the right ones",
+            plan.folder
+        )
+    })
+}
+
+/// Why the described firewall would not let in the connection by which this machine has come.
+fn lockout(plan: &Plan, host: &Host, there: &There) -> Option<String> {
+    let ((from, port), name) = (there.connection?, &host.name);
+    if host.is_open(port, false) {
+        return None;
+    }
+    if port != host.ssh_port() {
+        return Some(format!(
+            "ssh reaches {name} on port {port}, and its firewall would open only {}: write `ssh_port = {port}` under [hosts.{name}] in spec/",
+            host.ssh_port()
+        ));
+    }
+    let address = from.to_canonical().to_string().parse::<Ip>().ok();
+    let mut networks = plan.operators.iter();
+    let is_admitted = networks.any(|network| address.is_some_and(|ip| network.contains(ip)));
+    (!plan.operators.is_empty() && !is_admitted).then(|| match address {
+        Some(_) => format!(
+            "ssh reaches {name} from {from}, which its firewall would lock out: add `.operators(cidr!(\"{from}/32\"))` to the cluster, or connect from one of its networks"
+        ),
+        None => format!(
+            "ssh reaches {name} from {from}, and its firewall would let in operators only over IPv4: set `ssh_address` of {name} to an IPv4 address"
+        ),
+    })
 }
 
 /// The secrets that a host has with other values.
@@ -110,7 +158,7 @@ fn broken(host: &str, there: &There) -> Vec<String> {
         let how = made.container.shortfall(ServiceKind::Server)?;
         let name = &made.container.service;
         Some(format!(
-            "{name} on {host} is {how}: mend that first, or add `--anyway` if this rollout is the cure"
+            "{name} on {host} is {how}: fix that first, or add `--anyway` if this rollout is the fix"
         ))
     });
     broken.collect()
@@ -120,7 +168,6 @@ fn broken(host: &str, there: &There) -> Vec<String> {
 mod tests {
     use lurus_spec::plan::Platform as _;
     use lurus_spec::targets::compose::Made;
-    use lurus_spec::targets::hosts::Hosts;
 
     use super::*;
 
@@ -151,7 +198,7 @@ mod tests {
         check(|_| (), &[]);
         check(
             |there| there.addresses.clear(),
-            &["correct `HostName` of node-1"],
+            &["`ssh_address` of node-1"],
         );
         check(
             |there| there.sudo = "a password is required".to_owned(),
@@ -171,13 +218,50 @@ mod tests {
     }
 
     #[test]
+    fn a_firewall_that_would_lock_this_machine_out_is_refused() {
+        let mut clusters = released::clusters();
+        clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
+        let mut plan = lurus_spec::compile(&clusters[0]).unwrap().plans[Hosts.name()].clone();
+        let mut found = |operators: &[&str], from: &str, port| {
+            plan.operators = operators.iter().map(|one| one.parse().unwrap()).collect();
+            let there = There {
+                connection: Some((from.parse().unwrap(), port)),
+                ..There::default()
+            };
+            lockout(&plan, &plan.inventory.hosts()[0], &there).unwrap_or_default()
+        };
+        let office = ["192.0.2.0/24"];
+        assert_eq!(found(&[], "2001:db8::1", 22), "");
+        assert_eq!(found(&office, "192.0.2.7", 22), "");
+        assert!(found(&[], "192.0.2.7", 2222).contains("write `ssh_port = 2222`"));
+        assert!(found(&office, "198.51.100.7", 22).contains("\"198.51.100.7/32\""));
+        assert!(found(&office, "2001:db8::1", 22).contains("only over IPv4"));
+    }
+
+    #[test]
+    fn images_of_an_arm_laptop_are_not_brought_to_other_hosts() {
+        let compiled = lurus_spec::compile(&released::clusters()[0]).unwrap();
+        let there = There {
+            machine: "x86_64".to_owned(),
+            ..There::default()
+        };
+        let found = |saved| processor(&compiled.plans["hosts"], "node-1", &there, saved);
+        assert!(
+            found(Some("arm64"))
+                .unwrap()
+                .contains("--platform linux/amd64")
+        );
+        assert_eq!([found(Some("amd64")), found(None)], [None, None]);
+    }
+
+    #[test]
     fn a_member_that_does_not_work_is_a_problem() {
         let line = "1\tpg-1\trunning\tUp 2 hours (unhealthy)\timage\tdigest\tfiles";
         let made = || Made::read(line);
         assert_eq!(made().len(), 1);
         check(
             |there| there.made = made(),
-            &["pg-1 on node-1 is unhealthy: mend that first"],
+            &["pg-1 on node-1 is unhealthy: fix that first"],
         );
     }
 }

@@ -1,8 +1,8 @@
 //! What a rollout or a change of secrets does, step by step, as data: a person reads the list, a script has it, and the command carries
 //! it out. Stages come one after the other.
 
-use lurus_spec::plan::Plan;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::plan::{Member, Plan, Workload};
+use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::watch::Watch;
 
@@ -12,11 +12,16 @@ pub(in crate::commands) struct Stage {
     pub(in crate::commands) steps: Vec<Step>,
     /// Who leads the component whose members are replaced.
     pub(super) watch: Option<Watch>,
+    /// What the operator has to know before agreeing to it.
+    pub(super) notes: Vec<String>,
 }
 
 impl Stage {
     pub(in crate::commands) fn of(steps: Vec<Step>) -> Self {
-        Self { steps, watch: None }
+        Self {
+            steps,
+            ..Self::default()
+        }
     }
 
     pub(super) fn alone(says: String, lines: Vec<String>) -> Self {
@@ -46,4 +51,22 @@ pub(in crate::commands) fn ready(
     let sleep = (settles > 0).then(|| format!("sleep {settles}"));
     let ready = (!members.is_empty()).then_some(ready);
     ready.into_iter().chain(sleep).collect()
+}
+
+/// How many seconds an instance may take to pass its readiness check, unless the operator says otherwise.
+pub(in crate::commands) const PATIENCE: u64 = 180;
+
+/// The line that waits until a member on a host passes its readiness check; `None` if it has none.
+pub(in crate::commands) fn serves(
+    plan: &Plan,
+    workload: &Workload,
+    member: &Member,
+    seconds: u64,
+) -> Option<String> {
+    let [what, asks] = Hosts::gate(workload, member)?;
+    let (seconds, project) = (seconds.to_string(), plan.identity().project());
+    let (host, name) = (member.host.as_str(), member.name.as_str());
+    Some(quoted(&[
+        "serves", &seconds, &project, host, name, &what, &asks,
+    ]))
 }

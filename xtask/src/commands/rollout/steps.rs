@@ -15,10 +15,10 @@ use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::checks::{among_older, checks};
-use super::membership;
-use super::stage::{Stage, Step, ready};
+use super::stage::{Stage, Step, ready, serves};
 use super::there::There;
 use super::watch::{Alarms, Watch};
+use super::{membership, outage};
 use crate::commands::diff::Deed;
 use crate::commands::images::Kept;
 
@@ -39,6 +39,16 @@ pub(super) struct Known<'t> {
     pub(super) first: Vec<Stage>,
     /// The settings that the hosts were described with.
     pub(super) before: Record,
+    /// Members that an interrupted rollout has started, and may not have seen ready.
+    pub(super) resumed: BTreeSet<String>,
+    /// Members that have lost their data, in a group that runs.
+    pub(super) blank: BTreeSet<String>,
+    /// The hosts that are left out because they are down.
+    pub(super) without: &'t [String],
+    /// What the set-up of each host touches that is not Lurus's, or repairs.
+    pub(super) notes: BTreeMap<String, Vec<String>>,
+    /// How many seconds an instance may take to pass its readiness check.
+    pub(super) patience: u64,
 }
 
 /// The hosts, by name.
@@ -58,6 +68,8 @@ struct Builder<'p, 't> {
     unsettled: BTreeSet<Name>,
     /// Whether hosts that had no engine have their images.
     has_images: bool,
+    /// Whether a member that ran has been replaced. Until then, a new alert has another cause.
+    has_replaced: bool,
 }
 
 /// The stages that do this on these hosts. All of `hosts` get their files, even those that no deed is about.
@@ -83,11 +95,12 @@ pub(super) fn stages(
                 | Deed::System { .. }
                 | Deed::Move(_)
                 | Deed::Tell(..)
-                | Deed::Exchange(_)
+                | Deed::Exchange(..)
                 | Deed::ShutOut(_) => None,
             })
             .collect(),
         has_images: false,
+        has_replaced: false,
     };
     builder.prepare(deeds);
     let mut first = Some(&known.first).filter(|first| !first.is_empty());
@@ -98,7 +111,7 @@ pub(super) fn stages(
             builder.alone("the hosts take their new files".to_owned(), take);
             builder.stages.extend(first.iter().cloned());
         }
-        if matches!(deed, Deed::Start(..)) && !builder.has_images {
+        if matches!(deed, Deed::Start(..) | Deed::Exchange(..)) && !builder.has_images {
             builder.images(deeds, false);
             builder.has_images = true;
         }
@@ -123,8 +136,16 @@ impl<'p> Builder<'p, '_> {
                 lines,
             }
         });
-        let send = send.collect();
-        self.stages.push(Stage::of(send));
+        let mut send = Stage::of(send.collect());
+        let moving = self
+            .hosts
+            .iter()
+            .filter(|(_, there)| !there.elsewhere.is_empty());
+        let folder = Hosts::folder(self.plan);
+        send.notes.extend(moving.map(|(host, _)| {
+            format!("{host}: the files move to {folder}, so its members restart; volumes stay, and the old copies are deleted at the end")
+        }));
+        self.stages.push(send);
         self.images(deeds, true);
         // Where a member does not run yet, the system may lack what its program looks for.
         let changed: BTreeSet<&Name> = deeds.iter().filter_map(Deed::component).collect();
@@ -149,7 +170,7 @@ impl<'p> Builder<'p, '_> {
         match deed {
             Deed::LetIn(hosts) => {
                 let steps = hosts.iter().map(|host| Step {
-                    says: format!("the packet filter of {host} lets in what is new"),
+                    says: format!("the firewall of {host} lets in what is new"),
                     lines: vec![Hosts::let_in(self.plan, host)],
                 });
                 let steps = steps.collect();
@@ -164,16 +185,29 @@ impl<'p> Builder<'p, '_> {
                 self.alone(format!("{component} reads its new files"), all);
             }
             Deed::Set(component, lines) => {
-                self.alone(format!("{component} gets its new settings"), lines.clone());
+                let mut stage =
+                    Stage::alone(format!("{component} gets its new settings"), lines.clone());
+                let mut started = self
+                    .started
+                    .values()
+                    .flatten()
+                    .filter_map(|name| self.member(name));
+                if started.any(|(workload, _)| workload.component == **component) {
+                    let again = format!(
+                        "members that still use the old value restart once more: writes to {component} may wait again"
+                    );
+                    stage.notes.push(again);
+                }
+                self.stages.push(stage);
             }
-            Deed::Exchange(host) => {
-                let mut lines = self.take(host);
-                lines.push(Hosts::rest(&self.plan.cluster, host));
-                lines.push(Hosts::ready(&self.plan.cluster, host));
-                self.alone(
-                    format!("everything on {host}, because new members take the place of others"),
-                    lines,
-                );
+            Deed::Exchange(component, round, _) => {
+                for (host, members) in &round.hosts {
+                    let mut step = self.started(host, members, Hosts::exchange);
+                    step.says += ", in the place of members that are no longer described";
+                    self.stages.push(Stage::of(vec![step]));
+                }
+                self.has_replaced = true;
+                self.check(component, false);
             }
             Deed::ShutOut(hosts) => self.systems(hosts, true),
             // A rollout is refused before.
@@ -183,31 +217,27 @@ impl<'p> Builder<'p, '_> {
 
     /// Sets up the systems of hosts: one after the other, unless nothing runs there yet.
     fn systems(&mut self, hosts: &[String], filter: bool) {
-        let word = if filter {
-            "set-up"
-        } else {
-            "set-up old-filter"
-        };
-        let mut fresh = Vec::new();
+        let mut fresh = Stage::default();
         for host in hosts {
-            let step = Step {
-                says: format!("the system of {host}"),
-                lines: vec![
-                    Hosts::roll(self.plan, host, word),
-                    // Its own connection: the new packet filter lets this machine in.
-                    Hosts::roll(self.plan, host, "reached"),
+            let lines = match filter {
+                true => vec![
+                    Hosts::roll(self.plan, host, "set-up"),
+                    Hosts::confirm(self.plan, host),
                 ],
+                false => vec![Hosts::roll(self.plan, host, "set-up old-filter")],
             };
-            let is_fresh = self
-                .hosts
-                .get(host.as_str())
-                .is_none_or(|there| there.made.is_empty());
-            match is_fresh {
-                true => fresh.push(step),
-                false => self.stages.push(Stage::of(vec![step])),
+            let mut stage = Stage::alone(format!("set up the system of {host}"), lines);
+            let notes = self.known.notes.get(host).into_iter().flatten();
+            stage.notes = notes.map(|note| format!("{host}: {note}")).collect();
+            let there = self.hosts.get(host.as_str());
+            if there.is_none_or(|there| there.made.is_empty()) {
+                fresh.steps.extend(stage.steps);
+                fresh.notes.extend(stage.notes);
+            } else {
+                self.stages.push(stage);
             }
         }
-        self.stages.push(Stage::of(fresh));
+        self.stages.push(fresh);
     }
 
     /// Starts members anew. Those that run are replaced host by host, with the leading one last; new ones start together, because they
@@ -225,16 +255,17 @@ impl<'p> Builder<'p, '_> {
             let leads = members.any(|member| self.known.leaders.contains(member));
             (leads, self.zone(host))
         });
+        self.resume(component, !old.is_empty());
         let at_once = self.at_once(component);
         let mut together = Vec::new();
         for (host, members) in new {
             let joins = self.joins(host, members);
             if joins.is_empty() {
-                together.push(self.started(host, members));
+                together.push(self.started(host, members, Hosts::up));
             } else {
                 let lines = self.take(host).into_iter().chain(joins).collect();
                 self.alone(format!("{} joins {component}", members.join(", ")), lines);
-                let started = self.started(host, members);
+                let started = self.started(host, members, Hosts::up);
                 self.stages.push(Stage::of(vec![started]));
             }
         }
@@ -245,7 +276,7 @@ impl<'p> Builder<'p, '_> {
         for batch in batches {
             let steps = batch
                 .iter()
-                .map(|(host, members)| self.started(host, members));
+                .map(|(host, members)| self.started(host, members, Hosts::up));
             let steps = steps.collect();
             let mut members = batch.iter().flat_map(|(_, members)| members);
             let watch = Watch::of(
@@ -254,10 +285,36 @@ impl<'p> Builder<'p, '_> {
                 component,
                 members.any(|one| self.known.leaders.contains(one)),
             );
-            self.stages.push(Stage { steps, watch });
+            self.stages.push(Stage {
+                watch,
+                ..Stage::of(steps)
+            });
+            self.has_replaced = true;
             self.check(component, false);
         }
         if old.is_empty() {
+            self.check(component, false);
+        }
+    }
+
+    /// Waits for the members that an interrupted rollout has started: one that was never ready would else be passed over.
+    fn resume(&mut self, component: &Name, goes_on: bool) {
+        let resumed = self.plan.members().filter(|(workload, member)| {
+            &workload.component == component && self.known.resumed.contains(member.name.as_str())
+        });
+        let steps = resumed.map(|(workload, member)| {
+            let (name, host) = (member.name.as_str(), member.host.as_str());
+            let serves = serves(self.plan, workload, member, self.known.patience);
+            let ready = ready(self.plan, host, &[name], ANY, 0);
+            Step {
+                says: format!("{name} on {host}, which an earlier run has started"),
+                lines: serves.into_iter().chain(ready).collect(),
+            }
+        });
+        let steps: Vec<Step> = steps.collect();
+        let is_resumed = !steps.is_empty();
+        self.stages.push(Stage::of(steps));
+        if is_resumed && goes_on {
             self.check(component, false);
         }
     }
@@ -275,7 +332,14 @@ impl<'p> Builder<'p, '_> {
             let (workload, member) = self.member(name)?;
             let before = self.known.before.members_of(workload);
             let is_new = before > 0 && usize::try_from(member.index).ok()? > before;
-            membership::joins(self.plan, workload, member).filter(|_| is_new)
+            let joining = match is_new {
+                true => workload.membership.as_ref()?.joins.get(&member.name),
+                false => workload
+                    .rejoins
+                    .get(&member.name)
+                    .filter(|_| self.known.blank.contains(name)),
+            };
+            membership::joins(self.plan, member, joining?)
         });
         joins.flatten().collect()
     }
@@ -307,9 +371,13 @@ impl<'p> Builder<'p, '_> {
     }
 
     /// The step that starts members of a host anew, and waits until they are ready and others have noticed.
-    fn started(&mut self, host: &str, members: &[String]) -> Step {
+    fn started(
+        &mut self,
+        host: &str,
+        members: &[String],
+        up: fn(&Plan, &str, &str) -> String,
+    ) -> Step {
         let mut lines = self.take(host);
-        let cluster = &self.plan.cluster;
         let own: Vec<(&Workload, &Member)> = members
             .iter()
             .filter_map(|name| self.member(name))
@@ -318,10 +386,15 @@ impl<'p> Builder<'p, '_> {
         let names: Vec<&str> = own.iter().map(|(_, member)| member.name.as_str()).collect();
         if !names.is_empty() {
             let all = names.iter().copied();
+            let exists = |name: &str| {
+                self.hosts.get(host).is_some_and(|there| {
+                    there.made.iter().any(|made| made.container.service == name)
+                })
+            };
             let (anew, others): (Vec<&str>, Vec<&str>) =
-                all.partition(|name| self.known.anew.contains(*name));
+                all.partition(|name| self.known.anew.contains(*name) && exists(name));
             if !others.is_empty() {
-                lines.push(Hosts::up(cluster, host, &others.join(" ")));
+                lines.push(up(self.plan, host, &others.join(" ")));
             }
             if !anew.is_empty() {
                 lines.push(Hosts::renew(self.plan, host, &anew.join(" ")));
@@ -338,6 +411,7 @@ impl<'p> Builder<'p, '_> {
             let mut waited = Vec::new();
             for (workload, member) in &own {
                 let name = member.name.as_str();
+                lines.extend(serves(self.plan, workload, member, self.known.patience));
                 let health = workload.health.as_ref().filter(|_| is_new || has_data);
                 match health.and_then(|health| Hosts.asks(self.plan, member, &health.command)) {
                     Some(asks) => {
@@ -368,7 +442,7 @@ impl<'p> Builder<'p, '_> {
     fn check(&mut self, component: &Name, is_end: bool) {
         let mut order = self.plan.order.iter();
         let watches = order.any(|turn| &turn.component == component && turn.watches);
-        if watches != is_end {
+        if watches != is_end || !outage::can_be_checked(self.plan, self.known.without, component) {
             return;
         }
         let made = self.hosts.values().flat_map(|there| &there.made);
@@ -382,9 +456,10 @@ impl<'p> Builder<'p, '_> {
         if self.unsettled.contains(component) {
             lines.truncate(1);
         }
-        lines.extend(self.known.alarms.as_ref().map(Alarms::calm));
+        let alarms = self.known.alarms.as_ref().filter(|_| self.has_replaced);
+        lines.extend(alarms.map(Alarms::calm));
         if !lines.is_empty() {
-            self.alone(format!("{component} is whole"), lines);
+            self.alone(format!("{component} is healthy"), lines);
         }
     }
 
@@ -403,7 +478,7 @@ impl<'p> Builder<'p, '_> {
                 | Deed::Move(_)
                 | Deed::Set(..)
                 | Deed::Tell(..)
-                | Deed::Exchange(_)
+                | Deed::Exchange(..)
                 | Deed::ShutOut(_) => None,
             })
             .collect();
@@ -426,7 +501,7 @@ impl<'p> Builder<'p, '_> {
                 .iter()
                 .any(|made| is_left(&made.container.service))
             {
-                lines.push(Hosts::rest(&self.plan.cluster, host));
+                lines.push(Hosts::rest(self.plan, host));
             }
             // The engine may not know yet what their own checks have said.
             let started = self.started.get(*host).into_iter().flatten();

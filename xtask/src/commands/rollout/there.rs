@@ -3,6 +3,7 @@
 //! In: the plan, and something that asks hosts. Out: a [`There`] for each host, or why it does not answer. Nothing is changed.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use camino::{Utf8Path, Utf8PathBuf};
@@ -13,7 +14,6 @@ use lurus_spec::targets::encryption;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::carry_out::Shell;
-use crate::outcome::Failure;
 
 /// The name of the compose file of a host.
 const COMPOSE: &str = "docker-compose.yml";
@@ -26,6 +26,18 @@ pub(super) struct There {
     /// Why root cannot be had; empty if it can.
     pub(super) sudo: String,
     pub(super) addresses: Vec<String>,
+    /// The address from which ssh came, and the port at which it came in.
+    pub(super) connection: Option<(IpAddr, u16)>,
+    /// Its processor, as `uname -m` names it.
+    pub(super) machine: String,
+    /// The names in its folder of state.
+    pub(super) marks: BTreeSet<String>,
+    /// Members whose containers were made from another folder than the cluster's.
+    pub(super) elsewhere: BTreeSet<String>,
+    /// The volumes of the cluster, as its compose file names them.
+    pub(super) volumes: BTreeSet<String>,
+    /// How its system differs from the files that it has.
+    pub(super) drift: Vec<String>,
     /// Whether its engine answers.
     pub(super) has_engine: bool,
     /// The compose project of the files in the cluster's folder.
@@ -62,15 +74,25 @@ pub(super) struct There {
 }
 
 impl There {
-    /// Asks a host about its system.
-    pub(super) fn look(
-        plan: &Plan,
-        host: &str,
-        look: &Utf8Path,
-        shell: &Shell<'_>,
-    ) -> Result<Self, String> {
-        let (cluster, state) = (&plan.cluster, Hosts::rollout_folder(plan));
-        Self::read(&shell.ask(&format!("ssh {host} sh -s {cluster} {state} < {look}"))?)
+    /// The script with which hosts are asked.
+    pub(super) fn script(plan: &Plan) -> String {
+        format!(
+            "project={} home={} state={} notes={}\n{}{}",
+            plan.identity().project(),
+            Hosts::folder(plan),
+            Hosts::state_folder(plan),
+            Hosts::rollout_folder(plan),
+            Hosts::find_folder(plan),
+            include_str!("look.sh")
+        )
+    }
+
+    /// Asks a host about its system. `look` is a file with the [`script`](Self::script).
+    pub(super) fn look(host: &str, look: &Utf8Path, shell: &Shell<'_>) -> Result<Self, String> {
+        // Only the exit code tells: sudo also prints warnings.
+        let typed = r#"if said=$(sudo -n true 2>&1); then exec sudo sh -s look "$SSH_CONNECTION"; fi; printf '@sudo\n%s\n@end\n' "${said:-sudo fails}""#;
+        let (ssh, look) = (quoted(&["ssh", host, typed]), quoted(&[look.as_str()]));
+        Self::read(&shell.ask(&format!("{ssh} < {look}"))?)
     }
 
     /// Asks a host, and copies its files, without secrets, to a folder of its own in `copies`.
@@ -81,42 +103,38 @@ impl There {
         look: &Utf8Path,
         shell: &Shell<'_>,
     ) -> Result<Self, String> {
-        let mut there = Self::look(plan, host, look, shell)?;
-        let folder = copies.join(host);
-        let [before, now] = Hosts::folders(plan);
-        let failed = |failure: Failure| match failure {
-            Failure::Machine(why) | Failure::Usage(why) => why,
-            Failure::Refused => String::new(),
-        };
-        fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
-        let folders = quoted(&[&before, &now]);
-        let pack = format!(
-            "set --; for folder in {folders}; do [ ! -d $folder ] || set -- \"$@\" $folder; done; [ $# = 0 ] || tar --exclude=.env --exclude=provided -cf - \"$@\""
-        );
-        let packed = copies.join(format!("{host}.tar"));
-        let fetch = format!(
-            "ssh {host} {} > {packed} && {{ [ ! -s {packed} ] || tar -C {folder} -xf {packed}; }}",
-            quoted(&[&pack])
-        );
-        shell.ask(&fetch)?;
-        there.is_unfinished = folder.join(&before).exists();
-        there.runs = match there.is_unfinished {
-            true => folder.join(&before),
-            false => folder.join(&now),
+        let mut there = Self::look(host, look, shell)?;
+        if !there.sudo.is_empty() {
+            return Ok(there);
+        }
+        let copy = |which: &str| {
+            let folder = copies.join(host).join(which);
+            fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
+            let paths = [look, &folder, &folder.with_extension("tar")];
+            let [look, to, packed] = paths.map(|path| quoted(&[path.as_str()]));
+            shell.ask(&format!(
+                "ssh {host} sudo sh -s files {which} < {look} > {packed} && {{ [ ! -s {packed} ] || tar -C {to} -xf {packed}; }}"
+            ))?;
+            Ok::<_, String>(folder)
         };
         let read = |folder: &Utf8Path| {
             let file = folder.join(COMPOSE);
             if !file.exists() {
                 return Ok(ComposeFile::default());
             }
-            let text = fs::read_to_string(&file).map_err(|error| failed(error.into()))?;
-            ComposeFile::read(&text)
+            ComposeFile::read(&fs::read_to_string(&file).map_err(|error| error.to_string())?)
         };
-        there.described = read(&folder.join(&now))?;
+        let now = copy("now")?;
+        there.described = read(&now)?;
+        there.runs = match there.is_unfinished {
+            true => copy("before")?,
+            false => now,
+        };
         there.before = read(&there.runs)?;
         if there.has_engine {
             let answer = shell.ask(&Hosts::state(plan, host, &[]))?;
-            let states = quoted(&["ssh", host, &encryption::of_containers(plan.identity())]);
+            let states = format!("sudo {}", encryption::of_containers(plan.identity()));
+            let states = quoted(&["ssh", host, &states]);
             there.encryption = shell.ask(&states)?;
             let answers = answers(&answer);
             let answer = |name: &str| answers.get(name).copied().and_then(Result::ok);
@@ -159,6 +177,19 @@ impl There {
                 .collect(),
             ahead: part("clock").parse().map_or(0, |there: i64| there - now),
             sudo: part("sudo").to_owned(),
+            connection: match part("connection").split(' ').collect::<Vec<_>>()[..] {
+                [from, _, _, port] => from.parse().ok().zip(port.parse().ok()),
+                _ => None,
+            },
+            machine: part("machine").to_owned(),
+            marks: part("marks").lines().map(str::to_owned).collect(),
+            elsewhere: part("elsewhere")
+                .lines()
+                .filter_map(|line| Some(line.split_once(' ')?.0.to_owned()))
+                .collect(),
+            volumes: part("volumes").lines().map(str::to_owned).collect(),
+            drift: part("drift").lines().map(str::to_owned).collect(),
+            is_unfinished: !part("before").is_empty(),
             addresses: part("addresses")
                 .split_whitespace()
                 .map(str::to_owned)
@@ -189,6 +220,11 @@ impl There {
             let is_ready = made.container.shortfall(service.kind()).is_none();
             is_ready && made.differs(service, digest).is_none()
         })
+    }
+
+    /// Whether a rollout has brought files here, and has not come to its end.
+    pub(super) fn was_interrupted(&self) -> bool {
+        self.is_unfinished || self.marks.contains("next")
     }
 
     /// Whether a container was made from what this name of an image still means.

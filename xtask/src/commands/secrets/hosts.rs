@@ -3,9 +3,12 @@
 use std::collections::BTreeSet;
 use std::process::{Command, Stdio};
 
-use lurus_spec::plan::Plan;
+use lurus_spec::Compiled;
+use lurus_spec::plan::{Plan, Platform as _};
+use lurus_spec::targets::hosts::Hosts;
 
 use crate::commands::status;
+use crate::remote;
 
 /// Runs a line in a shell. Returns what it printed, or why it failed.
 pub(super) type Ask<'a> = dyn Fn(&str) -> Result<String, String> + Sync + 'a;
@@ -17,9 +20,11 @@ pub(super) enum Unreachable {
     Ignored,
 }
 
-/// The [`Ask`] of commands.
-pub(super) fn ask(line: &str) -> Result<String, String> {
-    status::ask(line, None, &BTreeSet::new())
+/// The [`Ask`] of commands, which reaches hosts as the inventory says.
+pub(super) fn ask(compiled: &Compiled) -> impl Fn(&str) -> Result<String, String> + Sync {
+    let plan = compiled.plans.get(Hosts.name());
+    let ssh = plan.map(remote::ssh_function).unwrap_or_default();
+    move |line| status::ask(&format!("{ssh}{line}"), None, &BTreeSet::new())
 }
 
 /// The hosts that have members, sorted.

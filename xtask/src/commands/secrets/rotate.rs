@@ -36,6 +36,7 @@ use crate::commands::rollout::carry_out::{FUNCTIONS, Secrets, Shell};
 use crate::commands::rollout::stage::{self as rollout, Stage};
 use crate::engine::LocalProject;
 use crate::outcome::{Failure, Verdict};
+use crate::remote;
 use crate::sync::Lock;
 use crate::target::On;
 use crate::terminal::{GOOD, count, eprint, is_agreed, print};
@@ -88,7 +89,7 @@ pub(super) fn rotate(
         let hidden = hidden.collect::<Vec<String>>().join(" ");
         let shell = Shell {
             folder: root,
-            first: format!("{FUNCTIONS}unset {hidden}\n"),
+            first: format!("{FUNCTIONS}{}unset {hidden}\n", remote::ssh_function(plan)),
         };
         let engine = Engine {
             compiled,

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use camino::Utf8Path;
 use fs_err as fs;
 
-use crate::remote::{impatient, last_line};
+use crate::remote::last_line;
 
 /// The time limit for one line.
 const LONGEST: Duration = Duration::from_secs(60);
@@ -20,7 +20,7 @@ pub(in crate::commands) fn ask(
     input: Option<&Utf8Path>,
     hidden: &BTreeSet<String>,
 ) -> Result<String, String> {
-    let (status, out, error) = run(&impatient(line), input, hidden, LONGEST)
+    let (status, out, error) = run(line, input, hidden, LONGEST)
         .map_err(|error| format!("cannot run a shell: {error}"))?;
     match status {
         Some(status) if status.success() => Ok(out),

@@ -67,7 +67,7 @@ impl Place<'_> {
         if let Some(host) = self.host {
             findings.extend(self.folder.secrets(plan, host, &answers));
             let drift = self.folder.drift(plan, host, &answers);
-            if answer("folder").is_ok_and(|at| at.trim() != Hosts::folder(&plan.cluster)) {
+            if answer("folder").is_ok_and(|at| at.trim() != Hosts::folder(plan)) {
                 files = Files::Elsewhere;
             } else if drift.is_some() {
                 files = Files::Older;
@@ -128,7 +128,7 @@ impl Place<'_> {
         let has_files = stopped.iter().all(|name| digests.contains_key(name));
         let start = match files {
             Files::Older if has_files => self.up(plan, &stopped, Files::Current),
-            _ => self.up(plan, &stopped, files),
+            Files::Current | Files::Older | Files::Elsewhere => self.up(plan, &stopped, files),
         };
         let finding = |kind, says, types| Finding { kind, says, types };
         if containers.is_empty() && !stopped.is_empty() {
@@ -192,10 +192,10 @@ impl Place<'_> {
             return rollout(plan);
         }
         let up = match members {
-            [] => Hosts::rest(&plan.cluster, host),
-            _ => Hosts::exchange(&plan.cluster, host, &members.join(" ")),
+            [] => Hosts::rest(plan, host),
+            _ => Hosts::exchange(plan, host, &members.join(" ")),
         };
-        vec![up, Hosts::ready(&plan.cluster, host)]
+        vec![up, Hosts::ready(plan, host)]
     }
 
     /// What shows the end of a member's log.

@@ -385,7 +385,7 @@ fn what_ends_a_difference_is_typed_once() {
     assert_eq!(said.matches("cargo xtask up mini").count(), 1, "{said}");
 
     let (findings, _) = place(Some("node-1")).judge(&plan(On::Hosts), &answer);
-    let typed = Hosts::exchange(&plan(On::Hosts).cluster, "node-1", "redis-1 redis-form");
+    let typed = Hosts::exchange(&plan(On::Hosts), "node-1", "redis-1 redis-form");
     assert_eq!(findings[0].types[0], typed);
 }
 

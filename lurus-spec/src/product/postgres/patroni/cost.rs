@@ -166,6 +166,8 @@ struct Told {
     restart: String,
     /// Restarts all members, one after the other.
     all: String,
+    /// What lists the members, with those that wait for a restart.
+    list: String,
 }
 
 /// The words of a command that name the part of a group.
@@ -190,6 +192,7 @@ impl Told {
             edit: edit(share),
             restart: format!("patronictl -c {PATH} restart {scope} MEMBER{group} --force"),
             all: format!("patronictl -c {PATH} restart {scope}{group} --force"),
+            list: format!("patronictl -c {PATH} list {scope}{group} --format json"),
         }
     }
 
@@ -252,8 +255,11 @@ impl Told {
         );
         Cost::Steps(Steps {
             first: Some(edit),
-            // A standby keeps a value that falls until its primary has the lower one.
-            last: Some(format!("{} --pending", self.all)),
+            // A standby keeps a value that falls until its primary has the lower one, and Patroni restarts members in any order.
+            last: Some(format!(
+                "for round in 1 2 3 4 5 6; do {} --pending; {} | grep -q 'Pending restart' || exit 0; sleep 10; done; exit 1",
+                self.all, self.list
+            )),
             ..Steps::renewed(says)
         })
     }

@@ -45,7 +45,7 @@ fn a_host_tells_its_differences_where_they_are_collected() {
     let tells = file(&cluster, &format!("hosts/node-1/{}", expected[1]));
     let runs = file(&cluster, "hosts/node-2/system/etc/lurus-test/run-task");
     let finds = |text: &str| {
-        let lines = text.lines().filter(|line| line.contains("file=$("));
+        let lines = text.lines().filter(|line| line.starts_with("folder="));
         lines.map(str::to_owned).collect::<Vec<String>>()
     };
     assert_eq!(finds(&tells).len(), 2, "{tells}");

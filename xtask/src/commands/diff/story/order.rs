@@ -10,7 +10,7 @@ use lurus_spec::Compiled;
 use lurus_spec::file_tree::TreePath;
 use lurus_spec::literal::Name;
 use lurus_spec::model::Encryption;
-use lurus_spec::plan::{Cost, Plan, Platform as _};
+use lurus_spec::plan::{Cost, Kind, Plan, Platform as _};
 use lurus_spec::record::{Change, ENCRYPTION, NAME, Record, Subject};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::Hosts;
@@ -53,8 +53,8 @@ pub(in crate::commands) enum Deed<'p> {
     Set(&'p Name, Vec<String>),
     /// Running members read their new files by these commands.
     Tell(&'p Name, Vec<String>),
-    /// New members of a host take the place of others.
-    Exchange(String),
+    /// New members take the place of those that are no longer described, host by host; whether from images that are built again.
+    Exchange(&'p Name, Round, bool),
     /// The packet filters of these hosts lose the old rules.
     ShutOut(Vec<String>),
 }
@@ -63,14 +63,11 @@ impl<'p> Deed<'p> {
     /// The component that changes; `None` if it is about whole hosts.
     pub(in crate::commands) fn component(&self) -> Option<&'p Name> {
         match self {
-            Self::Start(component, ..) | Self::Set(component, _) | Self::Tell(component, _) => {
-                Some(component)
-            }
-            Self::LetIn(_)
-            | Self::System { .. }
-            | Self::Move(_)
-            | Self::Exchange(_)
-            | Self::ShutOut(_) => None,
+            Self::Start(component, ..)
+            | Self::Exchange(component, ..)
+            | Self::Set(component, _)
+            | Self::Tell(component, _) => Some(component),
+            Self::LetIn(_) | Self::System { .. } | Self::Move(_) | Self::ShutOut(_) => None,
         }
     }
 }
@@ -108,6 +105,14 @@ pub(in crate::commands::diff) fn orders(
             continue;
         };
         let place = format!("{}/{}", compiled.name, Hosts.name());
+        let hosts = hosts(compiled, plan, compose, comparison);
+        let (folder, state) = (Hosts::folder(plan), Hosts::state_folder(plan));
+        if hosts.values().any(|host| host.leaves_home(&state)) {
+            out += &format!(
+                "{HEADING}{place}{HEADING:#} moves from the ssh account's home to {folder}: `cargo xtask rollout {}` restarts every member once, primary last; volumes and passwords stay\n",
+                compiled.name
+            );
+        }
         // Its passes have files that no commit has, and commands that members get together.
         if changes.iter().any(changes_encryption) {
             out += &format!(
@@ -116,7 +121,6 @@ pub(in crate::commands::diff) fn orders(
             );
             continue;
         }
-        let hosts = hosts(compiled, plan, compose, comparison);
         let steps = ordered(plan, &hosts, &changes);
         if steps.is_empty() {
             continue;
@@ -241,22 +245,13 @@ fn get_other_addresses(changes: &[Change]) -> bool {
 
 fn steps<'p>(plan: &'p Plan, hosts: &BTreeMap<&str, Host<'_>>) -> Vec<Turn<'p>> {
     let mut steps = Vec::new();
+    // The hosts that still run members whose places others take.
+    let exchanging = hosts.iter().filter(|(_, host)| host.exchanges());
+    let mut occupied: BTreeSet<&str> = exchanging.map(|(name, _)| *name).collect();
     for turn in &plan.order {
         // New members are refused by those that do not know them yet.
         steps.extend(told(plan, hosts, &turn.component, false));
-        steps.extend(started(plan, hosts, &turn.component));
-    }
-    for (name, host) in hosts.iter().filter(|(_, host)| host.exchanges()) {
-        let mut members = plan.workloads.iter().flat_map(|group| &group.members);
-        let mut line = Hosts::rest(&plan.cluster, name);
-        if members.any(|member| host.builds(member.name.as_str())) {
-            line += " --build";
-        }
-        steps.push(Turn::of_hosts(
-            format!("everything on {name} at once, because new members take the place of others"),
-            vec![line],
-            Deed::Exchange((*name).to_owned()),
-        ));
+        steps.extend(started(plan, hosts, &turn.component, &mut occupied));
     }
     for turn in &plan.order {
         steps.extend(told(plan, hosts, &turn.component, true));
@@ -306,32 +301,69 @@ fn steps<'p>(plan: &'p Plan, hosts: &BTreeMap<&str, Host<'_>>) -> Vec<Turn<'p>> 
     steps
 }
 
-/// The step in which members of a component start anew; `None` if none does. Hosts on which everything starts at once have their
-/// own steps.
+/// The steps in which members of a component restart, and in which new ones take the place of others on the `occupied` hosts.
 fn started<'p>(
     plan: &Plan,
     hosts: &BTreeMap<&str, Host<'_>>,
     component: &'p Name,
-) -> Option<Turn<'p>> {
-    let host = |name: &str| hosts.get(name).filter(|host| !host.exchanges());
-    let round = Round::of(plan, component, |name, member| {
-        host(name).is_some_and(|host| host.makes_anew(member))
-    })?;
-    let is_built = round.hosts.iter().any(|(name, members)| {
-        let mut members = members.iter();
-        members.any(|member| host(name).is_some_and(|host| host.builds(member)))
+    occupied: &mut BTreeSet<&str>,
+) -> Vec<Turn<'p>> {
+    let exchanges = |name: &str, member: &str| {
+        let mut members = plan.members();
+        // A scheduled task starts no container now.
+        let mut starts = || {
+            members.any(|(group, one)| {
+                one.name.as_str() == member && !matches!(group.kind, Kind::Scheduled(_))
+            })
+        };
+        occupied.contains(name) && hosts[name].is_new(member) && starts()
+    };
+    let is_built = |round: &Round| {
+        let mut all = round.hosts.iter();
+        all.any(|(name, members)| {
+            members
+                .iter()
+                .any(|member| hosts[name.as_str()].builds(member))
+        })
+    };
+    let exchanged = Round::of(plan, component, exchanges);
+    let restarted = Round::of(plan, component, |name, member| {
+        hosts.get(name).is_some_and(|host| host.makes_anew(member)) && !exchanges(name, member)
     });
-    let build = is_built.then(|| Hosts::build(&plan.cluster, "HOST", "MEMBERS"));
-    Some(Turn {
-        component: Some(component),
-        says: round.line(),
-        types: build.into_iter().collect(),
-        deed: Deed::Start(component, round, is_built),
-    })
+    let mut turns = Vec::new();
+    if let Some(round) = exchanged {
+        occupied.retain(|name| round.hosts.iter().all(|(host, _)| host != name));
+        let is_built = is_built(&round);
+        let members = if is_built {
+            "--build MEMBERS"
+        } else {
+            "MEMBERS"
+        };
+        turns.push(Turn {
+            component: Some(component),
+            says: format!(
+                "{}, in the place of members that are no longer described",
+                round.line()
+            ),
+            types: vec![Hosts::exchange(plan, "HOST", members)],
+            deed: Deed::Exchange(component, round, is_built),
+        });
+    }
+    if let Some(round) = restarted {
+        let is_built = is_built(&round);
+        let build = is_built.then(|| Hosts::build(plan, "HOST", "MEMBERS"));
+        turns.push(Turn {
+            component: Some(component),
+            says: round.line(),
+            types: build.into_iter().collect(),
+            deed: Deed::Start(component, round, is_built),
+        });
+    }
+    turns
 }
 
 /// The step in which running members of a component are told about their new files; `None` if none is. `exchanges` selects the
-/// hosts on which everything starts at once, or the others.
+/// hosts on which members take the place of others, or the other hosts.
 fn told<'p>(
     plan: &Plan,
     hosts: &BTreeMap<&str, Host<'_>>,

@@ -99,7 +99,9 @@ pub(super) fn systems(
             lines.push(K3s::install(plan, node));
             lines.extend((node == &nodes[0] && is_fresh).then(|| K3s::credentials(node)));
             // A server that starts does not answer at once.
-            lines.push("shown 300 'kubectl get --raw /readyz' '1 ok'".to_owned());
+            lines.push(
+                "awaits 'Kubernetes to answer' 300 'kubectl get --raw /readyz' '1 ok'".to_owned(),
+            );
             lines.extend(K3s::joined(node));
             lines.push(note.line(plan, host));
             let says = match is_fresh {

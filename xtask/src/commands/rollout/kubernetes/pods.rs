@@ -208,7 +208,7 @@ impl<'p> Pods<'p> {
     /// The stage with these lines of a component's check.
     fn whole(&self, component: &Name, mut lines: Vec<String>) -> Stage {
         lines.extend(self.alarms.as_ref().map(Alarms::calm));
-        Stage::alone(format!("{component} is whole"), lines)
+        Stage::alone(format!("{component} is healthy"), lines)
     }
 
     /// The commands that change settings for all members of a group, before these get new pods and after.

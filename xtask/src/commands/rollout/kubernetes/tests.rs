@@ -192,15 +192,15 @@ fn a_store_changes_before_its_clients_and_its_leader_last() {
     let expected = [
         "the manifests of pg",
         "pg-2 on node-2",
-        "pg is whole",
+        "pg is healthy",
         "pg-3 on node-3",
-        "pg is whole",
+        "pg is healthy",
         "pg-1 on node-1",
         "the pods of pg are ready",
-        "pg is whole",
+        "pg is healthy",
         "the manifests of pgbouncer",
         "the pods of pgbouncer are ready",
-        "pgbouncer is whole",
+        "pgbouncer is healthy",
     ];
     assert_eq!(said(&stages), expected);
     let lines = lines(&stages);
@@ -221,7 +221,7 @@ fn an_interrupted_change_goes_on_with_what_was_due() {
     });
     let expected = [
         "pg-3 on node-3",
-        "pg is whole",
+        "pg is healthy",
         "pg-1 on node-1",
         "pg gets its new settings",
     ];

@@ -25,7 +25,7 @@ impl Builder<'_, '_> {
         let mut loaded: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
         let mut built: BTreeMap<String, Built<'_>> = BTreeMap::new();
         for deed in deeds {
-            let Deed::Start(_, round, anew) = deed else {
+            let (Deed::Start(_, round, anew) | Deed::Exchange(_, round, anew)) = deed else {
                 continue;
             };
             for (host, members) in &round.hosts {

@@ -19,6 +19,11 @@ fn known<'t>(leaders: &[&str], images: &'t Kept) -> Known<'t> {
         alarms: None,
         first: Vec::new(),
         before: Record::default(),
+        resumed: BTreeSet::new(),
+        blank: BTreeSet::new(),
+        without: &[],
+        notes: BTreeMap::new(),
+        patience: 7,
     }
 }
 
@@ -36,6 +41,16 @@ fn there(running: &[&str], image: &str) -> There {
 
 /// The stages that start the members of a component on three hosts, where some run already.
 fn started(component: &str, running: &[&str], leader: &str) -> Vec<Vec<String>> {
+    let stages = staged(component, running, &known(&[leader], &Kept::default()));
+    let says = stages.into_iter().map(|stage| {
+        let steps = stage.steps.into_iter();
+        steps.map(|step| step.says).collect()
+    });
+    says.collect()
+}
+
+/// The same as stages. Members that are resumed have had their turn.
+fn staged(component: &str, running: &[&str], known: &Known<'_>) -> Vec<Stage> {
     let compiled = compiled();
     let plan = &compiled.plans[Hosts.name()];
     let component: Name = component.parse().unwrap();
@@ -43,7 +58,7 @@ fn started(component: &str, running: &[&str], leader: &str) -> Vec<Vec<String>> 
         let members = members.iter().map(|member| member.name.to_string());
         (host.to_string(), members.collect())
     });
-    let round = Round {
+    let mut round = Round {
         component: component.to_string(),
         hosts: placed.collect(),
     };
@@ -53,13 +68,66 @@ fn started(component: &str, running: &[&str], leader: &str) -> Vec<Vec<String>> 
         .iter()
         .map(|(host, _)| (host.as_str(), &there))
         .collect();
-    let deeds = [Deed::Start(&component, round, false)];
-    let stages = stages(plan, &places, &deeds, &known(&[leader], &Kept::default()));
-    let says = stages.into_iter().map(|stage| {
-        let steps = stage.steps.into_iter();
-        steps.map(|step| step.says).collect()
-    });
-    says.collect()
+    round
+        .hosts
+        .retain(|(_, members)| !known.resumed.contains(&members[0]));
+    stages(
+        plan,
+        &places,
+        &[Deed::Start(&component, round, false)],
+        known,
+    )
+}
+
+/// Fails unless the lines of these stages have these texts in this order.
+#[track_caller]
+fn in_order(stages: &[Stage], texts: &[&str]) {
+    let steps = stages.iter().flat_map(|stage| &stage.steps);
+    let lines: Vec<String> = steps.map(|step| step.lines.join("\n")).collect();
+    let mut rest = &*lines.join("\n");
+    for text in texts {
+        let found = rest.split_once(text);
+        rest = found
+            .unwrap_or_else(|| panic!("no `{text}` in its place in {lines:#?}"))
+            .1;
+    }
+}
+
+#[test]
+fn an_instance_passes_its_readiness_check_before_the_next_is_replaced() {
+    let (images, running) = (Kept::default(), ["billing-1", "billing-2", "billing-3"]);
+    let asked = "serves 7 lurus-minimal node-1 billing-1 'answer GET /readyz'";
+    let mut known = known(&[], &images);
+    let stages = staged("billing", &running, &known);
+    in_order(
+        &stages,
+        &["--no-deps billing-1", asked, "--no-deps billing-2"],
+    );
+    // Whoever repeats a rollout that has stopped at the first instance does not get past it.
+    known.resumed.insert("billing-1".to_owned());
+    let stages = staged("billing", &running, &known);
+    in_order(&stages, &[asked, "--no-deps billing-2"]);
+}
+
+#[test]
+fn a_member_that_has_lost_its_disk_joins_again_through_another() {
+    let images = Kept::default();
+    let known = Known {
+        blank: ["etcd-1".to_owned()].into(),
+        before: Record::parse(r#"component etcd on = "node-1, node-2, node-3""#),
+        ..known(&[], &images)
+    };
+    let order = [
+        "touch /opt/lurus/minimal.state/joining.etcd-1",
+        "exec -T etcd-2 etcdctl",
+        "member remove",
+        "member add etcd-1",
+        "etcd-3=http://10.0.1.13:2380",
+        "state=existing",
+        "rm /opt/lurus/minimal.state/joining.etcd-1",
+        "up -d --no-deps etcd-1",
+    ];
+    in_order(&staged("etcd", &[], &known), &order);
 }
 
 /// The stages in which members start.

@@ -342,7 +342,9 @@ impl<'a> Run<'a> {
                     let cats: Vec<String> = cats.collect();
                     let own = format!("generated/{}/{}/{file}", plan.folder, holder.folder);
                     let same = cats.iter().map(|cat| format!("{cat} | cmp - {own}"));
-                    let same = quoted(&["shown", "300", &same.collect::<Vec<_>>().join("; ")]);
+                    let what = "the members to see the new files";
+                    let same =
+                        quoted(&["awaits", what, "300", &same.collect::<Vec<_>>().join("; ")]);
                     // Nobody can look into an image without `cat`: this is the longest that its host takes.
                     lines.extend(cats.first().map(|cat| {
                         format!("if {cat} >/dev/null; then {same}; else sleep 120; fi")
@@ -398,7 +400,7 @@ impl<'a> Run<'a> {
     fn whole(&self, component: &Name) -> rollout::Step {
         let engine = &self.rotation.engine;
         let lines = checks(engine.on.target(), engine.plan, component);
-        step(&format!("{component} is whole"), lines)
+        step(&format!("{component} is healthy"), lines)
     }
 
     /// Does these steps at the same time.

@@ -18,7 +18,7 @@ use super::super::{fetch_command, hosts};
 use super::steps::Step;
 use super::{On, pods};
 use crate::commands::rollout::carry_out::Shell;
-use crate::commands::rollout::stage::ready;
+use crate::commands::rollout::stage::{PATIENCE, ready, serves};
 use crate::commands::status;
 use crate::outcome::Failure;
 use crate::remote::{each, last_line};
@@ -68,7 +68,7 @@ impl Engine<'_> {
         if self.on != On::Hosts {
             return Ok(());
         }
-        let usual = Hosts::folder(&self.plan.cluster);
+        let usual = Hosts::folder(self.plan);
         let elsewhere = each(&hosts::names(self.plan), |host| {
             let answer = (self.ask)(&Hosts::state(self.plan, host, &[])).ok()?;
             let folder = answers(&answer).get("folder")?.ok()?.trim();
@@ -203,6 +203,7 @@ impl Engine<'_> {
             true => format!("{{ {up} || {up}; }}"),
             false => up,
         });
+        lines.extend(host.and_then(|_| serves(plan, workload, member, PATIENCE)));
         let (host, settles) = (host.unwrap_or_default(), workload.settles.as_secs());
         lines.extend(ready(plan, host, &[member.name.as_str()], state, settles));
         Ok(lines)

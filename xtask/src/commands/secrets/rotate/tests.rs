@@ -512,7 +512,7 @@ fn values_are_in_the_input_and_in_no_line() {
     let lines = place.lines();
     let told: Vec<_> = lines
         .iter()
-        .filter(|(line, input)| !input.is_empty() && !line.contains("tar -x"))
+        .filter(|(line, input)| !input.is_empty() && !line.contains("-xpf"))
         .collect();
     assert_eq!(told.len(), 3);
     assert!(
@@ -528,15 +528,15 @@ fn values_are_in_the_input_and_in_no_line() {
     );
     let (put, sent) = &lines[3];
     assert!(
-        put.starts_with("ssh node-1 ") && put.contains("$HOME/shop/"),
+        put.starts_with("ssh node-1 ") && put.contains("/opt/lurus/shop/"),
         "{put}"
     );
     assert_eq!(sent.trim(), "-cf - -C generated/shop/hosts/node-1 .env");
     assert_eq!(
         [typed[2], typed[4]],
         [
-            "ssh node-3 docker compose -p lurus-shop exec -T nats-3 sh /etc/nats/route.sh",
-            "ssh node-1 docker compose -f shop/docker-compose.yml up -d --no-deps nats-1",
+            "ssh node-3 sudo docker compose -p lurus-shop exec -T nats-3 sh /etc/nats/route.sh",
+            "ssh node-1 sudo docker compose -f /opt/lurus/shop/docker-compose.yml up -d --no-deps nats-1",
         ]
     );
 }

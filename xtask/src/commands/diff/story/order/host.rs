@@ -33,6 +33,11 @@ impl<'c> Host<'c> {
         })
     }
 
+    pub(super) fn is_new(&self, member: &str) -> bool {
+        let project = self.project;
+        project.is_some_and(|(before, after)| after.without(before).contains(&member))
+    }
+
     pub(super) fn makes_anew(&self, member: &str) -> bool {
         let project = self.project;
         let is_changed = project.is_some_and(|(before, after)| after.makes_anew(before, member));
@@ -60,6 +65,22 @@ impl<'c> Host<'c> {
         let own = impacts.filter(|(_, impact)| impact.workloads.contains(member));
         own.flat_map(|(diff, impact)| costs(diff, impact).into_keys())
             .collect()
+    }
+
+    /// Whether the host has had members, from files that did not know this folder of state: those of release 0.2 or older.
+    pub(super) fn leaves_home(&self, state: &str) -> bool {
+        let is_new = |diff: &&FileDiff| diff.before.is_none();
+        let script = self
+            .files
+            .get("rollout.sh")
+            .filter(|diff| diff.after.is_some());
+        !self.files.get("docker-compose.yml").is_some_and(is_new)
+            && script.is_some_and(|diff| {
+                !diff
+                    .before
+                    .as_ref()
+                    .is_some_and(|text| text.contains(state))
+            })
     }
 
     pub(super) fn has_system_files(&self) -> bool {

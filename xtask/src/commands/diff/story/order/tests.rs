@@ -61,6 +61,24 @@ fn an_old_port_stays_open_until_all_clients_use_the_new_one() {
 }
 
 #[test]
+fn the_move_out_of_the_home_folder_is_shown_with_its_cost() {
+    let older = order("minimal", |path, text| {
+        match path.ends_with("/rollout.sh") {
+            true => text.replace("/opt/lurus", "$HOME"),
+            false => text.to_owned(),
+        }
+    });
+    at(
+        &older,
+        "to /opt/lurus/minimal: `cargo xtask rollout minimal` restarts every member once",
+    );
+    assert_eq!(
+        order("minimal", |_, text| text.replace("umask 022", "")),
+        ""
+    );
+}
+
+#[test]
 fn an_unused_port_closes_at_once() {
     let order = order("recommended", |_, text| {
         text.replace("tcp dport { 5432 }", "tcp dport { 5432, 5433 }")
@@ -70,22 +88,23 @@ fn an_unused_port_closes_at_once() {
 }
 
 #[test]
-fn members_that_take_the_place_of_others_start_with_their_host() {
+fn only_the_members_that_come_and_go_are_exchanged() {
     let order = order("minimal", |path, text| match path {
         "node-1/docker-compose.yml" => text.replace("haproxy-1", "haproxy-2"),
         "node-2/docker-compose.yml" => text.replace("haproxy-2", "haproxy-1"),
         "node-1/build/patroni/Dockerfile" => text.replace("COPY --from=", "COPY --from=older/"),
         _ => text.to_owned(),
     });
-    for (host, build) in [("node-1", " --build"), ("node-2", "")] {
-        let step = at(&order, &format!("everything on {host} at once"));
-        let line = format!(
-            "ssh {host} docker compose -f minimal/docker-compose.yml up -d --remove-orphans{build}"
-        );
-        let typed = order.lines().nth(step + 1).unwrap();
-        assert_eq!(typed.trim(), line);
+    let exchange = "haproxy: node-1 (haproxy-1), node-2 (haproxy-2), in the place of";
+    // The store on the same host keeps its own turn, and with it its order and its check.
+    for (step, typed) in [
+        ("pg: node-1 (pg-1)", "up -d --no-deps --build MEMBERS"),
+        (exchange, "up -d --no-deps --remove-orphans MEMBERS"),
+    ] {
+        let line = order.lines().nth(at(&order, step) + 1).unwrap();
+        assert!(line.ends_with(typed), "{order}");
     }
-    assert!(!order.contains("haproxy: "), "{order}");
+    assert_eq!(order.matches("haproxy: ").count(), 1, "{order}");
 }
 
 #[test]

@@ -23,7 +23,7 @@ did() {
     done
 }
 docker() { did "$*"; }; tar() { echo "$*"; }; ssh() { case $* in *tar*) did "$1 gets $(cat)" ;; *) did "$*" ;; esac; }
-shown() { :; }; ready() { :; }; sleep() { :; }
+awaits() { :; }; ready() { :; }; sleep() { :; }
 "#;
 
 const OWN: &str = "local/provided/tls.d/pg-1";
