@@ -44,6 +44,7 @@ all:
       ansible_host: "10.0.0.51"
       lurus_packages:
         - chrony
+        - curl
         - nftables
       lurus_units:
         - chrony
@@ -60,6 +61,7 @@ all:
       ansible_host: "10.0.0.52"
       lurus_packages:
         - chrony
+        - curl
         - nftables
       lurus_units:
         - chrony
@@ -69,6 +71,7 @@ all:
       ansible_host: "10.0.1.21"
       lurus_packages:
         - chrony
+        - curl
         - nftables
       lurus_units:
         - chrony
@@ -78,6 +81,7 @@ all:
       ansible_host: "10.0.1.22"
       lurus_packages:
         - chrony
+        - curl
         - nftables
       lurus_units:
         - chrony
@@ -87,6 +91,7 @@ all:
       ansible_host: "10.0.1.23"
       lurus_packages:
         - chrony
+        - curl
         - nftables
       lurus_units:
         - chrony
@@ -96,6 +101,7 @@ all:
       ansible_host: "10.0.1.10"
       lurus_packages:
         - chrony
+        - curl
         - nftables
       lurus_units:
         - chrony
@@ -105,6 +111,7 @@ all:
       ansible_host: "10.0.1.11"
       lurus_packages:
         - chrony
+        - curl
         - nftables
       lurus_units:
         - chrony
@@ -114,6 +121,7 @@ all:
       ansible_host: "10.0.1.12"
       lurus_packages:
         - chrony
+        - curl
         - nftables
       lurus_units:
         - chrony
@@ -123,6 +131,7 @@ all:
       ansible_host: "10.0.1.31"
       lurus_packages:
         - chrony
+        - curl
         - nftables
       lurus_units:
         - chrony
@@ -132,6 +141,7 @@ all:
       ansible_host: "10.0.1.32"
       lurus_packages:
         - chrony
+        - curl
         - nftables
       lurus_units:
         - chrony
@@ -141,6 +151,7 @@ all:
       ansible_host: "10.0.1.33"
       lurus_packages:
         - chrony
+        - curl
         - nftables
       lurus_units:
         - chrony
@@ -150,6 +161,7 @@ all:
       ansible_host: "10.0.1.34"
       lurus_packages:
         - chrony
+        - curl
         - nftables
       lurus_units:
         - chrony
@@ -159,6 +171,7 @@ all:
       ansible_host: "10.0.1.35"
       lurus_packages:
         - chrony
+        - curl
         - nftables
       lurus_units:
         - chrony
@@ -168,6 +181,7 @@ all:
       ansible_host: "10.0.1.36"
       lurus_packages:
         - chrony
+        - curl
         - nftables
       lurus_units:
         - chrony
