@@ -41,7 +41,7 @@ twice() {
     : >"$work/killed"
     "$@" >"$work/killed" 2>&1 &
     killed=$!
-    until grep -qE '^ +[0-9]+ s .* pg is (healthy|whole)' "$work/killed"; do
+    until grep -qE '^ +[0-9]+ s .* pg is healthy' "$work/killed"; do
         kill -0 "$killed" 2>/dev/null || { cat "$work/killed"; fail "it ended before it could be killed"; }
         sleep 0.2
     done

@@ -112,6 +112,18 @@ link_images() {
     for layer in "${layers[@]}"; do ln --symbolic "../${layer##*/}/diff" "$to/overlay2/l/$(<"$layer/link")"; done
 }
 
+# share_images TO: gives a host's Docker the images of the set. It sees their layers at /srv/layers: a copy of their files, even by hard
+# links, takes half a minute to make and as long to delete.
+share_images() {
+    local layer
+    mkdir -p "$1"
+    tar --directory "$state/images" --anchored --exclude 'overlay2/*/diff' --create image overlay2 | tar --directory "$1" --extract
+    for layer in "$1"/overlay2/*/link; do
+        layer=${layer%/link}
+        ln --symbolic "/srv/layers/${layer##*/}/diff" "$layer/diff"
+    done
+}
+
 # Runs in a mount namespace of its own. All hosts of a set get the same images, whatever this machine builds later.
 snapshot_images() {
     local data daemon socket=unix://$state/docker.sock
@@ -204,7 +216,7 @@ make_disk() {
     ssh-keygen -q -t ed25519 -N '' -f "$etc/ssh/ssh_host_ed25519_key"
     echo "$1 $(<"$etc/ssh/ssh_host_ed25519_key.pub")" >"$host/known_hosts"
     printf '%s\n' "Host $1 $address" "HostName $address" "Port $port" "HostKeyAlias $1" "UserKnownHostsFile $host/known_hosts" >"$host/ssh_config"
-    link_images "$state/images" "$host/disk/docker"
+    share_images "$host/disk/docker"
 }
 
 # PID 1 of the new namespaces, until it becomes systemd.
@@ -217,6 +229,7 @@ become_systemd() {
     data=.$(<"$host/data-root")
     mount --mkdir --bind "$host/disk/docker" "$data"
     mount --bind --read-only "$image/packages" srv/packages
+    mount --mkdir --bind --read-only "$state/images/overlay2" srv/layers
 
     mount --types tmpfs --options mode=755 tmpfs run
     mount --types tmpfs --options mode=755 tmpfs dev

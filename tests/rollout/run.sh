@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Takes a cluster that release ffced69d has set up through changes with `rollout`, while a client writes: settings, with a run that is killed
 # in the middle, two more hosts, a newer image from a folder, three hosts again, and fewer connections. No acknowledged write may be lost.
-# At last it starts the cluster on fresh hosts. `hosts.sh` describes the arguments. Needs what `machines.sh` needs, and psql.
+# At last the script of `--plan` starts the cluster on fresh hosts, and one host is deployed without `rollout`.
+# `hosts.sh` describes the arguments. Needs what `machines.sh` needs, and psql.
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "$0")/../.."
@@ -10,7 +11,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/client.sh
 . tests/rollout/client.sh
 
-scenarios=(old_release upgrade more_hosts image_from_folder fewer_hosts fewer_connections no_write_lost fresh_hosts)
+scenarios=(old_release upgrade more_hosts image_from_folder fewer_hosts fewer_connections no_write_lost script_on_fresh_hosts standard_tools)
 programs() { get_programs lurus-tests fresh; }
 hosts=(node-1 node-2 node-3)
 within=("$machines" client node-1)
@@ -133,13 +134,35 @@ no_write_lost() {
     count_writes
 }
 
-fresh_hosts() {
+script_on_fresh_hosts() {
+    local script=("${laptop[@]}" env --chdir "$work" sh plan.sh) lock=/opt/lurus/fresh.state/lock
     "$machines" down
     "$machines" up node-1=10.0.9.11
     "$machines" up --docker node-2=10.0.9.12 node-3=10.0.9.13
-    says "rolled out:" lurus rollout fresh --yes
+    on node-3 docker rmi --force "$(pinned patroni)" >/dev/null
+    lurus rollout fresh --plan "$work/plan.sh"
+
+    on node-2 sh -c "mkdir -p $lock && echo a colleague >$lock/by"
+    refuses "a colleague" "${script[@]}"
+    on node-1 test ! -e $lock -a ! -e /opt/lurus/fresh.state/next || fail "a script that was locked out has changed node-1"
+    says "locked by a colleague" lurus rollout fresh --unlock
+
+    "${script[@]}"
+    for host in "${hosts[@]}"; do
+        has_firewall "$host" fresh
+        on "$host" test ! -e $lock || fail "the script has left its lock on $host"
+    done
     says "nothing to do" lurus rollout fresh
-    for host in "${hosts[@]}"; do has_firewall "$host" fresh; done
+}
+
+standard_tools() {
+    on node-3 sh -ec 'docker compose --progress quiet -f /opt/lurus/fresh/docker-compose.yml down; rm -r /opt/lurus; nft delete table inet lurus-fresh'
+    tar -cf - -C "$work/generated/fresh/hosts/node-3" . | "${laptop[@]}" ssh node-3 'mkdir fresh && tar -C fresh -xpf -'
+    "${laptop[@]}" ssh node-3 sudo sh fresh/rollout.sh set-up
+    "${laptop[@]}" ssh node-3 'sudo sh fresh/rollout.sh reached && cd fresh && sudo docker compose --progress quiet up -d'
+    has_firewall node-3 fresh
+    eventually replicas_stream
+    eventually lurus status fresh --on hosts
 }
 
 run_scenarios "$@"

@@ -126,11 +126,21 @@ refused() {
 first_start() {
     local keys readable
     describe program=shop-edited SSH_PORT=2222
-    lurus rollout shop --plan "$work/plan.sh"
-    "${laptop[@]}" env --chdir "$work" sh plan.sh
+    # As during the updates of a first boot, somebody holds both locks of apt.
+    # shellcheck disable=SC2016
+    on node-2 systemd-run --quiet perl -MFcntl -e '
+        sub hold { open(my $file, ">", shift) or die; fcntl($file, F_SETLK, my $whole = pack("s x30", F_WRLCK)) or die; $file }
+        my @locks = (hold("/var/lib/apt/lists/lock"), hold("/var/lib/dpkg/lock-frontend"));
+        mkdir "/run/held";
+        while (@locks) { sleep 12; close shift @locks }'
+    eventually on node-2 test -e /run/held
+    rolled_out
+    for text in "these containers stay as they are: own" "becomes /etc/nftables.local.conf"; do
+        grep -qF "$text" "$work/said" || fail "the plan does not say: $text"
+    done
     serves 1 2 3
     for host in "${hosts[@]}"; do
-        on "$host" test ! -e $state/lock -a ! -e $state/pending || fail "the script has left its lock, or an unfinished set-up, on $host"
+        on "$host" test ! -e $state/lock -a ! -e $state/pending || fail "the rollout has left its lock, or an unfinished set-up, on $host"
         has_firewall "$host" shop
         keys=$(on "$host" find /opt/lurus /home -name '*.key' -o -name .env)
         [[ $keys == *tls.key* ]] || fail "$host has no keys in /opt/lurus"
@@ -162,12 +172,15 @@ broken_release() {
     eventually serves 1 2 3
 }
 
+# The colleague has a fresh clone, and comes through a jump host.
 second_account() {
     writing
     "$machines" add-user colleague "${hosts[@]}"
     # `lurus` reads both.
     # shellcheck disable=SC2034
     local clone=$work/clone via=("$machines" laptop colleague)
+    # shellcheck disable=SC2016
+    "${via[@]}" sh -c 'printf "%s\n" "Host node-2 node-3" "ProxyJump node-1" "Host *" >"$HOME/.ssh/options"'
     rm -rf "$clone"
     git clone --quiet "$work" "$clone"
     refuses "secrets fetch" lurus rollout shop --yes
