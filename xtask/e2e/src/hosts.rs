@@ -56,6 +56,9 @@ pub(crate) struct Options {
     /// Do not disconnect or kill hosts: only start, use and change the cluster
     #[arg(long)]
     no_faults: bool,
+    /// Disconnect and kill only this host; may be repeated [default: every host]
+    #[arg(long, value_name = "HOST", conflicts_with = "no_faults")]
+    lose: Vec<String>,
     /// Keep the hosts running at the end, for inspection
     #[arg(long)]
     keep: bool,
@@ -212,6 +215,12 @@ impl Inside for Engines<'_> {
 
 impl Field {
     async fn run(&mut self, first: First, change: Option<Change>) -> Result<()> {
+        for host in &self.options.lose {
+            ensure!(
+                self.site.hosts.contains_key(host),
+                "`--lose {host}`: the cluster has no such host"
+            );
+        }
         self.come_up(&first).await?;
         self.exercise().await?;
         self.knock().await?;
@@ -227,7 +236,11 @@ impl Field {
         if self.options.no_faults {
             return Ok(());
         }
-        for host in self.site.hosts.keys().cloned().collect::<Vec<_>>() {
+        let hosts = match self.options.lose.as_slice() {
+            [] => self.site.hosts.keys().cloned().collect(),
+            named => named.to_vec(),
+        };
+        for host in hosts {
             for fault in [Fault::Cut, Fault::Killed] {
                 self.lose(&host, fault).await?;
             }
