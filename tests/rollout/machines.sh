@@ -352,7 +352,8 @@ laptop() {
     [ -e "$state/key" ] || fail "no hosts are up"
     if [ ! -e "$home/passwd" ]; then
         mkdir -p "$home/.ssh"
-        printf '%s\n' "Include $home/.ssh/options" "User $1" "IdentityFile $state/key" "Include $state/hosts/*/ssh_config" >"$home/.ssh/config"
+        # The default key exchange costs several times the CPU time of all else in a login.
+        printf '%s\n' "KexAlgorithms curve25519-sha256" "Include $home/.ssh/options" "User $1" "IdentityFile $state/key" "Include $state/hosts/*/ssh_config" >"$home/.ssh/config"
         # ssh takes the home folder from here, not from HOME.
         awk -F : -v OFS=: -v "home=$home" '$3 == 0 { $6 = home } 1' /etc/passwd >"$home/passwd"
     fi

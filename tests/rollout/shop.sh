@@ -77,8 +77,7 @@ END
     docker build --quiet --tag "$broken" "$work/broken" >/dev/null
     "$machines" up node-1=10.0.0.11 node-2=10.0.0.12
     "$machines" up --data-root /srv/docker --ssh-port 2222 node-3=10.0.0.13
-    # shellcheck disable=SC2016
-    "${laptop[@]}" sh -c 'printf "%s\n" "ControlMaster auto" "ControlPath $HOME/.ssh/%n" "ControlPersist 30m" "ServerAliveInterval 15" >"$HOME/.ssh/options"'
+    share_connections
     # This opens the shared connections. The first sudo also leaves a file in the home folder.
     for host in "${hosts[@]}"; do "${laptop[@]}" ssh "$host" sudo true; done
 
