@@ -25,11 +25,11 @@ add() {
     for needed in $(needs "$1"); do add "$needed"; done
 }
 
-# choose [NAME...]: the lanes and steps to run; without a name, all lanes of the array `all_lanes`.
+# choose [NAME...]: the lanes and steps to run, out of the array `all_lanes`; without a name, those of `default_lanes`.
 # shellcheck disable=SC2154
 choose() {
     local name lane one is_known
-    [ $# -gt 0 ] || set -- "${all_lanes[@]}"
+    [ $# -gt 0 ] || set -- "${default_lanes[@]}"
     for name; do
         is_known=
         for lane in "${all_lanes[@]}"; do
