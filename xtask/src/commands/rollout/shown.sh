@@ -95,6 +95,7 @@ unlock() { ssh "$2" sudo rm -rf "$1/lock"; }
 
 # soon COMMAND: succeeds if a member passes its health check within a few seconds. The engine would not run it before ten have passed.
 soon() {
+    echo "waiting a few seconds for the health check to pass" >&2
     for _ in 1 2 3 4 5 6 7 8; do
         sleep 1
         if (eval "$1") >/dev/null 2>&1; then return; fi
