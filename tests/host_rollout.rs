@@ -57,8 +57,12 @@ impl Home {
 
     /// Gets the generated files, as a rollout sends them.
     fn receives(&self) {
+        self.receives_service(Service::new("web", ImageRef::new("app")));
+    }
+
+    fn receives_service(&self, service: Service) {
         let mut cluster = empty();
-        cluster.add(Service::new("web", ImageRef::new("app")).on([NODES[0]]));
+        cluster.add(service.on([NODES[0]]));
         let compiled = compiled(&cluster);
         let root = self.path().display();
         for (path, file) in compiled.tree.iter() {
@@ -285,6 +289,25 @@ fn a_set_up_that_stopped_in_the_middle_is_finished_by_the_next() {
     }
     home.says("set-up");
     assert!(!home.told().contains("restart"));
+}
+
+/// A task that fell due in the middle of a first start failed, and `status` reported it until the next run.
+#[test]
+fn timers_start_at_the_end_of_a_rollout_and_at_once_without_one() {
+    const STARTED: &str = "enable --now lurus-test-report.timer";
+    for is_rollout in [true, false] {
+        let home = Home::new(DOCKER);
+        home.receives_service(Service::new("report", ImageRef::new("app")).schedule("03:00"));
+        if is_rollout {
+            home.write(&format!("{STATE}/lock/by"), "somebody\n");
+        }
+        home.says("set-up");
+        assert_eq!(home.told().contains(STARTED), !is_rollout);
+        assert_eq!(home.says("drift").contains("timers"), is_rollout);
+        home.says("put");
+        assert_eq!(home.told().contains(STARTED), is_rollout);
+        assert_eq!(home.text(&format!("{STATE}/timers")), None);
+    }
 }
 
 #[test]

@@ -123,7 +123,7 @@ refused() {
 }
 
 first_start() {
-    local keys readable
+    local keys readable watcher
     describe program=shop-edited SSH_PORT=2222
     # As during the updates of a first boot, somebody holds both locks of apt.
     # shellcheck disable=SC2016
@@ -133,7 +133,11 @@ first_start() {
         mkdir "/run/held";
         while (@locks) { sleep 12; close shift @locks }'
     eventually on node-2 test -e /run/held
+    # A backup that fell due before its repository runs would fail.
+    on node-3 timeout 1200 sh -c "until [ -e $state/first ]; do sleep 1; done; ! systemctl --quiet is-active ${timers[*]}" &
+    watcher=$!
     rolled_out
+    wait "$watcher" || fail "timers ran before the cluster was started"
     for text in "these containers stay as they are: own" "becomes /etc/nftables.local.conf"; do
         grep -qF "$text" "$work/said" || fail "the plan does not say: $text"
     done
