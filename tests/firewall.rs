@@ -24,7 +24,7 @@ fn plan(operators: Option<Cidr>) -> Plan {
 fn accepted(plan: &Plan) -> Vec<String> {
     let path = TreePath::new("node-1/system/etc/nftables.conf").expect("a path");
     let tree = Hosts.render(plan);
-    let file = tree.get(&path).expect("each host has a packet filter");
+    let file = tree.get(&path).expect("each host has a firewall");
     file.text
         .lines()
         .map(str::trim)

@@ -95,10 +95,10 @@ fn a_host_reports_what_was_changed_by_hand() {
     let expected = r#"# TYPE described_differences gauge
 described_differences{what="/etc/nftables.conf differs from the committed one"} 1
 described_differences{what="b-1 (store:6) was not made from the files on this host"} 1
-described_differences{what="c-1 runs an image whose name means another one by now"} 1
-described_differences{what="d-1 is not described any more"} 1
-described_differences{what="the packet filter has `iifname \"eth9\" accept`, which is not described"} 1
-described_differences{what="the packet filter lacks `tcp dport 22 accept`"} 1
+described_differences{what="c-1 runs an image whose tag has moved since"} 1
+described_differences{what="d-1 is no longer described"} 1
+described_differences{what="the firewall has `iifname \"eth9\" accept`, which is not described"} 1
+described_differences{what="the firewall lacks `tcp dport 22 accept`"} 1
 "#;
     let (differences, certificates) = told.split_at(expected.len());
     assert_eq!(differences, expected);

@@ -141,7 +141,7 @@ fn skips_count_only_when_strict() {
     let (code, _, error) = verify(&dir, Some(&none), &["--fetch"]);
     assert_eq!(code, Some(1));
     // Before this line, a judge may say what else is missing.
-    let says = |line: &str| line.starts_with("error: the Docker engine does not answer: install");
+    let says = |line: &str| line.starts_with("error: Docker does not answer: install");
     assert!(error.lines().any(says), "{error}");
 }
 

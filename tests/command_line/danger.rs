@@ -64,7 +64,7 @@ fn a_cluster_that_never_ran_has_no_data_to_lose() {
     place
         .run("gen", 1)
         .says("data of minimal is in danger")
-        .says("if the cluster never ran or you have copied the data that you need, run `cargo xtask gen --allow-danger=minimal`");
+        .says("if the cluster never ran or you have backed up the data that you need, run `cargo xtask gen --allow-danger=minimal`");
 }
 
 #[test]

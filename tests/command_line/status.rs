@@ -15,7 +15,9 @@ fn check(docker: &str, code: i32, says: &str) {
     let others = std::env::var("PATH").unwrap();
     let mut status = place.command("status small");
     status.env("PATH", format!("{}:{others}", tools.display()));
-    End::of(&mut status, code).says(says);
+    let end = End::of(&mut status, code);
+    end.says("target: small on local (Docker on this machine)\n");
+    end.says(says);
 }
 
 #[test]
@@ -26,7 +28,7 @@ fn a_cluster_that_does_not_run_differs() {
 
 #[test]
 fn an_engine_that_does_not_answer_is_no_difference() {
-    let says = "unknown: the Docker engine does not answer: out of order\n";
+    let says = "unknown: Docker does not answer: out of order\n";
     check(
         "[ \"$1\" != ps ] || { echo out of order; exit 1; }",
         2,

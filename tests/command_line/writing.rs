@@ -76,11 +76,11 @@ fn a_change_without_a_cause_is_told_as_one() {
     place.write("minimal/local/config/redis-1/redis/redis.conf", "old\n");
     place
         .run("diff --summary", 1)
-        .says("    no changed setting: the cause is a file beside the description, or the compiler\n      local: 1 file\n");
+        .says("    no changed setting: the cause is a file next to the description, or the compiler\n      local: 1 file\n");
     fs::remove_file(place.path("minimal/settings.txt")).unwrap();
     place
         .run("diff --summary", 1)
-        .says("its earlier settings are unknown: ");
+        .says("its previous settings are unknown: ");
 }
 
 #[test]

@@ -159,7 +159,7 @@ pub(crate) fn of(
     let scope = match name {
         None => Scope::Whole,
         Some(name) => {
-            Scope::Folder(TreePath::new(name).expect("the name of a cluster is a folder's"))
+            Scope::Folder(TreePath::new(name).expect("a cluster's name is the name of its folder"))
         }
     };
     let all = (workspace.spec.clusters)().into_iter();

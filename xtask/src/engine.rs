@@ -1,4 +1,4 @@
-//! Runs a cluster on the local engine from its compose files, and reads the state of its containers.
+//! Runs a cluster on the local Docker host from its compose files, and reads the state of its containers.
 //!
 //! This module runs the `docker` command line, and must not depend on any product.
 
@@ -199,7 +199,7 @@ fn ask(command: &mut Command) -> Result<Answer, Failure> {
         if start.elapsed() > QUERY {
             child.kill().and_then(|()| child.wait())?;
             return Err(Failure::Machine(format!(
-                "the Docker engine did not answer within {} s: check it with `docker info`",
+                "Docker did not answer within {} s: check it with `docker info`",
                 QUERY.as_secs()
             )));
         }
@@ -230,7 +230,7 @@ pub(crate) fn must_answer() -> Result<(), Failure> {
     let engine = docker(["version", "--format", "{{.Server.Version}}"])?;
     if !engine.status.success() {
         return Err(Failure::Machine(format!(
-            "the Docker engine does not answer: start it (`systemctl start docker`), and check that your user may use it\n  {}",
+            "Docker does not answer: start it (`systemctl start docker`), and check that your user may use it\n  {}",
             engine.err.trim()
         )));
     }

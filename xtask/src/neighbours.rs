@@ -1,4 +1,4 @@
-//! Warns if the kernel's neighbour table is too small for a cluster on one engine.
+//! Warns if the kernel's neighbour table is too small for a cluster on one Docker host.
 //!
 //! Input: the number of containers. Output: a warning. Containers on a bridge resolve the addresses of other containers, as
 //! on any network, and the kernel keeps the results of all containers in one table. If the table is full, new connections

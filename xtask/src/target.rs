@@ -6,10 +6,12 @@ use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::k3s::K3s;
 use lurus_spec::targets::local::Local;
 
+use crate::terminal::eprint;
+
 /// Where a cluster runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum On {
-    /// The Docker engine of this machine, as `up` started it
+    /// Docker on this machine, as `up` started it
     Local,
     /// The hosts of the cluster
     Hosts,
@@ -28,6 +30,16 @@ impl On {
 
     pub(crate) fn name(self) -> &'static str {
         self.target().name()
+    }
+
+    /// Names the target on standard error before a command contacts it, because commands differ in the default of `--on`.
+    pub(crate) fn announce(self, cluster: &str) {
+        let place = match self {
+            On::Local => "Docker on this machine",
+            On::Hosts => "its servers, by ssh",
+            On::K3s => "Kubernetes",
+        };
+        eprint(&format!("target: {cluster} on {} ({place})\n", self.name()));
     }
 }
 

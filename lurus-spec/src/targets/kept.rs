@@ -34,7 +34,7 @@ impl Kept {
         let gone = self.spaces.keys().filter(gone);
         for (before, now) in gone.zip(after.spaces.keys().filter(come)) {
             lost.push(format!(
-                "{before} becomes {now}: every volume starts empty, and what runs in {before} goes on until `{}`",
+                "{before} becomes {now}: every volume starts empty, and what runs in {before} keeps running until `{}`",
                 self.spaces[before]
             ));
         }
@@ -51,7 +51,7 @@ impl Kept {
                 .collect();
             if !self.volumes.contains_key(volume) && !users.is_empty() {
                 lost.push(format!(
-                    "volume {volume} of {} is new and starts empty: the data of today is not in it",
+                    "volume {volume} of {} is new and starts empty: it does not have the current data",
                     users.join(", ")
                 ));
             }
@@ -109,7 +109,7 @@ spec: {claimRef: {name: data-a-1}}
             &[("a-1-data", "a-1-store")],
             &[
                 "nothing uses volume a-1-data any more: its data stays there, unread",
-                "volume a-1-store of a-1 is new and starts empty: the data of today is not in it",
+                "volume a-1-store of a-1 is new and starts empty: it does not have the current data",
             ],
         );
         check(
@@ -117,7 +117,7 @@ spec: {claimRef: {name: data-a-1}}
             &[("x-a-1-data", "x-a-1-store")],
             &[
                 "nothing uses volume x-a-1-data any more: its data stays there, unread",
-                "volume x-a-1-store of data-a-1 is new and starts empty: the data of today is not in it",
+                "volume x-a-1-store of data-a-1 is new and starts empty: it does not have the current data",
             ],
         );
     }

@@ -158,7 +158,7 @@ impl BookStep {
     /// The command that does all other steps.
     fn rollout(plan: &Plan, options: &str) -> Self {
         Self::new(
-            "One command starts fresh hosts, and applies each later change. It shows the steps, and asks before it begins; `--plan FILE` writes them as a script instead. If it stops, it says at which step and why, and whatever has not changed yet runs as before. Mend the cause and repeat it, or roll out the commit that ran before:",
+            "One command starts fresh hosts, and applies each later change. It shows the steps, and asks before it begins; `--plan FILE` writes them as a script instead. If it stops, it says at which step and why, and whatever has not changed yet runs as before. Fix the cause and run it again, or roll out the commit that ran before:",
             "以下命令既能启动全新的主机，也能应用之后的每次变更：它先显示步骤并询问，然后执行；`--plan FILE` 则把这些步骤写成脚本。如果中途停止，它会说明停在哪一步及其原因，尚未变更的部分照常运行。排除原因后重复执行即可，也可以重新部署之前运行的提交：",
             format!("cargo xtask rollout {}{options}", plan.folder),
         )

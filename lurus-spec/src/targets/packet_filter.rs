@@ -1,6 +1,6 @@
-//! The packet filter of a host: one table that drops all traffic that no rule lets in.
+//! The firewall of a host: one table that drops all traffic that no rule lets in.
 //!
-//! In: the admitted traffic, by subject. Out: the text of `nftables.conf`. Other tables, such as those of a container engine,
+//! In: the admitted traffic, by subject. Out: the text of `nftables.conf`. Other tables, such as those of Docker,
 //! are left alone: the filter checks only traffic for the host itself, not traffic that the host forwards. It knows no plan.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -59,7 +59,7 @@ impl Inside {
     fn render(&self) -> String {
         let interface = &self.interface;
         let mut out = format!(
-            "\n    # Ports that lead into the network of {interface} are looked at before they do.\n    \
+            "\n    # Ports that are forwarded into the network of {interface} are filtered first.\n    \
              chain led {{\n        \
              type filter hook prerouting priority mangle; policy accept;\n        \
              iifname {{ \"lo\", \"{interface}\" }} accept\n        \
@@ -79,7 +79,7 @@ impl Inside {
         let _ = writeln!(out, "        fib daddr oifname \"{interface}\" drop");
         let _ = write!(
             out,
-            "    }}\n\n    # Whoever is asked on this host sees the address of the host, as from its other programs.\n    \
+            "    }}\n\n    # Servers on this host see the host's address as the source, as they do for its other programs.\n    \
              chain inside {{\n        \
              type nat hook input priority 100; policy accept;\n        \
              iifname \"{interface}\" snat ip to ip daddr\n    \
@@ -162,7 +162,7 @@ impl PacketFilter<'_> {
         let mut out = format!(
             "#!/usr/sbin/nft -f\n\
              # {}\n\
-             # Replaces this table and no other: those of {} stay. Try it with `nft -c -f` first.\n\
+             # Replaces this table and no other: those of {} stay. Check it with `nft -c -f` first.\n\
              table inet {table}\n\
              delete table inet {table}\n\
              table inet {table} {{\n\
@@ -172,7 +172,7 @@ impl PacketFilter<'_> {
              \x20       ct state invalid drop\n\
              \x20       iif lo accept\n\
              \x20       meta l4proto {{ icmp, ipv6-icmp }} accept\n\
-             \x20       # A question of DHCPv6 goes to a group, so that its answer is none to a connection.\n\
+             \x20       # DHCPv6 requests are multicast, so their replies belong to no tracked connection.\n\
              \x20       ip6 saddr fe80::/10 udp sport 547 udp dport 546 accept\n\
              \x20       {}tcp dport {} accept\n",
             header(self.identity.cluster),
@@ -224,8 +224,8 @@ pub(super) fn unit(identity: Identity<'_>) -> String {
     format!(
         "# {}\n\
          [Service]\n\
-         # Each update of the package restarts the service. As packaged, it empties the tables of all others when it stops, and\n\
-         # containers then have no way out.\n\
+         # Each update of the package restarts the service. As packaged, it flushes all tables when it stops, and\n\
+         # containers then lose their outbound connections.\n\
          ExecStop=\n\
          ExecStop=/usr/sbin/nft delete table inet {}\n",
         header(identity.cluster),

@@ -1,4 +1,4 @@
-//! Where the recipe of an image lies that no registry has.
+//! Where the Dockerfile of a locally built image is.
 
 use crate::plan::{Plan, Workload};
 

@@ -131,7 +131,7 @@ a/local
   procedure  redis-form (form.sh): it moves the slots: slowly
         new  pg-3, redis-7..redis-9
   no effect  clients.json
-a/hosts goes in this order, one host at a time; a/book/hosts/planned.md says how
+a/hosts is updated in this order, one host at a time; a/book/hosts/planned.md says how
           1  the system files of node-1, node-2
           2  pg: node-1 (pg-1)
                ssh node-1 psql -c 'SELECT pg_reload_conf()'

@@ -221,7 +221,7 @@ impl Project {
         let is_of_network = format!("{why:#}").contains("has active endpoints");
         if is_of_network && self.containers().await?.is_empty() {
             eprintln!(
-                "  the engine reports an unused network as in use until it is restarted: {why:#}"
+                "  Docker reports an unused network as in use until it is restarted: {why:#}"
             );
             return Ok(());
         }
@@ -474,7 +474,7 @@ fn must_be_alone(name: &str, others: &str) -> Result<()> {
     match others.find(|other| other.starts_with(PREFIX) && *other != name) {
         None => Ok(()),
         Some(other) => bail!(
-            "project {other} has containers on this engine and uses the same ports and networks: delete it with `docker compose -p {other} down -v`"
+            "project {other} has containers on this Docker host and uses the same ports and networks: delete it with `docker compose -p {other} down -v`"
         ),
     }
 }

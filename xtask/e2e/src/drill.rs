@@ -39,7 +39,7 @@ use crate::service::{self, Hazard, Service};
 use crate::tls::Trust;
 use crate::watch::Watch;
 
-/// Starts a new local cluster, kills its members one after the other under load, and checks that no acknowledged write is lost.
+/// Starts a new local cluster, kills its members one at a time under load, and checks that no acknowledged write is lost.
 ///
 /// Exits with 0 if every check passed, and with 1 if a check failed or the run could not start.
 #[derive(Clone, Parser)]

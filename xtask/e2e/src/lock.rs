@@ -1,6 +1,6 @@
-//! Allows only one run at a time on an engine: runs of all clusters use the same networks and ports, and delete existing data.
+//! Allows only one run at a time on a Docker host: runs of all clusters use the same networks and ports, and delete existing data.
 //!
-//! In: the ID of an engine. Out: a [`Lock`], which is held until it is dropped. The operating system releases it when the process
+//! In: the ID of a Docker host. Out: a [`Lock`], which is held until it is dropped. The operating system releases it when the process
 //! ends, even after a crash, so no stale lock remains.
 
 use std::fs::{File, TryLockError};
@@ -30,7 +30,7 @@ impl Lock {
         match file.try_lock() {
             Ok(()) => Ok(Self { _file: file }),
             Err(TryLockError::WouldBlock) => bail!(
-                "another end-to-end test is running on this Docker engine and uses the same networks and ports: wait until it has ended"
+                "another end-to-end test is running on this Docker host and uses the same networks and ports: wait until it has finished"
             ),
             Err(TryLockError::Error(error)) => Err(error).with_context(cannot),
         }

@@ -55,13 +55,13 @@ After the files, diff lists why they change, for each change of the description:
     nats memory 512MiB → 1GiB (spec/minimal.rs:61); costs a new container
       hosts: 3 files on 3 hosts; local: 1 file
 
-Then the steps that each place needs:
+Then the steps that each target and host needs:
   minimal/local
      recreate  nats-1..nats-3 (mem_limit)
        reload  haproxy-1..haproxy-3 (haproxy.cfg): sh -c 'kill -USR2 1'
 
 Last, the order in which to update the hosts, with the members that are recreated:
-  minimal/hosts goes in this order, one host at a time; `cargo xtask rollout minimal` does it
+  minimal/hosts is updated in this order, one host at a time; `cargo xtask rollout minimal` does it
             1  nats: node-1 (nats-1), node-2 (nats-2), node-3 (nats-3)
 
 The exit code is 1 if something would change. With --base it is 0, unless the comparison fails.")]

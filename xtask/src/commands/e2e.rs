@@ -27,25 +27,25 @@ Examples:
   cargo xtask e2e minimal -- --recovery
 
 Real clients write to every store, send requests through the edge and read event streams while members are killed:
-leaders, followers, monitoring, and then each layer that a request passes through. Tables at the end show the cost of
-each loss and its limit. A service whose image is not available here is left out; the output names and counts it.
+leaders, followers, monitoring, and then each layer that a request passes through. Tables at the end show the downtime of
+each failure and its limit. A service whose image is not available here is left out; the output names and counts it.
 
-With --hosts, every host of the cluster has its own network, disk and Docker engine on this machine, and only its own generated
-folder. The test starts the cluster as `rollout` does, and runs the checks of the book unchanged. It then rolls out one changed
+With --hosts, every host of the cluster has its own network, disk and Docker daemon on this machine, and only its own generated
+folder. The test starts the cluster as `rollout` does, and runs the runbook's checks unchanged. It then rolls out one changed
 value of the description. Finally it cuts off and kills each host as a whole, while clients on the other
 hosts and outside keep working.
 
 With `-- --recovery`, only the stores and their backups are started. Clients write while a table is dropped, a database is
-damaged, the repository is away for two minutes, a primary is killed during its backup, and a host is lost with everything on it.
-PostgreSQL once drops a part of its log, as it does when its disk has no more room for it. The copy of a Redis Cluster is
-restored into one with more shards. Then the backups move into a bucket, and every volume is deleted. The data comes back by
-the commands of the book, and a table compares the loss and the time with the claims of the cluster.
+damaged, the backup repository is unreachable for two minutes, a primary is killed during its backup, and a host is lost with everything on it.
+PostgreSQL once drops WAL segments, as it does when its disk is full. The backup of a Redis Cluster is
+restored into one with more shards. Then the backups move into a bucket, and every volume is deleted. The data is restored with
+the runbook's commands, and a table compares the data loss and the restore time with the cluster's RPO and RTO.
 
-Images that the files have a recipe for are built from it first, so the test runs what hosts run.
+Images that have a generated Dockerfile are built first, so the test runs what hosts run.
 
 The test uses its own secrets, and a compose project and volumes of its own, lurus-e2e-<cluster>, which it deletes before
 and after the run. It needs the same ports as `cargo xtask up`, so run `cargo xtask down` first. A second run on the same
-engine is refused.")]
+Docker host is refused.")]
 pub struct Arguments {
     /// The cluster's name; without it, all clusters are tested
     pub cluster: Option<String>,
@@ -98,7 +98,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         let files = LocalProject::open(workspace, name)?.files()?;
         if !containers(&files)?.is_empty() {
             return Err(Failure::Machine(format!(
-                "{name} has containers on this engine that use the ports of the test: run `cargo xtask down {name}`, which keeps its data"
+                "{name} has containers on this machine that use the ports of the test: run `cargo xtask down {name}`, which keeps its data"
             )));
         }
         if !workspace.tools.is_empty() {

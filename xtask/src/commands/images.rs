@@ -1,6 +1,6 @@
 //! `images`: what a cluster runs, with platforms and sizes, and a folder of these images for hosts that reach no registry.
 //!
-//! In: the plans of a cluster, and the engine of this machine. Out: a table, or a file for each image, whose name says which one it has.
+//! In: the plans of a cluster, and Docker on this machine. Out: a table, or a file for each image, whose name says which one it has.
 //! `rollout --images` reads such a folder.
 
 use std::collections::BTreeMap;
@@ -19,15 +19,15 @@ use crate::remote::each;
 use crate::terminal::{ERROR, GOOD, HEADING, WARNING, count, eprint, print};
 use crate::workspace::Workspace;
 
-/// List the images of a cluster with their platforms and sizes, or keep them for hosts that reach no registry
+/// List the images of a cluster with their platforms and sizes, or save them for hosts that cannot reach a registry
 #[derive(Args)]
 #[command(after_help = "\
 Examples:
-  cargo xtask images minimal                 every image, also those that are built from a recipe
-  cargo xtask images minimal --save images   keep them in the folder `images`
+  cargo xtask images minimal                 every image, including those built from a Dockerfile
+  cargo xtask images minimal --save images   save them in the folder `images`
   cargo xtask rollout minimal --images images
 
-Sizes are those on this machine. Of an image that is not here, it is the size of the download.")]
+Sizes are as on this machine; for an image that is not here, the download size is shown.")]
 pub(crate) struct Arguments {
     /// The cluster's name
     cluster: String,
@@ -72,7 +72,9 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
 fn platform(text: &str) -> Result<String, String> {
     match (1..=2).contains(&text.matches('/').count()) {
         true => Ok(text.to_owned()),
-        false => Err("write a system and a processor, such as linux/arm64".to_owned()),
+        false => {
+            Err("write an operating system and an architecture, such as linux/arm64".to_owned())
+        }
     }
 }
 
@@ -224,7 +226,7 @@ fn save(
         .collect();
     if !pinned.is_empty() {
         return Err(Failure::Machine(format!(
-            "an image that is pinned by its digest cannot be kept in a file, because engines forget the digest: remove `@sha256:…` from {} in spec/images.toml, or copy the images to a registry that the hosts reach",
+            "an image that is pinned by its digest cannot be saved to a file, because `docker load` drops the digest: remove `@sha256:…` from {} in spec/images.toml, or copy the images to a registry that the hosts reach",
             pinned.join(", ")
         )));
     }
@@ -261,7 +263,7 @@ fn save(
     for image in images.keys() {
         let Some(found) = here(image, platform) else {
             return Err(Failure::Machine(format!(
-                "the engine does not show {image} for {platform}: if it also has the image for this machine, run `docker image rm {image}` and repeat the command, or update to Docker 28.1"
+                "Docker does not show {image} for {platform}: if it also has the image for this machine, run `docker image rm {image}` and repeat the command, or update to Docker 28.1"
             )));
         };
         let file = folder.join(file_name(image, short(&found.id), architecture));
@@ -293,11 +295,11 @@ fn save(
     let folder = workspace.shown(folder);
     if is_mixed {
         eprint(&format!(
-            "{WARNING}warning:{WARNING:#} {folder} also has images for another processor than {architecture}, so `rollout` cannot compare it with the hosts: use one folder for each platform\n"
+            "{WARNING}warning:{WARNING:#} {folder} also has images for an architecture other than {architecture}, so `rollout` cannot compare it with the hosts: use one folder for each platform\n"
         ));
     }
     print(&format!(
-        "{GOOD}saved:{GOOD:#} {} in {folder}; `cargo xtask rollout {cluster} --images {folder}` brings them to the hosts\n",
+        "{GOOD}saved:{GOOD:#} {} in {folder}; `cargo xtask rollout {cluster} --images {folder}` copies them to the hosts\n",
         count(images.len(), "image")
     ))?;
     Ok(Verdict::Fine)

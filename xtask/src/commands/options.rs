@@ -17,7 +17,7 @@ use crate::workspace::Workspace;
 Examples:
   cargo xtask options                                 list the components
   cargo xtask options redis-cluster                   show the options of one component
-  cargo xtask options cluster                         show what can be said of the cluster itself
+  cargo xtask options cluster                         show the options of the cluster itself
   cargo xtask options --format markdown > OPTIONS.md  write all options to a document")]
 pub(crate) struct Arguments {
     /// The kind of component, or `cluster`
@@ -38,7 +38,7 @@ enum Format {
 /// The word for the cluster itself, in place of a component.
 const CLUSTER: &str = "cluster";
 /// What the word shows.
-const OF_CLUSTER: &str = "The cluster itself, the losses that it has to survive, and what comes back after data was lost.";
+const OF_CLUSTER: &str = "The cluster itself, the failures that it has to survive, and its recovery objectives (RPO and RTO).";
 const VALUES_OF_CLUSTER: [&ValueDoc; 3] = [&Cluster::MANUAL, &Loss::MANUAL, &Recovery::MANUAL];
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
@@ -259,7 +259,7 @@ pub(crate) fn cost(cost: OptionCost) -> &'static str {
         OptionCost::Reload => "a reload",
         OptionCost::Restart => "a restart, in a new container",
         OptionCost::Recreate => "a new container",
-        OptionCost::Procedure => "steps over the whole cluster, in an order",
+        OptionCost::Procedure => "a procedure across the cluster",
         OptionCost::DataDanger => "danger to data",
     }
 }

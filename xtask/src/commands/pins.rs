@@ -12,23 +12,23 @@ use crate::outcome::{Failure, Verdict};
 use crate::terminal::{ERROR, GOOD, HEADING, WARNING, WIDTH, count, print, wrap};
 use crate::workspace::Workspace;
 
-/// Show the known faults of each image's release, the first releases that fix them, and the end of support
+/// Show the known bugs of each image's release, the first releases that fix them, and the end of support
 #[derive(Args)]
 #[command(after_help = "\
 Examples:
-  cargo xtask pins                  all images of spec/images.toml, today
-  cargo xtask pins --on 2027-06-30  the state on that day, to plan an upgrade
+  cargo xtask pins                    all images of spec/images.toml, today
+  cargo xtask pins --date 2027-06-30  the state on that day, to plan an upgrade
 
-The exit code is 1 if a release has a fault that the compiler warns about, or gets no more fixes.
+The exit code is 1 if a release has a bug that the compiler warns about, or gets no more fixes.
 The data is part of Lurus: a newer release of Lurus knows more.")]
 pub(crate) struct Arguments {
     /// Check the support on this day instead of today
-    #[arg(long, value_name = "YYYY-MM-DD", value_parser = day)]
-    on: Option<String>,
+    #[arg(long, alias = "on", value_name = "YYYY-MM-DD", value_parser = day)]
+    date: Option<String>,
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
-    let day = match &arguments.on {
+    let day = match &arguments.date {
         Some(day) => day.clone(),
         None => today()?,
     };
@@ -72,7 +72,7 @@ impl Known {
         };
         let mut known = plain("");
         if program.doubts(&version) {
-            let doubt = "newer than any release that this Lurus knows: a typing error?";
+            let doubt = "newer than any release that this Lurus knows: a typo?";
             known.text = format!("    {ERROR}{doubt}{ERROR:#}\n");
             known.to_do = true;
         }

@@ -1,4 +1,4 @@
-//! `rollout`: brings the hosts of a cluster from whatever they run to the committed files.
+//! `rollout`: deploys the committed files to the hosts of a cluster, whatever they run now.
 //!
 //! [`there`] asks the hosts, [`problems`] says why nothing may begin, `diff` finds the order of the change, [`steps`] makes steps of
 //! it, and [`carry_out`] does them. What the hosts run with is read from them and not from the last commit: they may be behind it, and
@@ -53,13 +53,13 @@ use crate::target::On;
 use crate::terminal::{GOOD, HEADING, WARNING, count, is_agreed, print};
 use crate::workspace::Workspace;
 
-/// Bring running or fresh hosts to the committed files, while clients keep working
+/// Deploy the committed files to running or fresh hosts, while clients keep working
 #[derive(Args, Clone)]
 #[command(after_help = "\
 Examples:
   cargo xtask rollout minimal                      show the steps, ask, and carry them out
   cargo xtask rollout minimal --plan rollout.sh    write the steps as a script, and change nothing
-  cargo xtask rollout minimal --images images      bring the images too, from `cargo xtask images`
+  cargo xtask rollout minimal --images images      copy the images too, from `cargo xtask images`
   cargo xtask rollout minimal --without node-2     node-2 is down: change the others
   cargo xtask rollout minimal --on k3s             install K3S on the hosts, and apply the manifests
   cargo xtask rollout minimal --on local           the same as `cargo xtask up minimal`
@@ -75,16 +75,16 @@ At the first failure it stops and says where. The same command resumes from ther
 pub(crate) struct Arguments {
     /// The cluster's name
     cluster: String,
-    /// Where it runs
+    /// The target
     #[arg(long, value_name = "TARGET", value_enum, default_value_t = On::Hosts)]
     on: On,
     /// Write the steps as a shell script into this file, and do nothing
     #[arg(long, value_name = "FILE")]
     plan: Option<Utf8PathBuf>,
-    /// Bring the images from this folder, which `cargo xtask images CLUSTER --save FOLDER` has filled, to hosts that reach no registry
+    /// Copy the images in this folder, saved by `cargo xtask images CLUSTER --save FOLDER`, to hosts that cannot reach a registry
     #[arg(long, value_name = "FOLDER")]
     images: Option<Utf8PathBuf>,
-    /// Do not ask before it begins
+    /// Do not ask for confirmation
     #[arg(long)]
     yes: bool,
     /// Leave out a host that is down; the next rollout catches it up. May be repeated
@@ -93,11 +93,11 @@ pub(crate) struct Arguments {
     /// How long an instance of a service may take to pass its readiness check [default: 180]
     #[arg(long, value_name = "SECONDS")]
     patience: Option<u64>,
-    /// Begin although members do not work, manual steps are left, ports of other programs would be closed, a store would restart
+    /// Proceed even if members are unhealthy, manual steps are left, ports of other programs would be closed, a store would restart
     /// while a host is down, or `generated/` is not committed
     #[arg(long)]
     anyway: bool,
-    /// Remove the lock that an interrupted rollout of somebody else has left behind
+    /// Remove the lock left by somebody else's interrupted rollout
     #[arg(long)]
     unlock: bool,
 }
@@ -142,10 +142,11 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
                 "{cluster} is not described for {target}; `--on local` starts it on this machine"
             )));
         };
+        arguments.on.announce(cluster);
         let begun = secrets::unfinished(workspace, compiled)?;
         if let Some((name, command)) = begun.into_iter().next() {
             return Err(Failure::Machine(format!(
-                "{name} is between two values: first run `{command}`, which goes on with its change"
+                "the rotation of {name} is unfinished: first resume it with `{command}`"
             )));
         }
         let images = arguments.images.as_deref();
@@ -581,7 +582,7 @@ fn text(cluster: &str, stages: &[Stage]) -> String {
         if let Some(watch) = stage.watch.as_ref().filter(|watch| watch.is_leader) {
             let component = &watch.component;
             out += &format!(
-                "{:>9}another member takes the lead: writes to {component} wait a few seconds\n",
+                "{:>9}switchover to another member: writes to {component} wait a few seconds\n",
                 ""
             );
         }

@@ -1,6 +1,6 @@
-//! `status`: names what differs between the committed files and a running cluster, and what to type to end it.
+//! `status`: reports drift between the committed files and a running cluster, and what to type to fix it.
 //!
-//! Each engine is asked once, with one line of its target, and many engines at the same time. [`place`] reads the answer.
+//! Each Docker host is asked once, with one line of its target, and many of them at the same time. [`place`] reads the answer.
 //! [`kubernetes`] asks through `kubectl` instead. Then the products that run are asked what they know of their description.
 
 mod ask;
@@ -40,15 +40,15 @@ pub(super) use self::ask::ask;
 pub(super) use self::folder::{line_digests, sums};
 pub(super) use self::kubernetes::survey::{Survey, survey};
 
-/// Compare a running cluster with its committed files
+/// Report drift and unhealthy members: compare a running cluster with its committed files
 #[derive(Args)]
 #[command(after_help = "\
 Examples:
-  cargo xtask status minimal               on the local Docker engine
+  cargo xtask status minimal               on the local Docker host
   cargo xtask status minimal --on hosts    on its hosts, by ssh
   cargo xtask status minimal --on k3s      on Kubernetes, by kubectl
 
-First comes a rollout or a change of secrets that is unfinished, then members that do not run or
+First comes an unfinished rollout or secret rotation, then members that do not run or
 are not healthy, then drift: containers, images, files, secrets, firewall rules, Kubernetes
 objects, and what products report themselves, such as a missing role. Below each is the command
 that fixes it, if there is one. Nothing is changed.
@@ -58,7 +58,7 @@ differ, but not everything could be compared.")]
 pub(crate) struct Arguments {
     /// The cluster's name [default: every cluster]
     cluster: Option<String>,
-    /// Where it runs
+    /// The target
     #[arg(long, value_name = "TARGET", value_enum, default_value_t = On::Local)]
     on: On,
     /// The format of the differences
@@ -150,6 +150,7 @@ fn compared(
         let Some(plan) = compiled.plans.get(arguments.on.name()) else {
             continue;
         };
+        arguments.on.announce(compiled.name.as_str());
         // Compose reads the secrets from the `.env` next to its files. Variables of the shell would override them.
         let secrets = plan.workloads.iter().flat_map(|group| group.secrets());
         let secrets = secrets.map(|(name, spelling)| spelling.variable(name).to_string());
@@ -195,7 +196,7 @@ fn unfinished(workspace: &Workspace, compiled: &Compiled) -> Result<Vec<Finding>
     let begun = secrets::unfinished(workspace, compiled)?.into_iter();
     let findings = begun.map(|(name, command)| Finding {
         kind: Kind::Unfinished,
-        says: format!("{name} is between two values; before anything else, go on with its change"),
+        says: format!("the rotation of {name} is unfinished; resume it before anything else"),
         types: vec![command],
     });
     Ok(findings.collect())

@@ -1,4 +1,4 @@
-//! Asks an engine what runs of a cluster, all at once, because each connection to a host takes time.
+//! Asks a Docker host what runs of a cluster, all at once, because each connection to a host takes time.
 //!
 //! In: commands with names. Out: one line for a shell, and its output taken apart again.
 

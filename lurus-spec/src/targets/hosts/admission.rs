@@ -1,4 +1,4 @@
-//! How the packet filter of a running host changes while clients stay connected.
+//! How the firewall of a running host changes while clients stay connected.
 //!
 //! In: a plan. Out: the command that lets in what is new beside what is old, and the one that shuts out what is old.
 

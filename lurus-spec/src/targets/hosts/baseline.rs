@@ -1,4 +1,4 @@
-//! The system settings that every host gets: engine, time, host names and kernel.
+//! The system settings that every host gets: Docker, time, host names and kernel.
 //!
 //! In: a plan and one of its hosts. Out: files for that host, and the settings that its kernel needs.
 
@@ -40,22 +40,22 @@ pub(super) fn kernel() -> [KernelSetting; 4] {
         (
             "net.core.somaxconn",
             "4096",
-            "Connections that wait to be accepted, when many clients come back at once.",
+            "The listen backlog, for when many clients reconnect at once.",
         ),
         (
             "net.ipv4.tcp_keepalive_time",
             "300",
-            "A peer that vanished without a word is noticed after minutes and not after two hours.",
+            "TCP keepalive detects a dead peer within minutes instead of two hours.",
         ),
         (
             "vm.overcommit_memory",
             "1",
-            "A store that forks to write its memory down needs no second time that memory.",
+            "A store that forks to write a snapshot does not need twice its memory.",
         ),
         (
             "vm.swappiness",
             "1",
-            "Whoever answers in milliseconds has its memory in memory.",
+            "Keeps latency-sensitive processes out of swap.",
         ),
     ]
     .map(|(key, value, why)| KernelSetting {
@@ -96,7 +96,7 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 3] {
     [
         file(
             DOCKER_SETTINGS.to_owned(),
-            "the host's engine",
+            "the host's Docker daemon",
             engine(plan),
             Cost::Procedure(Words::new(
                 "copy it to the host, run `systemctl reload docker`, then `systemctl restart docker`; containers keep running, and new log limits apply only to new containers",
@@ -105,7 +105,7 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 3] {
         ),
         file(
             format!("etc/systemd/system/docker.service.d/60-{project}.conf"),
-            "the host's engine",
+            "the host's Docker daemon",
             unit(plan),
             Cost::Procedure(Words::new(
                 "copy it to the host and run `systemctl daemon-reload`; it applies from the next start of Docker on",
@@ -114,7 +114,7 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 3] {
         ),
         file(
             packet_filter::unit_path(plan.identity()),
-            "the host's packet filter",
+            "the host's firewall",
             packet_filter::unit(plan.identity()),
             copied("systemctl daemon-reload"),
         ),
@@ -140,11 +140,11 @@ fn unit(plan: &Plan) -> String {
     format!(
         "# {}\n\
          [Unit]\n\
-         # Nobody listens before the firewall is loaded.\n\
+         # No container listens before the firewall is loaded.\n\
          After=nftables.service systemd-sysctl.service chrony.service\n\
          \n\
          [Service]\n\
-         # Leases and certificates need the right time, but a host without a time server has to come back too.\n\
+         # Leases and certificates need the right time, but a host without a time server still has to boot.\n\
          ExecStartPre=-/bin/sh -c \"chronyc waitsync {CLOCK_WAIT} 0.1 0 1 > /dev/null || echo No time server answered within {CLOCK_WAIT} s: Docker starts with the clock as it is.\"\n\
          LimitNOFILE={MOST_OPEN_FILES}\n",
         header(&plan.cluster)

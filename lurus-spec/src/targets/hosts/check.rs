@@ -1,4 +1,4 @@
-//! Checks that a network is free for the container engines of the hosts.
+//! Checks that a network is free for the Docker daemons of the hosts.
 
 use crate::component::{Check, Rule};
 use crate::plan::Plan;
@@ -9,10 +9,10 @@ pub(super) const RULES: &[Rule] = &[NO_POOL];
 
 const NO_POOL: Rule = Rule {
     code: "L0910",
-    ensures: "Ensure the container engines have a network of their own that overlaps no other network.",
-    explain: r"An engine always has a bridge with its own addresses, even if every member uses its host's network. A host sends packets for
+    ensures: "Ensure Docker has an address pool that overlaps no other network.",
+    explain: r"Docker always has a bridge with its own addresses, even if every member uses its host's network. A host sends packets for
 these addresses into the bridge. If an operator, or anyone else, has one of these addresses elsewhere, they get no answer and
-are locked out, also of SSH. So the engines get a network that overlaps neither the networks of the site nor those of operators
+are locked out, even of SSH. So Docker gets an address pool that overlaps neither the networks of the site nor those of operators
 and other callers. It is the first free one of 172.17.0.0/16, 172.28.0.0/14, 192.168.0.0/16 and 10.255.0.0/16.
 
 Write smaller networks: those that operators really have, instead of all private addresses.",
@@ -26,7 +26,7 @@ fn no_pool(plan: &Plan, report: &mut Report) {
     }
     let note = "172.17.0.0/16, 172.28.0.0/14, 192.168.0.0/16 and 10.255.0.0/16 are all in use, in whole or in part";
     let mut finding = NO_POOL
-        .error("no network is free for the container engines")
+        .error("no network is free for Docker's address pool")
         .note(note)
         .help("write smaller networks for operators, such as `.operators(cidr!(\"10.9.0.0/24\"))`");
     for (index, network) in plan.inventory.networks().iter().enumerate() {

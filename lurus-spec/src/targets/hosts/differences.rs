@@ -1,4 +1,4 @@
-//! How a host tells what somebody changed on it by hand, and when its certificates expire.
+//! How a host reports its drift, and when its certificates expire.
 //!
 //! In: a plan. Out: for each host, a script beside its files that names every difference from them, and a systemd timer that
 //! writes both down for the metrics of the host. A host whose metrics nobody collects gets neither.
@@ -155,7 +155,7 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 4] {
             format!("{path}.service"),
             format!(
                 "[Unit]\n\
-                 Description=What somebody changed by hand on this host of {project}\n\
+                 Description=Drift check of {project}\n\
                  After=docker.service\n\
                  \n\
                  [Service]\n\
@@ -169,7 +169,7 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 4] {
             format!("{path}.timer"),
             format!(
                 "[Unit]\n\
-                 Description=What somebody changed by hand on this host of {project}: every ten minutes\n\
+                 Description=Drift check of {project}: every ten minutes\n\
                  \n\
                  [Timer]\n\
                  OnBootSec=5min\n\
@@ -202,7 +202,7 @@ fn tell(plan: &Plan) -> String {
     let (find, series) = (task::find_files(plan), Comparison::SERIES);
     let (chain, expiry) = (Content::CHAIN, Content::EXPIRY);
     format!(
-        r#"# Writes down for the metrics of this host what somebody changed on it by hand. Its unit calls this: `systemctl start {unit}`.
+        r#"# Records this host's drift and certificate expiry dates as metrics. Its unit calls this: `systemctl start {unit}`.
 export LC_ALL=C
 told={told}
 mkdir -p {folder}
@@ -214,7 +214,7 @@ if [ ! -f "$script" ]; then
 fi
 differences=$(sh "$script") || exit
 printf '%s\n' "$differences"
-# Two equal lines, or bytes that are not UTF-8, would spoil all metrics of the folder.
+# Two equal lines, or bytes that are not UTF-8, would invalidate all metrics in the folder.
 {{
     echo '# TYPE {series} gauge'
     printf '%s\n' "$differences" | cut -f 1 | tr -d '\000-\011\013-\037\177' | iconv -c -f UTF-8 -t UTF-8 | sort -u |

@@ -1,7 +1,7 @@
-//! The packet filter of a host in a cluster.
+//! The firewall of a host in a cluster.
 //!
 //! In: a plan. Out: `nftables.conf` of one host. It lets in the connections of flows, from the addresses of their hosts, and
-//! those that the plan allows for operators and from outside. It drops everything else. The engine's own tables are left alone.
+//! those that the plan allows for operators and from outside. It drops everything else. Docker's own tables are left alone.
 //! Most members use the host's network. Traffic for members with a network of their own is filtered before it is forwarded.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -165,7 +165,7 @@ impl<'a> Firewall<'a> {
             identity: self.plan.identity(),
             host,
             operators: &self.plan.operators,
-            others: "the container engine",
+            others: "Docker",
             sections,
             inside,
         }

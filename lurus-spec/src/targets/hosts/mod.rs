@@ -108,12 +108,12 @@ impl Target for Hosts {
             ),
             BookStep::rollout(plan, ""),
             BookStep::new(
-                "The same command brings back a host that was replaced by an empty machine with the same name and addresses. While a host is down, this changes the others:",
+                "The same command restores a host that was replaced by an empty machine with the same name and addresses. While a host is down, this changes the others:",
                 "主机被名称和地址相同的空白机器替换后，同一命令会让它重新加入。某台主机宕机期间，用以下命令变更其余主机：",
                 format!("cargo xtask rollout {} --without HOST", plan.folder),
             ),
             BookStep::new(
-                "The rest of this chapter is for a change that the command refuses, and for hosts on which nothing may start yet, as when a lost site comes back. Copy each host's folder to that host:",
+                "The rest of this chapter is for a change that the command refuses, and for hosts on which nothing may start yet, as when you restore a lost site. Copy each host's folder to that host:",
                 "本章其余内容用于该命令拒绝的变更，以及暂时不能启动任何成员的主机（例如恢复丢失的站点时）。把各主机的目录分发过去：",
                 format!(
                     "for host in {}; do {}; done",
@@ -307,7 +307,7 @@ fn compose(plan: &Plan) -> String {
 /// How to start or change members without a rollout.
 fn by_hand(plan: &Plan) -> BookStep {
     BookStep::new(
-        "The usual commands start `MEMBERS` on `HOST`, and wait until they are ready. `cargo xtask diff` lists them in their [order](#order), and prints what differs from these lines. Take one host at a time, leaders last, and complete the [check](#check) in between. The last line is for each host at the very end: it removes what is no longer described:",
+        "The usual commands start `MEMBERS` on `HOST`, and wait until they are ready. `cargo xtask diff` lists them in their [order](#order), and prints what differs from these lines. This is a rolling restart: take one host at a time, primaries last, and complete the [check](#check) in between. The last line is for each host at the very end: it removes what is no longer described:",
         "以下通常的命令在 `HOST` 上启动 `MEMBERS`，并等待其就绪。`cargo xtask diff` 会按[顺序](#order)列出成员，以及与这些命令不同之处。每次一台主机，主节点最后，其间完成[检查](#check)。最后一行在全部结束时对每台主机执行：它会移除不再描述的内容：",
         [
             Hosts::up(plan, "HOST", "MEMBERS"),

@@ -35,7 +35,7 @@ pub(super) fn render(plan: &Plan) -> FileTree {
             let machine = plan.inventory.host_named(host);
             let machine = machine.expect("a checked member is on a host of the inventory");
             let rules = File::text(firewall.render(machine, members));
-            let rules = rules.read_by("the host's packet filter", reload);
+            let rules = rules.read_by("the host's firewall", reload);
             system.put("etc/nftables.conf", rules);
         }
         if let Some(script) = scripts.remove(host) {

@@ -186,7 +186,7 @@ fn low_port(workload: &Workload, member: &Member) -> Option<KernelSetting> {
     (!has_own && !inside::is_inside(workload)).then(|| KernelSetting {
         key: LOW_PORTS,
         value: lowest.to_string(),
-        why: "Members listen on ports from this one on, without root and without a capability.",
+        why: "Lets members listen on this port and above without root or a capability.",
     })
 }
 

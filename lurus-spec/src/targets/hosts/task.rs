@@ -115,14 +115,14 @@ fn run(plan: &Plan) -> String {
     let folder = told_by_tasks(plan.identity());
     let find = find_files(plan);
     format!(
-        r#"# Runs a task of the cluster once, and writes down how that ended. Its unit calls this: `systemctl start {project}-TASK`.
+        r#"# Runs a task of the cluster once, and records its exit status. Its unit calls this: `systemctl start {project}-TASK`.
 task=$1
 told={folder}/$task.prom
 
-# A run that takes too long is told to end, and this writes that down too.
+# A run that times out gets SIGTERM, and that result is recorded too.
 trap : TERM
 {find}if [ ! -f "$file" ]; then
-    echo "the files of {project} are not on this host: bring them first" >&2
+    echo "the files of {project} are not on this host: deploy them first" >&2
     status=1
 elif ! services=$(docker compose --file "$file" config --services); then
     status=1
@@ -130,17 +130,17 @@ elif echo "$services" | grep -qxF "$task"; then
     docker compose --file "$file" run --rm --no-deps -T --name "{project}-$task" "$task"
     status=$?
 else
-    echo "$task is not described here any more, so that it does not run again"
+    echo "$task is no longer described on this host: disabling its timer"
     rm -f "$told"
     # Else each boot would create the file again, and an alert would wait for a run.
     sed -i "\|^f {folder}/$task[.]prom |d" /etc/tmpfiles.d/{project}.conf
     systemctl disable --now "{project}-$task.timer"
-    # If the task comes back to this host, its timer is a new one.
+    # If the task returns to this host, its timer starts afresh.
     systemctl clean --what=state "{project}-$task.timer"
     exit
 fi
 printf '{EXIT_STATUS}{{task="%s"}} %s\n' "$task" "$status" > "$told.new"
-# The time of this file is that of the last success.
+# The file's modification time is that of the last successful run.
 [ "$status" -eq 0 ] || touch -r "$told" "$told.new"
 mv "$told.new" "$told"
 exit "$status"
@@ -155,15 +155,15 @@ pub(super) const START: &str = "start-timers";
 fn start(plan: &Plan) -> String {
     let project = plan.identity().project();
     format!(
-        r#"# Starts timers of the cluster with the times that their files have now: `sh /etc/{project}/{START} {project}-TASK.timer`.
+        r#"# Starts timers of the cluster with their current schedules: `sh /etc/{project}/{START} {project}-TASK.timer`.
 for timer; do
-    # One that has run, and is not enabled any more, was paused by somebody.
+    # A timer that has run and is no longer enabled was paused by an operator.
     if [ -e "/var/lib/systemd/timers/stamp-$timer" ] && ! systemctl --quiet is-enabled "$timer"; then
         echo "$timer stays paused"
         continue
     fi
     systemctl stop "$timer"
-    # systemd takes a new time that is past already for a missed one, and would start a run at once.
+    # systemd would treat a new time that has already passed as a missed run, and start it at once.
     systemctl clean --what=state "$timer" && systemctl enable --now "$timer" || exit
 done
 "#
@@ -201,7 +201,7 @@ impl Task<'_> {
              [Service]\n\
              Type=oneshot\n\
              ExecStart=/bin/sh /etc/{project}/run-task {}\n\
-             # What did not end when it was told to.\n\
+             # Removes a container that ignored SIGTERM.\n\
              ExecStopPost=-/bin/sh -c \"exec > /dev/null 2>&1; docker stop {unit}; docker rm --force {unit}\"\n\
              TimeoutStartSec={}\n\
              TimeoutStopSec={stop}\n",
@@ -219,7 +219,7 @@ impl Task<'_> {
              [Timer]\n\
              OnCalendar={}\n\
              AccuracySec=1s\n\
-             # A time at which the host was off is made up for.\n\
+             # Catches up on a run that was missed while the host was off.\n\
              Persistent=true\n\
              \n\
              [Install]\n\

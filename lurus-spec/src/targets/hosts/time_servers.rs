@@ -62,14 +62,14 @@ impl<'a> TimeServers<'a> {
     pub(super) fn settings(&self, host: &HostName) -> String {
         let mut out = format!(
             "# {}\n\
-             # A clock that is wrong at boot is set once; later it is only made slower or faster.\n\
+             # Steps a wrong clock at boot; afterwards it is only slewed.\n\
              makestep 1.0 3\n\
              rtcsync\n",
             header(&self.plan.cluster)
         );
         let servers = self.reached(&self.servers, host);
         if !self.servers.contains(host) {
-            out += "# When no server outside is reached, these agree among themselves, and this host goes by them.\n";
+            out += "# If no outside server is reachable, these hosts agree on a time, and this host follows them.\n";
             for server in servers {
                 let _ = writeln!(out, "server {server} iburst");
             }
@@ -77,7 +77,7 @@ impl<'a> TimeServers<'a> {
         }
         let callers = self.callers(host);
         if !callers.is_empty() {
-            out += "# When no server outside is reached, the hosts agree among themselves.\nlocal stratum 10 orphan\n";
+            out += "# If no outside server is reachable, the hosts agree on a time among themselves.\nlocal stratum 10 orphan\n";
         }
         for caller in callers {
             if servers.contains(&caller) {

@@ -1,6 +1,6 @@
 //! The files that each host of a K3S cluster needs before it starts.
 //!
-//! In: a plan. Out: the configuration of K3S for each host, its packet filter, and for servers the manifests that K3S applies
+//! In: a plan. Out: the configuration of K3S for each host, its firewall, and for servers the manifests that K3S applies
 //! automatically. K3S stores the state of Kubernetes on its servers: three servers if the cluster has at least three hosts,
 //! each in another zone if there are zones.
 

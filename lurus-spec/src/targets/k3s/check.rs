@@ -29,7 +29,7 @@ pub(super) const RULES: &[Rule] = &[
 
 const CANNOT_GIVE: Rule = Rule {
     code: "L0903",
-    ensures: "Ensure a pod of K3S can be given what its member needs.",
+    ensures: "Ensure a K3S pod can have what its member needs.",
     explain: "\
 On `k3s`, all pods of a group have one template. They run as a user that is not root, and cannot see their host. So they cannot
 have files of one host, or kernel settings that reach beyond the pod. Variables may differ between members only by values that
@@ -57,10 +57,10 @@ Write `k3s = \"rancher/k3s:v1.35.5-k3s1\"` into `[images]`, and put all hosts on
 
 pub(super) const ONCE: Rule = Rule {
     code: "L0930",
-    ensures: "Ensure the one edge that K3S has can serve the names of every component whose place it takes.",
+    ensures: "Ensure the K3S ingress controller can serve the names of every edge that it replaces.",
     explain: "\
 On `hosts` and `local`, every edge of a description has its own servers, so two edges may serve the same name, or listen on
-different ports. On `k3s`, the edge of K3S replaces all of them. A name can be described only once there. Plain HTTP and HTTPS
+different ports. On `k3s`, the K3S ingress controller replaces all of them. A name can be described only once there. Plain HTTP and HTTPS
 have one port each, and no other component may be reached from outside at these ports.
 
 Describe the name once, give all edges the same ports, or keep one of them there as a component:
@@ -72,9 +72,9 @@ Describe the name once, give all edges the same ports, or keep one of them there
 
 pub(super) const ENDS: Rule = Rule {
     code: "L0931",
-    ensures: "Ensure every request that the edge of K3S takes is led to a group of the cluster.",
+    ensures: "Ensure the K3S ingress controller can route every request to a group of the cluster.",
     explain: "\
-An Ingress can name only Services of its own namespace. So a route has no destination if it leads out of the cluster, to a
+An Ingress can name only Services of its own namespace. So a route has no destination if it points outside the cluster, to a
 component that is left out on `k3s`, or to a component that would not forward requests with such a path. Without its own route,
 such a request would be answered by the component with a shorter matching path.
 

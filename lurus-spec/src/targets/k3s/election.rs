@@ -1,8 +1,8 @@
-//! Members that elect a leader with Kubernetes objects, and Services that lead to the member with a role.
+//! Members that elect a leader with Kubernetes objects, and Services that route to the member with a role.
 //!
 //! In: the roles and the election of a workload. Out: the election settings of such members, their Services, and exactly the
 //! rights that an election needs. The lock is an object of kind Endpoints. The member that holds it writes its own address into
-//! it, so clients are led away from a lost member in the same step in which another takes its place. Such an object exists only
+//! it, so clients are routed away from a lost member in the same step in which another takes its place. Such an object exists only
 //! as long as a Service has the same name.
 
 use crate::literal::Name;

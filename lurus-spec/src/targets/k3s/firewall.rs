@@ -1,4 +1,4 @@
-//! The packet filter of a host that runs K3S.
+//! The firewall of a host that runs K3S.
 //!
 //! In: a plan, and the role of each host in K3S. Out: `nftables.conf` of one host. Traffic for pods, Services included, is
 //! forwarded and not filtered here: network policies decide about it. Traffic for the host itself is let in if K3S, per-host
@@ -99,16 +99,16 @@ pub(super) fn render(plan: &Plan, nodes: &Nodes<'_>, host: &Host) -> String {
             vec![accept(&from, tcp(&[API_PORT])), from_pods(None, API_PORT)],
         );
         section(
-            "what the servers keep together",
+            "the datastore of the K3S servers",
             vec![accept(&Callers::hosts(servers), tcp(&STORE))],
         );
     }
     section(
-        "the agent of Kubernetes",
+        "the kubelet",
         vec![accept(&hosts, tcp(&[KUBELET])), from_pods(None, KUBELET)],
     );
     section(
-        "the network of the pods",
+        "the pod network",
         vec![accept(&hosts, Packets::Udp(BTreeSet::from([TUNNEL])))],
     );
     for (workload, member) in of_host(plan, host) {
@@ -142,7 +142,7 @@ pub(super) fn render(plan: &Plan, nodes: &Nodes<'_>, host: &Host) -> String {
         identity: plan.identity(),
         host,
         operators: &plan.operators,
-        others: "K3S and its network of pods",
+        others: "K3S and its pod network",
         sections,
         inside: None,
     }

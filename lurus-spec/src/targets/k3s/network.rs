@@ -1,7 +1,7 @@
 //! Network policies: the connections that are allowed between groups.
 //!
 //! In: the flows, ingress and egress of a plan. Out: one policy that allows nothing, and one for each group that allows the
-//! connections of the plan, as a host's packet filter does. Probes come from the host of a pod, and the network of K3S always
+//! connections of the plan, as a host's firewall does. Probes come from the host of a pod, and the network of K3S always
 //! lets them in.
 
 use std::collections::{BTreeMap, BTreeSet};

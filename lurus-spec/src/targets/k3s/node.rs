@@ -1,4 +1,4 @@
-//! The commands that make a host a node of K3S. The book has them in loops, and `cargo xtask rollout` runs them where they are needed.
+//! The commands that make a host a node of K3S. The runbook has them in loops, and `cargo xtask rollout` runs them where they are needed.
 //!
 //! In: a plan, and a host by its name or as a variable of the shell. Out: lines for a shell in the root of the repository, each of which
 //! may be repeated.

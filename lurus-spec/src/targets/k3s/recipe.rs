@@ -1,6 +1,6 @@
 //! The images that are in no registry.
 //!
-//! In: a plan. Out: the recipe of each such image, once for all workloads that run it.
+//! In: a plan. Out: the Dockerfile of each such image, once for all workloads that run it.
 
 use crate::literal::Image;
 use crate::plan::{Plan, Workload};

@@ -1,6 +1,6 @@
 //! How an operator starts a K3S cluster: from empty hosts to a running system.
 //!
-//! In: a plan, and the files of the bootstrap by their paths. Out: steps for the book, in order, each with a text and a
+//! In: a plan, and the files of the bootstrap by their paths. Out: steps for the runbook, in order, each with a text and a
 //! command.
 
 use std::collections::BTreeSet;
@@ -36,10 +36,10 @@ pub(super) fn start(plan: &Plan) -> Vec<BookStep> {
         ),
         BookStep::rollout(plan, " --on k3s"),
         BookStep::new(
-            "The rest of this chapter is for hosts on which nothing may start yet, as when a lost site comes back. Copy the packet \
-             filter to each host. It keeps SSH open; to be sure of that, it takes itself back after a minute \
-             unless the last line confirms it. Between hosts it lets in only the ports that K3S needs; traffic for pods does \
-             not pass through it. Disable `ufw` and `firewalld`, because they drop traffic that this filter lets in:",
+            "The rest of this chapter is for hosts on which nothing may start yet, as when you restore a lost site. Copy the firewall \
+             rules to each host. They keep SSH open; to be safe, they are rolled back after a minute \
+             unless the last line confirms them. Between hosts they admit only the ports that K3S needs; pod traffic does \
+             not pass through them. Disable `ufw` and `firewalld`, which would drop traffic that these rules admit:",
             "本章其余内容用于暂时不能启动任何成员的主机（例如恢复丢失的站点时）。把数据包过滤规则分发到各主机，SSH 会保持开放；为保险起见，若一分钟内没有最后一行命令的确认，规则会自动撤回。主机之间只放行 K3S \
              所需的端口；发往 Pod 的流量不经过它。`ufw` 和 `firewalld` 会丢弃此处放行的流量，请停用它们：",
             each(&all, |node| K3s::filter(plan, node)),
@@ -135,7 +135,7 @@ fn whole(nodes: &Nodes<'_>) -> BookStep {
     let (english, chinese) = if nodes.servers.len() < 3 {
         (
             "Check that every host is `Ready`. Only one server stores the state of Kubernetes. While it is lost, pods keep \
-             running, but a pod that ends is not replaced. Snapshots of the state are in \
+             running, but a failed pod is not replaced. Snapshots of the state are in \
              `/var/lib/rancher/k3s/server/db/snapshots`:",
             "确认所有主机均为 `Ready`。Kubernetes 的状态只保存在一台 server 上：它失联期间，现有 Pod 继续运行，但不会重建已终止的 Pod。\
              状态快照位于 `/var/lib/rancher/k3s/server/db/snapshots`：",
@@ -240,7 +240,7 @@ fn when_lost(plan: &Plan, folder: &str) -> (String, String) {
     }
     (
         format!(
-            " If you bring back a lost site, do not create them yet, and start everything with `kubectl apply -k {folder}` alone. \
+            " If you are restoring a lost site, do not create them yet, and start everything with `kubectl apply -k {folder}` alone. \
              Members then wait for their directories, and the runbook has commands that create each in time. Create all of them \
              when it says to start all other components."
         ),

@@ -10,7 +10,7 @@ use crate::targets::k3s::pod::identity;
 
 pub(super) const KNOWN: Rule = Rule {
     code: "L0909",
-    ensures: "Ensure every pod of K3S has a numeric user ID before it starts.",
+    ensures: "Ensure every K3S pod has a numeric user ID before it starts.",
     explain: "\
 No pod may run as root. If the description sets no user, the image decides, and Kubernetes reads only the user's name from the
 image. An image without a user runs as root, and an image with a name, such as `USER app`, might. Kubernetes starts neither: the

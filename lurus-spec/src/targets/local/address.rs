@@ -1,4 +1,4 @@
-//! Addresses and published ports on one engine.
+//! Addresses and published ports on one Docker host.
 //!
 //! In: a plan. Out: a fixed address for each member that needs one, and a free port of the loopback address for each published
 //! port. Both depend only on the member and on the members that it would collide with, so that other components do not change

@@ -1,4 +1,4 @@
-//! Checks that one engine has room for the whole cluster.
+//! Checks that one Docker host has room for the whole cluster.
 //!
 //! In: a plan. Out: findings about addresses, published ports and names that the engine cannot provide.
 
@@ -13,10 +13,10 @@ pub(super) const RULES: &[Rule] = &[NO_ROOM];
 
 const NO_ROOM: Rule = Rule {
 code: "L0901",
-ensures: "Ensure one engine has an address, a free port and a file name for everything that runs on it.",
+ensures: "Ensure the local Docker host has an address, a free port and a file name for every member.",
 explain: "\
 On `local`, all members of the cluster run on one machine. A member whose address must stay when it is recreated gets an address
-from the upper half of its network. The engine gives the others addresses from the lower half. If several members publish the
+from the upper half of its network. Docker gives the others addresses from the lower half. If several members publish the
 same port, they get ports in steps of 100: 6379, 6479, 6579, up to 65535. Each stack has a file `docker-compose.<stack>.yml`, and
 `docker-compose.distributed.yml` includes them all.
 
@@ -32,9 +32,7 @@ fn room(plan: &Plan, report: &mut Report) {
         if let Some(origin) = origin(name) {
             report.push(
                 NO_ROOM
-                    .error(format!(
-                        "no fixed address is left for `{name}` on one engine"
-                    ))
+                    .error(format!("no fixed address is left for `{name}` on `local`"))
                     .primary(origin, "needs an address that stays when it is recreated")
                     .note("on `local`, fixed addresses come from the upper half of a network")
                     .help("give the network a shorter prefix, such as `/23` instead of `/24`"),

@@ -1,4 +1,4 @@
-//! The whole cluster on one engine, for development and for realistic tests.
+//! The whole cluster on one Docker host, for development and for realistic tests.
 //!
 //! In: a plan. Out: one compose file per stack, one that includes them all, and every member's files. Members are addressed by
 //! name on the declared networks. Ports for operators are published on the loopback address.
@@ -59,7 +59,7 @@ impl Platform for Local {
 impl Target for Local {
     fn summary(&self) -> Words {
         Words::new(
-            "the whole cluster on one Docker engine, for development and for realistic tests",
+            "the whole cluster on one Docker host, for development and for realistic tests",
             "整个集群运行在一个 Docker 引擎上，用于开发和真实环境的测试",
         )
     }
@@ -81,7 +81,7 @@ impl Target for Local {
                 alone.join("\n"),
             ),
             BookStep::new(
-                "Apply later changes with this command. It recreates members of one group one after the other, and the leading one \
+                "Apply later changes with this command. It does a rolling restart of each group, primary \
                  last. The commands above would recreate all of them at once:",
                 "之后的变更用以下命令应用：它逐个重建同一组的成员，主节点最后；而上面的命令会同时重建全部成员：",
                 format!("cargo xtask up {}", plan.folder),

@@ -1,4 +1,4 @@
-//! Compose files for one engine.
+//! Compose files for one Docker host.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,6 @@
 //! Health checks that the run starts when it needs the result, instead of the engine's own checks.
 //!
-//! Each check starts a process in a container. With sixty members on one engine, the checks take a third of a small machine's
+//! Each check starts a process in a container. With sixty members on one Docker host, the checks take a third of a small machine's
 //! time and distort the measurements. In: the health check of a container. Out: whether it passes. This module does not know any
 //! product.
 

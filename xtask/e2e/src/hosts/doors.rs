@@ -1,4 +1,4 @@
-//! Checks the packet filters: tries to connect to every port of every member, from outside and from each host.
+//! Checks the firewalls: tries to connect to every port of every member, from outside and from each host.
 //!
 //! In: the ports of the site, and the hosts that need them. Out: one check for each machine that connects. This module does not
 //! know why a port is open.
@@ -40,7 +40,7 @@ impl Field {
                 at.push((format!("{name} at {address}"), ssh));
             }
         }
-        let title = "the packet filter lets SSH through on every address".to_owned();
+        let title = "the firewall admits SSH on every address".to_owned();
         checks.push((client, at, vec![Door::Open, Door::Refused], title));
         for host in self.site.hosts.keys() {
             let seen = doors.iter().copied();

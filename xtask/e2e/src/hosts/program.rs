@@ -5,7 +5,7 @@
 //! | call | what it does |
 //! | --- | --- |
 //! | `up --share DIR NAME=ADDRESS,……` | creates hosts with a Docker engine that has the images of this machine, and with addresses on `eth0`, `eth1`… in this order; each network is a /24 without internet access, and `DIR` has the same path on the hosts as on this machine |
-//! | `up --bare NAME=ADDRESS,…` | creates a host without an engine, at any time |
+//! | `up --bare NAME=ADDRESS,…` | creates a host without Docker, at any time |
 //! | `exec NAME COMMAND…` | runs a command there: standard input, output and the exit code are the command's |
 //! | `cut NAME`, `heal NAME` | blocks all packets to and from the host; allows them again |
 //! | `kill NAME`, `start NAME` | turns the host off without a shutdown; starts it with the same disk, and returns when its engine answers |

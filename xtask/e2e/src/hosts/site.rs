@@ -1,7 +1,7 @@
 //! The hosts of a run, and the ports that they may reach.
 //!
 //! In: the plan for hosts. Out: [`Site`]. The allowed connections are calculated from the flows and openings of the plan, and not read
-//! from the packet filter, because the test checks that filter.
+//! from the firewall, because the test checks that filter.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};

@@ -93,7 +93,7 @@ impl Postgres {
         let (component, role) = (&entry.component, &entry.role);
         let mut steps = Vec::new();
         if !self.pool.is_empty() {
-            let title = format!("{component}: the DSN of applications leads to the pool");
+            let title = format!("{component}: the DSN of applications points to the pool");
             let leads = self.given_to(&self.pool).map(drop);
             let missing = || anyhow!("no connections/*.env has a DSN for {}", entry.database);
             steps.push((title, leads.ok_or_else(missing)));

@@ -50,7 +50,7 @@ pub(super) fn comment(
     let costs: String = costly.map(Price::text).collect();
     let reasons: String = reasons.iter().map(Reason::text).collect();
     let parts = [
-        ("Cost for each place", costs),
+        ("Cost for each target and host", costs),
         ("Order in which to update the hosts", orders.to_owned()),
         ("Files that follow from each change", reasons),
     ];
@@ -140,7 +140,7 @@ fn follows_from(why: Option<&Why>) -> Markdown {
     let causes = match why {
         None => return Markdown::text("it is new"),
         Some(Why::Removed) => return Markdown::text("it is no longer described"),
-        Some(Why::Unknown) => return Markdown::text("its earlier settings are unknown"),
+        Some(Why::Unknown) => return Markdown::text("its previous settings are unknown"),
         Some(Why::Causes(causes)) => causes,
     };
     let mut changes: Vec<&String> = Vec::new();
@@ -249,7 +249,7 @@ shop/hosts/a: volume a is a new one
 
 Compared with the files on disk. To see this in a terminal: `cargo xtask diff --summary`
 
-<details><summary>Cost for each place</summary>
+<details><summary>Cost for each target and host</summary>
 
 ```text
 shop/hosts/a

@@ -196,7 +196,7 @@ fn finding(cluster: &str, found: &Danger, said: &[Change]) -> Option<(String, Di
     }
     let finding = found.told(finding, MOST, &format!(" --cluster {cluster}"));
     let finding = finding.help(format!(
-        "{undo}; or, if the cluster never ran or you have copied the data that you need, run `{}`",
+        "{undo}; or, if the cluster never ran or you have backed up the data that you need, run `{}`",
         allow([cluster])
     ));
     Some((cluster.to_owned(), finding))
@@ -219,7 +219,7 @@ fn moves_data(change: &Change) -> bool {
 fn undo(causes: &[&Change]) -> String {
     if let Some(hosts) = causes.iter().find_map(|change| in_order(change)) {
         return format!(
-            "members are counted in the order of their hosts, so let hosts join and leave at the end of the list, as in `{hosts}`"
+            "members are numbered in the order of their hosts, so add and remove hosts at the end of the list, as in `{hosts}`"
         );
     }
     let mut renamed = causes.iter().filter_map(|change| match &change.subject {

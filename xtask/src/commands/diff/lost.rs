@@ -124,7 +124,7 @@ mod tests {
             texts(&lines),
             [
                 "danger: nothing uses volume pg-1-data any more: its data stays there, unread",
-                "danger: volume data-of-pg-1 of pg-1 is new and starts empty: the data of today is not in it",
+                "danger: volume data-of-pg-1 of pg-1 is new and starts empty: it does not have the current data",
             ]
         );
     }

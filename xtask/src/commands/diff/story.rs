@@ -103,7 +103,7 @@ impl Reason {
             Why::Removed => return format!("{title} is no longer described\n"),
             Why::Unknown => {
                 return format!(
-                    "{title}{was} follows from\n    its earlier settings are unknown: {cluster}/{NAME} is missing, and the next gen writes it\n"
+                    "{title}{was} follows from\n    its previous settings are unknown: {cluster}/{NAME} is missing, and the next gen writes it\n"
                 );
             }
             Why::Causes(causes) => causes,
@@ -130,7 +130,7 @@ impl Reason {
 
 /// The cause that is printed for files that change although no setting changed.
 pub(super) const NO_SETTING: &str =
-    "no changed setting: the cause is a file beside the description, or the compiler";
+    "no changed setting: the cause is a file next to the description, or the compiler";
 
 /// The cost of a change, for each place where a cluster runs.
 pub(super) fn prices(

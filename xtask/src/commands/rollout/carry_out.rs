@@ -1,4 +1,4 @@
-//! Carries out the stages of a rollout or of a change of secrets, or writes them as a script. Both run the same lines.
+//! Carries out the stages of a rollout or of a secret rotation, or writes them as a script. Both run the same lines.
 //!
 //! In: stages. Out: progress on standard error, and the first failure, with what is where.
 

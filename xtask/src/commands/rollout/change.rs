@@ -44,7 +44,7 @@ impl Rollout<'_> {
         if !by_hand.is_empty() && !anyway {
             let steps: Vec<String> = by_hand.into_iter().collect();
             return Err(Failure::Machine(format!(
-                "nothing was changed, because some steps need a person:\n  {}\nthe book has them; add `--anyway` for all others",
+                "nothing was changed, because some steps are manual:\n  {}\nthe runbook has them; add `--anyway` for all others",
                 steps.join("\n  ")
             )));
         }

@@ -1,4 +1,4 @@
-//! The check of a component, as the book has it, in lines that wait until it succeeds.
+//! The check of a component, as the runbook has it, in lines that wait until it succeeds.
 //!
 //! In: a plan and a component. Out: calls of `awaits`, a function of `shown.sh`.
 

@@ -65,7 +65,7 @@ pub(in crate::commands) fn passes(
 /// Tells the operator which passes follow.
 pub(in crate::commands) fn announce(cluster: &str, passes: &[Pass]) -> Result<(), Failure> {
     let mut out = format!(
-        "{HEADING}{cluster}{HEADING:#} changes its encryption; in each pass, members start anew one after the other\n"
+        "{HEADING}{cluster}{HEADING:#} changes its encryption; each pass is a rolling restart\n"
     );
     for (number, pass) in (1..).zip(passes) {
         out += &format!("{number:>5}  {}\n", pass.text());
@@ -140,7 +140,7 @@ impl Pass {
             let words = ["encrypted", store.as_str()].into_iter();
             let words: Vec<&str> = words.chain(asked.iter().map(String::as_str)).collect();
             (!asked.is_empty()).then(|| Step {
-                says: format!("nobody speaks plain to {store}"),
+                says: format!("no client connects to {store} in plaintext"),
                 lines: vec![quoted(&words)],
             })
         });

@@ -55,7 +55,7 @@ impl Rollout<'_> {
         let own = server.address.to_string();
         if !addresses.split_whitespace().any(|address| address == own) {
             refuse(vec![format!(
-                "the file `kubeconfig` leads to a Kubernetes without {} at {own}: move the file away if it belongs to another cluster; a server cannot change its address, as `cargo xtask diff` explains",
+                "the file `kubeconfig` points to a Kubernetes cluster without {} at {own}: move the file away if it belongs to another cluster; a server cannot change its address, as `cargo xtask diff` explains",
                 server.host
             )])?;
         }
@@ -96,11 +96,11 @@ impl Rollout<'_> {
         }
         if !arguments.anyway {
             found.extend(survey.broken.iter().map(|how| {
-                format!("{how}; mend that first, or add `--anyway` if this rollout is the cure")
+                format!("{how}; fix that first, or add `--anyway` if this rollout is the fix")
             }));
             let by_hand = pods.by_hand().into_iter().filter(|_| !self.pass.moves());
             found.extend(by_hand.map(|step| {
-                format!("a person is needed for {step}; add `--anyway` for all other steps")
+                format!("{step} is a manual step; add `--anyway` for all other steps")
             }));
         }
         refuse(found)?;

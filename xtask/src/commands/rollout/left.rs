@@ -54,7 +54,7 @@ impl Rollout<'_> {
         let gone = gone.into_iter().zip(runs).filter(|(_, runs)| *runs);
         let steps = gone.map(|(host, _)| Step {
             says: format!(
-                "{host} stops what it runs and loses its files; its volumes and its firewall stay"
+                "stop the members on {host} and remove its files; its volumes and its firewall stay"
             ),
             lines: vec![Hosts::without_files(self.plan, host, like, "leave")],
         });

@@ -1,4 +1,4 @@
-//! How long a component has nobody who leads it, which is how long its clients wait for their writes.
+//! How long a component has no leader, which is how long its clients wait for their writes.
 //!
 //! In: lines that succeed for the members that others follow, and the work during which they are asked. Out: an upper bound of the longest
 //! time without one of these members.

@@ -45,7 +45,7 @@ pub(super) fn problems(
         .any(|address| there.addresses.contains(address))
     {
         problems.push(format!(
-            "`ssh {host}` leads to a machine with the addresses {}, and not to {}: correct the addresses or `ssh_address` of {host} in spec/, or its `HostName` in ~/.ssh/config",
+            "`ssh {host}` reaches a machine with the addresses {}, not {}: correct the addresses or `ssh_address` of {host} in spec/, or its `HostName` in ~/.ssh/config",
             there.addresses.join(", "),
             planned.join(", ")
         ));
@@ -71,7 +71,7 @@ pub(super) fn problems(
     }
     if there.room.is_some_and(|room| room < ROOM) {
         problems.push(format!(
-            "{host} has {} MiB left for images and containers, and needs {ROOM}: `ssh {host} sudo docker system df` shows what takes the room",
+            "{host} has {} MiB left for images and containers, and needs {ROOM}: `ssh {host} sudo docker system df` shows what uses the space",
             there.room.unwrap_or_default()
         ));
     }

@@ -1,5 +1,5 @@
-//! What a rollout or a change of secrets does, step by step, as data: a person reads the list, a script has it, and the command carries
-//! it out. Stages come one after the other.
+//! What a rollout or a secret rotation does, step by step, as data: a person reads the list, a script has it, and the command carries
+//! it out. Stages run in order.
 
 use lurus_spec::plan::{Member, Plan, Workload};
 use lurus_spec::targets::hosts::{Hosts, quoted};

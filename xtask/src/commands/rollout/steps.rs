@@ -108,7 +108,7 @@ pub(super) fn stages(
         if let Some(first) = first.take_if(|_| deed.component().is_some()) {
             // The files say to whoever goes on after an interruption that this has begun.
             let take = hosts.keys().flat_map(|host| builder.take(host)).collect();
-            builder.alone("the hosts take their new files".to_owned(), take);
+            builder.alone("the hosts install their new files".to_owned(), take);
             builder.stages.extend(first.iter().cloned());
         }
         if matches!(deed, Deed::Start(..) | Deed::Exchange(..)) && !builder.has_images {
@@ -132,7 +132,7 @@ impl<'p> Builder<'p, '_> {
                 lines.push(Hosts::roll(self.plan, host, "judge"));
             }
             Step {
-                says: format!("{host} gets its files, beside those that it runs with"),
+                says: format!("{host} receives its new files"),
                 lines,
             }
         });
@@ -153,7 +153,7 @@ impl<'p> Builder<'p, '_> {
             let (name, there) = (&member.name, self.hosts.get(member.host.as_str())?);
             let is_meant = changed.contains(&workload.component) && there.runs(name.as_str());
             Some(Step {
-                says: format!("{name} tries its new files"),
+                says: format!("{name} validates its new configuration"),
                 lines: vec![Hosts::tries(self.plan, workload, member).filter(|_| is_meant)?],
             })
         });
@@ -170,7 +170,7 @@ impl<'p> Builder<'p, '_> {
         match deed {
             Deed::LetIn(hosts) => {
                 let steps = hosts.iter().map(|host| Step {
-                    says: format!("the firewall of {host} lets in what is new"),
+                    says: format!("the firewall of {host} admits the new connections"),
                     lines: vec![Hosts::let_in(self.plan, host)],
                 });
                 let steps = steps.collect();
@@ -182,7 +182,7 @@ impl<'p> Builder<'p, '_> {
                 let hosts = self.hosts.keys();
                 let mut all: Vec<String> = hosts.flat_map(|host| self.take(host)).collect();
                 all.extend(lines.iter().cloned());
-                self.alone(format!("{component} reads its new files"), all);
+                self.alone(format!("{component} reloads its configuration"), all);
             }
             Deed::Set(component, lines) => {
                 let mut stage =
@@ -203,7 +203,7 @@ impl<'p> Builder<'p, '_> {
             Deed::Exchange(component, round, _) => {
                 for (host, members) in &round.hosts {
                     let mut step = self.started(host, members, Hosts::exchange);
-                    step.says += ", in the place of members that are no longer described";
+                    step.says += ", replacing members that are no longer described";
                     self.stages.push(Stage::of(vec![step]));
                 }
                 self.has_replaced = true;

@@ -1,4 +1,4 @@
-//! What a rollout asks running members, on every target: who leads, and which alerts fire.
+//! What a rollout asks running members, on every target: who is primary, and which alerts fire.
 
 use std::collections::BTreeSet;
 

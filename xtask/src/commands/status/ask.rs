@@ -1,4 +1,4 @@
-//! Asks engines and hosts: runs lines in a shell, and none for ever.
+//! Asks Docker and hosts: runs lines in a shell, and none for ever.
 
 use std::collections::BTreeSet;
 use std::io::{self, Read as _, Seek as _};

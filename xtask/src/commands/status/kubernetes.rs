@@ -215,7 +215,7 @@ impl<'c> Cluster<'c> {
             let (how, act) = match (holds(job, "Complete"), holds(job, "Failed")) {
                 (true, _) => return None,
                 (false, true) => ("failed", Act::Repeat),
-                (false, false) => ("has not ended", Act::Logs),
+                (false, false) => ("has not finished", Act::Logs),
             };
             Some(Finding {
                 kind: Kind::NotReady,
@@ -253,7 +253,7 @@ impl<'c> Cluster<'c> {
             for pod in own("Pod").filter(|pod| !pod["metadata"]["deletionTimestamp"].is_null()) {
                 let host = pod["spec"]["nodeName"].as_str().unwrap_or("HOST");
                 let how = format!(
-                    "no run begins before the one on {host} has ended; if {host} is lost, make sure that it is off, and say so"
+                    "no run starts until the one on {host} has finished; if {host} is lost, make sure that it is powered off, then mark it out of service"
                 );
                 find(Kind::NotReady, &how, Act::GiveUp, host);
             }

@@ -1,9 +1,9 @@
-//! Compares what an engine and its host answered with the committed files.
+//! Compares what Docker and its host answered with the committed files.
 //!
-//! Input: the files of one engine, and the output of the line that asked it. Output: findings. This module asks nobody.
+//! Input: the files of one Docker host, and the output of the line that asked it. Output: findings. This module asks nobody.
 //!
 //! Hosts repeat some of this in `differences.sh.hbs`, because they have only a shell. The script cannot replace this module: it
-//! knows only the files of its host, and the engine of this machine has no script.
+//! knows only the files of its host, and Docker on this machine has no script.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -94,7 +94,7 @@ impl Place<'_> {
             kind: Kind::Unknown,
             says: match self.host {
                 Some(host) => format!("{host} does not answer: {why}"),
-                None => format!("the Docker engine does not answer: {why}"),
+                None => format!("Docker does not answer: {why}"),
             },
             types: self
                 .host
@@ -161,7 +161,7 @@ impl Place<'_> {
         for made in made {
             let name = made.container.service.as_str();
             match self.project.services.get(name) {
-                None => others.push(format!("{name}{on} is not described any more")),
+                None => others.push(format!("{name}{on} is no longer described")),
                 // Its start makes it anew.
                 Some(_) if stopped.contains(&name) => {}
                 Some(service) => {

@@ -140,7 +140,7 @@ fn each_difference_is_found() {
             "==> services 0\n",
             "9\told-1\trunning\tUp 2 days\tredis:7\tff\t\n==> services 0\n",
             Kind::Differs,
-            "old-1 on node-1 is not described any more",
+            "old-1 on node-1 is no longer described",
         ),
         (
             "7d450a25",

@@ -80,7 +80,7 @@ impl Places {
         let env_file = self.env_file();
         let Some(images) = &mut self.images else {
             return Err(Failure::Machine(format!(
-                "the Docker engine does not answer: {ENGINE}"
+                "Docker does not answer: {ENGINE}"
             )));
         };
         let mut tried = BTreeSet::new();

@@ -172,7 +172,7 @@ fn reloads_with_commands_of_their_own_are_all_said() {
 
 #[test]
 fn steps_of_their_own_are_all_said_and_cover_what_is_milder() {
-    let of_host = |path: &str, cost| diff(path, "the host's engine", cost);
+    let of_host = |path: &str, cost| diff(path, "the host's Docker daemon", cost);
     check(
         &[],
         &[

@@ -144,7 +144,7 @@ impl Object<'_> {
                 format!("it is refused until `{delete}`, which stops its pods")
             }
             _ => format!(
-                "it is refused until `{delete} --cascade=orphan`, after which its pods run on; claims that are there stay as they are"
+                "it is refused until `{delete} --cascade=orphan`, after which its pods keep running; existing claims do not change"
             ),
         };
         let what = match pods {

@@ -129,7 +129,7 @@ fn what_is_refused_is_said_before_it_is_tried() {
     check(
         &[ROLL, ("[1Gi]", "[2Gi]")],
         &[
-            "procedure: a-1..a-3 (StatefulSet a), volumeClaimTemplates: it is refused until `kubectl -n x delete statefulset/a --cascade=orphan`, after which its pods run on; claims that are there stay as they are",
+            "procedure: a-1..a-3 (StatefulSet a), volumeClaimTemplates: it is refused until `kubectl -n x delete statefulset/a --cascade=orphan`, after which its pods keep running; existing claims do not change",
             "recreate: a-1..a-3 (StatefulSet a): from a-3 down, each ready before the next",
         ],
     );

@@ -1,4 +1,4 @@
-//! Compares two packet filters of a host. Input: the old and the new text of its `nftables.conf`. Output: whether the new one
+//! Compares two firewalls of a host. Input: the old and the new text of its `nftables.conf`. Output: whether the new one
 //! shuts out callers, and who listens on another port. This module must not depend on any product.
 
 use std::collections::BTreeSet;

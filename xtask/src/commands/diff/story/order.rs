@@ -1,5 +1,5 @@
 //! Finds the order in which to update the hosts of each cluster. Input: the plan and what changes on each host. Output: the steps,
-//! as a terminal shows them, with the commands that differ from the usual ones in the book.
+//! as a terminal shows them, with the commands that differ from the usual ones in the runbook.
 //!
 //! Clients stay connected as far as possible: hosts let in what is new first, and shut out what is old last. This module must
 //! not depend on any product.
@@ -126,7 +126,7 @@ pub(in crate::commands::diff) fn orders(
             continue;
         }
         out += &format!(
-            "{HEADING}{place}{HEADING:#} goes in this order, one host at a time; `cargo xtask rollout {}` does it\n",
+            "{HEADING}{place}{HEADING:#} is updated in this order, one host at a time; `cargo xtask rollout {}` does it\n",
             compiled.name
         );
         for (number, step) in (1..).zip(&steps) {
@@ -204,7 +204,7 @@ fn here(compiled: &Compiled, compose: &BTreeMap<TreePath, Compose>) -> String {
         changed.unwrap_or_default()
     });
     let line = format!(
-        "{HEADING}{place}{HEADING:#} takes it by `cargo xtask up {}`, one member of a group after the other\n",
+        "{HEADING}{place}{HEADING:#} is updated by `cargo xtask up {}`, with a rolling restart\n",
         compiled.name
     );
     if is_changed { line } else { String::new() }
@@ -272,7 +272,7 @@ fn steps<'p>(plan: &'p Plan, hosts: &BTreeMap<&str, Host<'_>>) -> Vec<Turn<'p>> 
     let mut first = Vec::new();
     if !opened.is_empty() {
         let says = format!(
-            "the packet filters of {} get the new rules beside the old ones, before you copy any files",
+            "the firewalls of {} get the new rules in addition to the old ones, before you copy any files",
             opened.join(", ")
         );
         let types = vec![Hosts::let_in(plan, "HOST")];
@@ -291,10 +291,7 @@ fn steps<'p>(plan: &'p Plan, hosts: &BTreeMap<&str, Host<'_>>) -> Vec<Turn<'p>> 
     steps.splice(..0, first);
     if !late.is_empty() {
         let late: Vec<String> = late.into_iter().map(str::to_owned).collect();
-        let says = format!(
-            "the packet filters of {} lose the old rules",
-            late.join(", ")
-        );
+        let says = format!("the firewalls of {} drop the old rules", late.join(", "));
         let types = vec![Hosts::shut_out(plan, "HOST")];
         steps.push(Turn::of_hosts(says, types, Deed::ShutOut(late)));
     }
@@ -342,7 +339,7 @@ fn started<'p>(
         turns.push(Turn {
             component: Some(component),
             says: format!(
-                "{}, in the place of members that are no longer described",
+                "{}, replacing members that are no longer described",
                 round.line()
             ),
             types: vec![Hosts::exchange(plan, "HOST", members)],
@@ -388,10 +385,10 @@ fn told<'p>(
     }
     let says = match (types.is_empty(), has_steps) {
         (true, false) => return None,
-        (false, false) => format!("{component} reads its new files"),
+        (false, false) => format!("{component} reloads its configuration"),
         (true, true) => format!("{component}: what `procedure` says above"),
         (false, true) => {
-            format!("{component} reads its new files; then what `procedure` says above")
+            format!("{component} reloads its configuration; then what `procedure` says above")
         }
     };
     Some(Turn {

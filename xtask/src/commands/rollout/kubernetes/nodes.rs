@@ -1,4 +1,4 @@
-//! What hosts need before they run pods: a packet filter, K3S with its settings, and images.
+//! What hosts need before they run pods: a firewall, K3S with its settings, and images.
 //!
 //! In: the hosts as they answered. Out: stages. Each host notes what is done, with the digest of its files: files alone do not tell
 //! whether K3S has read them.
@@ -87,7 +87,7 @@ pub(super) fn systems(
         if !note.is_on(there) {
             let mut lines = K3s::filter(plan, node);
             lines.push(note.line(plan, host));
-            let says = format!("the packet filter of {host}");
+            let says = format!("the firewall of {host}");
             match is_fresh {
                 true => fresh_filters.push(Step { says, lines }),
                 false => filters.push(Stage::alone(says, lines)),
@@ -106,7 +106,7 @@ pub(super) fn systems(
             lines.push(note.line(plan, host));
             let says = match is_fresh {
                 true => format!("{host} installs K3S {release} from get.k3s.io"),
-                false => format!("K3S {release} starts anew on {host}; its pods run on"),
+                false => format!("K3S {release} restarts on {host}; its pods keep running"),
             };
             match is_fresh && !node.is_server {
                 true => fresh_agents.push(Step { says, lines }),

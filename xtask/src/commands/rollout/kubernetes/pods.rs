@@ -1,5 +1,5 @@
-//! Applies manifests in an order that Kubernetes does not know: one component after the other, and of a store one member at a time, the
-//! leading one last, with the component's own check in between.
+//! Applies manifests in an order that Kubernetes does not know: one component at a time, and of a store one member at a time, the
+//! primary last, with the component's own check in between.
 //!
 //! In: how Kubernetes differs from the manifests. Out: stages. While a store changes, its StatefulSet is told to replace no pod by
 //! itself, and notes the commands that are due at the end. From both, a later rollout goes on where an interrupted one has stopped.
@@ -113,9 +113,12 @@ impl<'p> Pods<'p> {
             let (space, own) = (self.plan.identity().project(), label(group));
             format!("kubectl -n {space} wait --for=condition=Complete --timeout=15m job -l {own}")
         });
-        let says = "what is not described any more goes; volumes stay";
+        let says = "delete what is no longer described; volumes stay";
         stages.push(Stage::alone(says.to_owned(), self.survey.left.clone()));
-        stages.push(Stage::alone("tasks have ended".to_owned(), tasks.collect()));
+        stages.push(Stage::alone(
+            "tasks have finished".to_owned(),
+            tasks.collect(),
+        ));
         stages.extend(last);
         stages
     }

@@ -76,7 +76,7 @@ fn hosts_are_set_up_once_and_start_anew_only_for_their_own_change() {
     let done = &mut hosts.entry(third).or_default().done;
     done.retain(|note| !note.starts_with("filter."));
     let says = said(&nodes::systems(&compiled, plan, &hosts).concat());
-    assert_eq!(says[2], "the packet filter of node-3");
+    assert_eq!(says[2], "the firewall of node-3");
     assert!(
         says[1].contains("starts anew on node-2") && says.len() == 3,
         "{says:?}"

@@ -194,7 +194,10 @@ fn the_member_that_others_follow_is_replaced_last() {
 #[test]
 fn a_program_reads_its_new_files_before_anything_changes() {
     let stages = started("nginx", &["nginx-1", "nginx-2"], "");
-    let tried = ["nginx-1 tries its new files", "nginx-2 tries its new files"];
+    let tried = [
+        "nginx-1 validates its new configuration",
+        "nginx-2 validates its new configuration",
+    ];
     let at = |first: &str| {
         stages
             .iter()

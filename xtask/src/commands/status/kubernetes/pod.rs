@@ -81,7 +81,7 @@ fn waits(reason: &str, pod: &Value) -> (String, Then) {
     match reason {
         "CrashLoopBackOff" => {
             let last = ended(&container["lastState"]["terminated"]);
-            (format!("ends again and again, {last}"), Then::Logs)
+            (format!("keeps crashing, {last}"), Then::Logs)
         }
         "ErrImagePull" | "ErrImageNeverPull" | "ImagePullBackOff" | "InvalidImageName" => {
             let image = pod["spec"]["containers"][0]["image"].as_str();

@@ -1,4 +1,4 @@
-//! Files of a host's operating system: the packet filter, the settings of keepalived, which moves a floating address, and
+//! Files of a host's operating system: the firewall, the settings of keepalived, which moves a floating address, and
 //! the units of systemd. The first two programs need the same rights as in production.
 
 use std::os::unix::process::ExitStatusExt as _;

@@ -46,12 +46,12 @@ fn at(order: &str, text: &str) -> usize {
 fn an_old_port_stays_open_until_all_clients_use_the_new_one() {
     let order = order("recommended", |_, text| text.replace("5432", "5431"));
     let steps = [
-        "the packet filters of pg-1, pg-2, pg-3 get the new rules beside the old ones",
+        "the firewalls of pg-1, pg-2, pg-3 get the new rules in addition to the old ones",
         "| ssh HOST sudo nft -f -",
         "  pg: ",
-        "  haproxy reads its new files",
+        "  haproxy reloads its configuration",
         "exec -T haproxy-3",
-        "the packet filters of pg-1, pg-2, pg-3 lose the old rules",
+        "the firewalls of pg-1, pg-2, pg-3 drop the old rules",
         "pg changes its port from step",
     ];
     let found = steps.map(|step| at(&order, step));
