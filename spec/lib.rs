@@ -1,7 +1,7 @@
 //! The clusters of this repository.
 //!
-//! A description cannot read a clock, a file, the environment or a random source: the crate has no `std` to name
-//! them with. So the same description always compiles to the same files.
+//! A description cannot read a clock, a file, the environment or a random source: the crate has no `std`.
+//! So the same description always compiles to the same files.
 #![no_std]
 
 mod minimal;
@@ -12,7 +12,7 @@ use lurus::prelude::*;
 
 lurus::inventory!();
 
-/// Every cluster, in the order in which `cargo xtask gen` names them.
+/// Every cluster, in the order in which `cargo xtask gen` lists them.
 pub fn clusters() -> Vec<Cluster> {
     vec![minimal::cluster(), recommended::cluster()]
 }

@@ -1,4 +1,4 @@
-//! `cargo xtask`: the clusters of this repository, handed to the commands.
+//! `cargo xtask`: runs the commands on the clusters of this repository.
 
 fn main() -> std::process::ExitCode {
     lurus::run(lurus_example::clusters)

@@ -1,4 +1,4 @@
-//! Three hosts, everything on each: the guide's minimal production layout.
+//! Three hosts, everything on each: the minimal production layout.
 
 use lurus::prelude::*;
 

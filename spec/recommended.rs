@@ -1,4 +1,4 @@
-//! A group of hosts for each system: the guide's recommended layout.
+//! A group of hosts for each system: the recommended layout.
 
 use lurus::prelude::*;
 

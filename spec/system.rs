@@ -1,4 +1,4 @@
-//! The guide's system, on whatever hosts a site has for it: the same parts in every layout.
+//! The example system: the same components in every layout, on whatever hosts a site has.
 
 use lurus::prelude::*;
 use lurus::product::backups::BackupsRef;
@@ -13,11 +13,11 @@ use lurus::product::service::ServiceRef;
 
 use crate::inventory::{alert_rules, images};
 
-/// Which hosts of a site carry what.
+/// Which hosts of a site run what.
 pub(crate) struct Layout<'a> {
-    /// Applications, and what stands before and behind them.
+    /// Applications, with their edge and connection pools.
     pub(crate) app: &'a [HostRef],
-    /// PostgreSQL, and the store in which it elects its primary.
+    /// PostgreSQL, and etcd for its leader election.
     pub(crate) database: &'a [HostRef],
     /// Redis.
     pub(crate) redis: &'a [HostRef],
@@ -25,29 +25,29 @@ pub(crate) struct Layout<'a> {
     pub(crate) redis_memory: Size,
     /// NATS.
     pub(crate) nats: &'a [HostRef],
-    /// Prometheus and what goes with it: two or more.
+    /// The monitoring stack: two hosts or more.
     pub(crate) monitoring: &'a [HostRef],
-    /// What keeps the backups: a host with room, and with as little of the data itself as possible.
+    /// The backup repository: a host with free disk space, and with as little live data as possible.
     pub(crate) backups: HostRef,
-    /// Disk for the logs of applications.
+    /// Disk space for application logs.
     pub(crate) log_disk: Size,
-    /// Memory of the store of logs.
+    /// Memory of the log store.
     pub(crate) log_memory: Size,
     /// The data network. Components without a network of their own use it.
     pub(crate) data_network: NetworkRef,
-    /// The network of the applications.
+    /// The application network.
     pub(crate) app_network: NetworkRef,
-    /// The network of the monitoring.
+    /// The monitoring network.
     pub(crate) monitoring_network: NetworkRef,
 }
 
 /// The data layer, as applications refer to it.
 struct Data {
-    /// For the connections of applications.
+    /// For application connections.
     pool: PgBouncerRef,
     /// For backups.
     postgres: PatroniRef,
-    /// For migrations, which a pool would take the session from.
+    /// For migrations, which need a session of their own and so bypass the pool.
     primary: SqlEndpoint,
     redis: RedisClusterRef,
     nats: NatsRef,
@@ -89,7 +89,7 @@ impl Layout<'_> {
     }
 }
 
-/// The whole system, and what it claims: any host may be lost, and any zone, except for what is there once on purpose.
+/// The whole system. It survives the failure of any host or zone, except for its intended single points of failure.
 pub(crate) fn describe(mut cluster: Cluster, layout: &Layout<'_>) -> Cluster {
     let data = data(&mut cluster, layout);
     let backups = backups(&mut cluster, layout, &data);
@@ -97,7 +97,7 @@ pub(crate) fn describe(mut cluster: Cluster, layout: &Layout<'_>) -> Cluster {
     edge(&mut cluster, layout, &applications);
     discovery(&mut cluster, layout);
     let monitoring = monitoring(&mut cluster, layout);
-    // Where no pod is watched, whoever hangs gets no requests, and alerts say so until somebody starts it again.
+    // Hosts have no liveness probes: a hung instance gets no requests, and alerts fire until someone restarts it.
     cluster.omit(TargetFeature::Liveness, "hosts");
 
     let claim = |loss: Loss| {
@@ -109,7 +109,7 @@ pub(crate) fn describe(mut cluster: Cluster, layout: &Layout<'_>) -> Cluster {
             .except(&monitoring.grafana)
     };
     cluster
-        // Only hosts of the site and those who run it are on these: inside, members speak in clear.
+        // Only the site's hosts and operators are on these networks, so members use plaintext.
         .trusts(layout.app_network)
         .trusts(layout.data_network)
         .trusts(layout.monitoring_network)
@@ -127,7 +127,7 @@ pub(crate) fn describe(mut cluster: Cluster, layout: &Layout<'_>) -> Cluster {
         ))
 }
 
-/// PostgreSQL, Redis, NATS, and the store of logs.
+/// PostgreSQL, Redis, NATS, and the log store.
 fn data(cluster: &mut Cluster, layout: &Layout<'_>) -> Data {
     let (postgres, pool) = postgres(cluster, layout);
     let redis = cluster.add(
@@ -168,7 +168,7 @@ fn data(cluster: &mut Cluster, layout: &Layout<'_>) -> Data {
     }
 }
 
-/// PostgreSQL under Patroni, and on each application host the way to its primary and a pool of connections.
+/// PostgreSQL under Patroni, with HAProxy and PgBouncer on each application host.
 fn postgres(cluster: &mut Cluster, layout: &Layout<'_>) -> (PatroniRef, PgBouncerRef) {
     let etcd = cluster.add(
         Etcd::new("etcd")
@@ -199,7 +199,7 @@ fn postgres(cluster: &mut Cluster, layout: &Layout<'_>) -> (PatroniRef, PgBounce
     (pg, pool)
 }
 
-/// Copies of everything that nobody could type again. Logs have their own time to live, and the rest writes itself anew.
+/// Backups of all data that cannot be recreated. Logs have their own retention, and the rest is rebuilt automatically.
 fn backups(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> BackupsRef {
     cluster.add(
         Backups::new("backups")
@@ -214,17 +214,17 @@ fn backups(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> BackupsRe
     )
 }
 
-/// Makes `root` the owner of an instance of new-api, with the password of its secret, and asks whether that is done.
+/// Makes `root` the owner of an instance of new-api, with the password of its secret, and checks the result.
 const NEW_API_SETUP: &str = r#"page=http://127.0.0.1:$PORT/api/setup; wget -q -O /dev/null --header "Content-Type: application/json" --post-data "{\"username\":\"root\",\"password\":\"$ROOT_PASSWORD\",\"confirmPassword\":\"$ROOT_PASSWORD\"}" $page; wget -q -O - $page | grep -q status.:true"#;
 
-/// The services of the guide, each on every application host.
+/// The services, each on every application host.
 fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Applications {
     let service = |name: &'static str, image, port: u16, database: &'static str| {
         Service::new(name, image)
             .stack("app-cluster")
             .network(layout.app_network)
             .on(layout.app.iter().copied())
-            // Their images name nobody, so that they would run as root, which no pod may.
+            // Their images set no user, and pods may not run as root.
             .user(10001)
             .port("http", port)
             .env("PORT", Own::port("http"))
@@ -242,12 +242,12 @@ fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Appl
     let gateway = cluster.add(
         service("gateway", images::GATEWAY, 18100, "lurus_provider")
             .replicas(2)
-            // Models are asked wherever they are.
+            // It calls model APIs anywhere on the internet.
             .reaches("0.0.0.0/0", 443)
-            // A model may take long to answer, and is listened to until it is done.
+            // A model may take minutes to answer.
             .timeout("300s"),
     );
-    // Each of these two keeps the tables of its database up to date.
+    // These two run the schema migrations of their databases.
     let migrates = |service: Service, database: &'static str| {
         service.env("PG_MIGRATION_DSN", data.primary.dsn(database))
     };
@@ -263,20 +263,20 @@ fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Appl
         service("log", images::LOG, 18130, "lurus_provider").env("CLICKHOUSE_DSN", data.logs.dsn()),
     );
     let sync = cluster.add(service("sync", images::SYNC, 18140, "lurus_provider").singleton());
-    // It speaks to no Redis Cluster. With a single Redis it would stop with that Redis' host: it keeps its cache in memory.
+    // It does not support Redis Cluster, and a single Redis would be a single point of failure, so it caches in memory.
     let new_api = cluster.add(
         Service::new("new-api", images::NEW_API)
             .stack("app-cluster")
             .network(layout.app_network)
             .on(layout.app.iter().copied())
-            // Else it makes a folder for its log below `/data`, where nothing can be written, and ends. The image runs it as root.
+            // Otherwise it exits, because it cannot create its log folder in the read-only `/data`. The image runs it as root.
             .command(["--log-dir="])
             .user(1000)
             .port("http", 3000)
             .env("PORT", Own::port("http"))
             .env("SQL_DSN", data.pool.primary().dsn("lurus_provider"))
             .env("NODE_TYPE", Own::first_else("master", "slave"))
-            // Without the first, an instance never reads again what was changed on the page of another one.
+            // Without the first, an instance never sees settings that were changed through another one.
             .env("MEMORY_CACHE_ENABLED", "true")
             .env("SYNC_FREQUENCY", "60")
             // It would take every connection of the pool that it shares with the other services.
@@ -285,10 +285,10 @@ fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Appl
             .pool(data.pool.primary(), 50)
             .secret("SESSION_SECRET", "session-secret")
             .secret("CRYPTO_SECRET", "crypto-secret")
-            // Whoever asks first is made its root. Each instance remembers by itself that it was asked.
+            // The first caller becomes its root user. Each instance records that separately.
             .secret("ROOT_PASSWORD", "root-password")
             .setup(["sh", "-c", NEW_API_SETUP])
-            // Models are asked wherever they are. Releases up to 0.6 also fetch word lists there when they start, and end without them.
+            // It calls model APIs anywhere on the internet. Releases up to 0.6 also fetch word lists at startup, and exit without them.
             .reaches("0.0.0.0/0", 443)
             .speaks(RedisClient::Single)
             .readiness(Check::http("/api/status"))
@@ -304,7 +304,7 @@ fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Appl
     }
 }
 
-/// What users reach: both names of the guide, on every application host, and an address that leads to one that is alive.
+/// The edge: both domain names on every application host, and a virtual IP address that moves to a healthy one.
 fn edge(cluster: &mut Cluster, layout: &Layout<'_>, applications: &Applications) {
     let caddy = cluster.add(
         Caddy::new("caddy")
@@ -331,11 +331,11 @@ fn edge(cluster: &mut Cluster, layout: &Layout<'_>, applications: &Applications)
             .leads_to(&nginx)
             .interface("eth0"),
     );
-    // One engine has no address that moves, and pods are found on every host.
+    // Local Docker has no virtual IP address, and on K3S every host routes to the pods.
     cluster.omit(&vip, "local").omit(&vip, "k3s");
 }
 
-/// The catalogue of all instances and of whether they serve. Nothing needs it: without this line the rest is the same.
+/// The service catalogue, with the health of each instance. Nothing depends on it.
 fn discovery(cluster: &mut Cluster, layout: &Layout<'_>) {
     cluster.add(
         Consul::new("consul")
@@ -344,13 +344,13 @@ fn discovery(cluster: &mut Cluster, layout: &Layout<'_>) {
     );
 }
 
-/// What watches: without it, everything else goes on.
+/// Monitoring components that nothing else depends on.
 struct Monitoring {
     federation: PrometheusRef,
     grafana: GrafanaRef,
 }
 
-/// Two servers that see everything, one for the long view, Alertmanager and Grafana; exporters follow by themselves.
+/// Two Prometheus servers, a third for long-term storage, Alertmanager and Grafana. Exporters are added automatically.
 fn monitoring(cluster: &mut Cluster, layout: &Layout<'_>) -> Monitoring {
     let stack = "monitoring";
     cluster.add(

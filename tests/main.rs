@@ -35,12 +35,14 @@ mod redis_changes;
 mod redis_form;
 mod redis_replicas;
 mod redis_stop;
+mod reference;
 mod refused;
 mod rules;
 mod store_copies;
 mod store_tls;
 mod upgrade;
 mod verify;
+mod wording;
 
 use std::path::Path;
 use std::process::Command;
@@ -50,4 +52,12 @@ fn command(generated: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_released"));
     command.arg("--generated").arg(generated).args(arguments);
     command
+}
+
+/// The output of a command that succeeds without generated files.
+fn printed_by(arguments: &[&str]) -> String {
+    let mut command = command(Path::new("unused"), arguments);
+    let output = command.env("NO_COLOR", "1").output().unwrap();
+    assert!(output.status.success(), "{arguments:?}: {output:?}");
+    String::from_utf8(output.stdout).unwrap()
 }

@@ -1,10 +1,10 @@
-# What the team wants to hear of besides the alerts that every component has. Each series, job and label that is named here
-# is held against what the cluster scrapes; `cargo xtask check` points at the word that is wrong.
+# The team's own alerts, in addition to those of the components. `cargo xtask check` verifies each series, job and label
+# against what the cluster scrapes.
 groups:
   - name: team
     rules:
       - alert: ServiceHalfDown
-        # One instance that is down is an alert already; users feel the half.
+        # A single failed instance already has an alert; users notice when half are down.
         expr: avg by (job) (up{job=~"gateway|provider|billing"}) <= 0.5
         for: 1m
         labels:

@@ -100,15 +100,15 @@ median() {
         cut -d' ' -f$column "$scratch/$1" | sort -n | sed -n "$((($(wc -l <"$scratch/$1") + 1) / 2))p"
     done | paste -sd' '
 }
-# row TITLE NAME [BOUND]: the medians in seconds; the bound is one of the clock.
+# row TITLE NAME: the medians in seconds.
 row() {
     # The figures are two words.
     # shellcheck disable=SC2046
-    printf '%-52s %8s s %8s s %6s\n' "$1" $(median "$2") "${3:-}"
+    printf '%-52s %8s s %8s s\n' "$1" $(median "$2")
 }
-# ratio TITLE NAME OTHER BOUND: of the medians.
+# ratio TITLE NAME OTHER [BOUND]: of the medians.
 ratio() {
-    echo "$(median "$2") $(median "$3")" | awk -v title="$1" -v bound="$4" \
+    echo "$(median "$2") $(median "$3")" | awk -v title="$1" -v bound="${4:-}" \
         '{ printf "%-52s %8.2f   %8.2f   %8s\n", title, $1 / $3, $2 / $4, bound }'
 }
 cd "$scratch"
@@ -116,13 +116,13 @@ echo "machine: $(nproc) cores of $(sed -n 's/^model name[^:]*: //p' /proc/cpuinf
 printf '%-52s %10s %10s %8s\n' 'on two cores' clock processor bound
 ratio 'edit a number in spec/ -> diff, in empty programs' edit-now empty 3
 if [[ $commit ]]; then
-    ratio "cold gen of this repository, in those of $commit" cold-now cold-then 0.5
-    ratio "cold gen of a team's repository, in those of $commit" cold-team cold-then 0.5
-    ratio "edit -> diff, in those of $commit" edit-now edit-then ''
+    ratio "cold gen of this repository, in those of $commit" cold-now cold-then
+    ratio "cold gen of a team's repository, in those of $commit" cold-team cold-then
+    ratio "edit -> diff, in those of $commit" edit-now edit-then
 fi
-row 'edit a number in spec/ -> diff' edit-now 1.5
+row 'edit a number in spec/ -> diff' edit-now
 row 'edit a number in an empty program -> its output' empty
-row 'cold gen of this repository' cold-now 60
+row 'cold gen of this repository' cold-now
 row "cold gen of a team's repository" cold-team
 if [[ $commit ]]; then
     row "edit a number in spec/ -> diff, $commit" edit-then

@@ -22,8 +22,6 @@ use agents::agents;
 
 /// How much longer than the plain program the compiler may take.
 const BOUND: f64 = 2.0;
-/// How much longer a host may take when there are ten times the hosts.
-const STEP_BOUND: f64 = 1.1;
 const RUNS: usize = 7;
 
 fn main() {
@@ -39,7 +37,7 @@ fn main() {
         if let Some([compiler, plain]) = before.replace(each) {
             let (step, of_plain) = (each[0] / compiler, each[1] / plain);
             println!(
-                "  a host takes {step:.2} times as long as with a tenth of the hosts (bound: {STEP_BOUND}), \
+                "  a host takes {step:.2} times as long as with a tenth of the hosts, \
                  in the plain program {of_plain:.2} times"
             );
         }

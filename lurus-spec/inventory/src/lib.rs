@@ -7,50 +7,86 @@
 //!
 //! # The files
 //!
-//! `spec/images.toml` pins the images of all sites. Every other `spec/*.toml` describes a site, which has the name of
-//! the file:
+//! `spec/images.toml` pins the images of all sites. Every other `spec/*.toml` describes one site, named after the file.
+//! `spec/production.toml` becomes the module `inventory::production`, with a constant for each host and network:
+//! `hosts::NODE_1`, `hosts::ALL`, `networks::DATA`. An unknown key is an error.
 //!
 //! ```toml
 //! [networks.data]
 //! cidr = "10.0.1.0/24"
-//! gateway = "10.0.1.1"                  # its router; may be left out
-//! routed = { munich = "10.8.1.0/24" }   # its range at another place; may be left out
+//! gateway = "10.0.1.1"
+//! routed = { munich = "10.8.1.0/24" }
 //!
 //! [hosts.node-1]
 //! addresses = { data = "10.0.1.11" }
 //! cores = 4
 //! memory = "16GiB"
 //! disk = "100GiB"
-//! disk_kind = "ssd"            # or "nvme", "hdd", "network"; may be left out
-//! zone = "a"                   # what fails together; may be left out
+//! disk_kind = "ssd"
+//! zone = "a"
 //!
 //! [hosts.db-1]
 //! addresses = { data = "10.0.1.12" }
-//! instance = "ecs.r7.xlarge"   # in place of `cores` and `memory`
+//! instance = "ecs.r7.xlarge"
 //! disk = "200GiB"
-//! public = "203.0.113.7"       # an internet address on which the edge listens; may be left out
-//! ssh_address = "203.0.113.7"  # or a DNS name; ~/.ssh/config decides what is left out of these three
+//! public = "203.0.113.7"
+//! ssh_address = "203.0.113.7"
 //! ssh_user = "admin"
 //! ssh_port = 2222
-//! open_ports = ["51820/udp"]   # ports of other programs that the firewall leaves open; may be left out
+//! open_ports = ["51820/udp"]
 //!
-//! [registry]                   # may be left out
+//! [registry]
 //! mirror = "registry.example.com/mirror"
 //!
-//! [registry.mirrors]           # may be left out
+//! [registry.mirrors]
 //! "docker.io" = "harbor.example.com/dockerhub"
 //! ```
 //!
-//! The `mirror` is used for every registry, and has each of them below its own name: `quay.io/coreos/etcd:v3.5.9` is
-//! then fetched as `registry.example.com/mirror/quay.io/coreos/etcd:v3.5.9`. A mirror in `[registry.mirrors]` is used
-//! for a single registry and has the same paths, like a Harbor proxy project: `redis:7.2.5` is fetched as
-//! `harbor.example.com/dockerhub/library/redis:7.2.5`. It takes precedence over `mirror`.
+//! ## `[networks.NAME]`
 //!
-//! Images that are already in the registry of a mirror are not changed. If your team cannot push to the mirror, write
-//! the images that it builds itself with such a name: `patroni = "harbor.example.com/lurus/patroni:3.2.0-pg16"`.
+//! | key | required | value |
+//! |---|---|---|
+//! | `cidr` | yes | the IPv4 address range |
+//! | `gateway` | no | the address of its router |
+//! | `routed` | no | its address ranges at other locations, by name |
 //!
-//! Files below `spec/rules/` that end with `.yml`, `.yaml` or `.rules` are embedded unchanged, for components that use
-//! alert rules.
+//! ## `[hosts.NAME]`
+//!
+//! | key | required | value |
+//! |---|---|---|
+//! | `addresses` | yes | the host's IPv4 address on each network that it is on |
+//! | `cores` | without `instance` | the number of CPU cores |
+//! | `memory` | without `instance` | its RAM, such as `16GiB` |
+//! | `instance` | no | an instance type, instead of `cores` and `memory`: `large` to `4xlarge` of AWS `c6i`, `m6i` and `r6i`, and of Alibaba Cloud `ecs.c7`, `ecs.g7` and `ecs.r7` |
+//! | `disk` | yes | its disk space, such as `100GiB` |
+//! | `disk_kind` | no | `ssd`, `nvme`, `hdd` or `network` |
+//! | `zone` | no | its failure domain, such as a rack or a data centre |
+//! | `public` | no | an internet address on one of its interfaces; the edge also listens there |
+//! | `ssh_address` | no | the IPv4 address or DNS name for ssh; by default, `~/.ssh/config` decides |
+//! | `ssh_user` | no | the account for ssh; by default, `~/.ssh/config` decides |
+//! | `ssh_port` | no | the port of sshd, which the firewall opens instead of 22 |
+//! | `open_ports` | no | ports of programs outside the cluster, which the firewall opens to everybody |
+//!
+//! ## `[registry]`
+//!
+//! | key | required | value |
+//! |---|---|---|
+//! | `mirror` | no | a mirror of all registries, each under its own name: `quay.io/coreos/etcd:v3.5.9` is pulled as `registry.example.com/mirror/quay.io/coreos/etcd:v3.5.9` |
+//! | `mirrors` | no | mirrors of single registries, such as Harbor proxy projects: `redis:7.2.5` is pulled as `harbor.example.com/dockerhub/library/redis:7.2.5`. They take precedence over `mirror` |
+//!
+//! Mirrors also apply to the base images of Dockerfiles. An image that already names a mirror's registry is not changed.
+//! If your team cannot push to the mirror, give the images that it builds such a name:
+//! `patroni = "harbor.example.com/lurus/patroni:3.2.0-pg16"`.
+//!
+//! ## `[images]`
+//!
+//! Only in `spec/images.toml`. Each key names an image: `web = "busybox:1.37.0"` becomes `images::WEB`. Built-in components
+//! look for their own keys, such as `redis`. An image needs a tag other than `latest`.
+//!
+//! ## Alert rules
+//!
+//! Files below `spec/rules/` that end in `.yml`, `.yaml` or `.rules` are Prometheus rule files. `inventory::alert_rules()`
+//! returns them unchanged.
 //!
 //! # What is checked here
 //!

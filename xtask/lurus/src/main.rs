@@ -21,10 +21,10 @@ use crate::source::Source;
     version,
     after_help = "\
 Examples:
-  lurus new shop           a repository with a cluster in it, in the folder shop
+  lurus new shop           create a repository with an example cluster in the folder shop
   cd shop
-  lurus gen                compiles it, like `cargo xtask gen`
-  lurus help               the commands of the repository around this folder"
+  lurus gen                compile it, like `cargo xtask gen`
+  lurus help               list the commands of the current repository"
 )]
 struct CommandLine {
     #[command(subcommand)]
@@ -40,22 +40,22 @@ enum Word {
     OfRepository(Vec<OsString>),
 }
 
-/// Create a repository with an example cluster: three hosts, PostgreSQL, a cache, a service behind TLS, monitoring, and a staging
+/// Create a repository with an example cluster: three hosts, PostgreSQL, a cache, a service behind HTTPS, monitoring, and a staging
 /// cluster
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
   lurus new shop
   lurus new .                                             in this folder, beside existing files
-  lurus new shop --lurus 0.2.0                            with this release
-  lurus new shop --lurus https://example.com/lurus.git#v0.2.0
+  lurus new shop --lurus 0.3.0                            with this release
+  lurus new shop --lurus https://example.com/lurus.git#v0.3.0
   lurus new shop --lurus ../lurus                         with a clone
 
 It asks no questions and overwrites no files.")]
 struct New {
-    /// The folder; its name becomes the name of the cluster
+    /// The folder; its name becomes the cluster's name
     folder: PathBuf,
-    /// The Lurus to compile with: a version, the address of a git repository, or a folder [default: the source of this program]
+    /// The Lurus to compile with: a version, a git URL, or a folder [default: the source of this program]
     #[arg(long, value_name = "SOURCE")]
     lurus: Option<String>,
 }

@@ -74,7 +74,7 @@ pub(crate) fn write(folder: &Path, source: &Source) -> Result<(), String> {
     let there = there(&folder);
     if !there.is_empty() {
         return Err(format!(
-            "{} has {} already, and nothing is overwritten: choose another folder, or move what is there away",
+            "{} has {} already, and nothing is overwritten: choose another folder, or move these files away",
             folder.display(),
             there.join(", ")
         ));
@@ -125,7 +125,7 @@ fn name_of(folder: &Path) -> Result<Name, String> {
     let name = folder.file_name().unwrap_or_default().to_string_lossy();
     let refused = |why: &str| {
         format!(
-            "the folder's name becomes that of the cluster, and {name:?} cannot be one: {why}; choose another folder, such as `lurus new shop`"
+            "the folder's name becomes the cluster's name, and {name:?} cannot be one: {why}; choose another folder, such as `lurus new shop`"
         )
     };
     let parsed: Name = name
@@ -135,7 +135,7 @@ fn name_of(folder: &Path) -> Result<Name, String> {
         return Err(refused("the word is reserved by Rust or cargo"));
     }
     if !name.starts_with(|c: char| c.is_ascii_alphabetic()) {
-        return Err(refused("the name of a Rust package begins with a letter"));
+        return Err(refused("a Rust package name must begin with a letter"));
     }
     Ok(parsed)
 }
@@ -174,7 +174,7 @@ fn lock(folder: &Path, source: &Source) -> Result<(), String> {
     }
     let said = String::from_utf8_lossy(&online.stderr);
     Err(format!(
-        "cargo finds no Lurus with `{source}`: nothing was written\n\n{}\n\n`lurus new --help` says how to name another one",
+        "cargo cannot find Lurus with `{source}`: nothing was written\n\n{}\n\n`lurus new --help` shows how to choose another source",
         said.trim()
     ))
 }

@@ -49,7 +49,7 @@ impl Source {
             return Ok(Source::Git { url, at });
         }
         let folder = fs::canonicalize(text).map_err(|error| {
-            format!("--lurus {text} is not a version or an address, and cannot be opened as a folder: {error}")
+            format!("--lurus {text} is not a version or a URL, and cannot be opened as a folder: {error}")
         })?;
         let candidates = [folder.join(IN_CLONE), folder.clone()];
         let package = candidates.into_iter().find(|folder| is_lurus(folder));

@@ -11,8 +11,7 @@ use inventory::{images, production, staging};
 pub fn clusters() -> Vec<Cluster> {
     let production = Cluster::new("shop", production::inventory())
         .network(production::networks::LAN)
-        .trusts(production::networks::LAN)
-        .book(Language::English);
+        .trusts(production::networks::LAN);
     let staging =
         Cluster::new("shop-staging", staging::inventory()).network(staging::networks::LAN);
     vec![
@@ -23,12 +22,14 @@ pub fn clusters() -> Vec<Cluster> {
 
 /// Adds the programs to a cluster, on the given hosts. `cargo xtask options` lists all components.
 fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Cluster {
-    // Stores speak nothing but TLS. `cargo xtask secrets` makes the certificates.
+    // The language of the runbook. Without this line, it is written in English and Chinese.
+    let cluster = cluster.book(Language::English);
+    // PostgreSQL, etcd and Redis accept only TLS. `cargo xtask secrets` creates the certificates.
     let mut cluster = cluster.encryption(Encryption::Required);
 
     let on = || hosts.iter().copied();
 
-    // PostgreSQL on three hosts. If the primary fails, another member takes over.
+    // PostgreSQL on three hosts, with automatic failover. HAProxy routes clients to the primary.
     let data = || on().take(3);
     let etcd = cluster.add(Etcd::new("etcd").on(data()));
     let pg = cluster.add(Patroni::new("pg").on(data()).etcd(&etcd).database("app"));
@@ -37,7 +38,7 @@ fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Cluster 
     // A cache on one host. The application keeps working without it.
     let cache = cluster.add(Redis::new("cache").on(on().take(1)));
 
-    // The application, and Nginx in front of it for TLS. `.file(path, text)` gives a program a configuration file.
+    // The application, and Nginx in front of it for HTTPS. `.file(path, text)` gives a program a configuration file.
     let web = cluster.add(
         Service::new("web", images::WEB)
             .on(on())
@@ -68,7 +69,7 @@ fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Cluster 
     if hosts.len() == 1 {
         return cluster.development();
     }
-    // Backups of PostgreSQL. Any moment of the last two weeks can come back, such as the one before a wrong `DROP TABLE`.
+    // PostgreSQL backups and WAL archiving. Point-in-time recovery covers the last two weeks.
     let backups = cluster.add(
         Backups::new("backups")
             .on(on().skip(2).take(1))
@@ -76,8 +77,8 @@ fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Cluster 
             .disk("30GiB")
             .pass_kept("the password manager of the team"),
     );
-    // The compiler checks both claims. If any one host fails, everything except the cache keeps working, and new backups wait. If
-    // the data of PostgreSQL is lost, all but the last minute is back within half an hour.
+    // The compiler checks both claims. If any one host fails, everything except the cache keeps working, and new backups wait.
+    // If the PostgreSQL data is lost, a restore loses at most a minute (RPO) and takes at most half an hour (RTO).
     cluster
         .survives(Loss::of(1).hosts().except(&cache).except(&backups))
         .recovers(

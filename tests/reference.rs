@@ -1,0 +1,104 @@
+//! The pages in `docs/reference/` are generated from the code and committed, so that they can be read before the first build.
+
+use std::fs;
+use std::path::Path;
+
+use lurus_spec::check::all_rules;
+
+use crate::printed_by;
+
+const FOLDER: &str = "../docs/reference";
+const UPDATE: &str =
+    "INSTA_UPDATE=always cargo test --package lurus-tests --test compiler reference";
+const INVENTORY: &str = "../lurus-spec/inventory/src";
+
+fn assert_fresh(name: &str, source: &str, body: &str) {
+    let page = format!("<!-- Generated from {source}; do not edit. Update: {UPDATE} -->\n{body}");
+    let path = Path::new(FOLDER).join(name);
+    if std::env::var("INSTA_UPDATE").as_deref() == Ok("always") {
+        fs::create_dir_all(FOLDER).unwrap();
+        fs::write(&path, &page).unwrap();
+    }
+    assert!(
+        fs::read_to_string(&path).is_ok_and(|committed| committed == page),
+        "docs/reference/{name} is stale: run `{UPDATE}`"
+    );
+}
+
+#[test]
+fn the_options_are_fresh() {
+    let options = printed_by(&["options", "--format", "markdown"]);
+    let kinds = options.lines().filter_map(|line| line.strip_prefix("## "));
+    let links: Vec<String> = kinds.map(|kind| format!("[{kind}](#{kind})")).collect();
+    assert!(links.len() > 10, "only {} components", links.len());
+    let body = format!(
+        "# Options\n\n\
+         Every option of the built-in components, with its default and the cost of changing it. \
+         `cargo xtask options KIND` prints the same, also for your own components.\n\n\
+         {}\n\n{options}",
+        links.join(" · ")
+    );
+    assert_fresh("options.md", "the doc comments of the options", &body);
+}
+
+#[test]
+fn the_rules_are_fresh() {
+    let mut rules = all_rules();
+    rules.sort_by_key(|rule| rule.code);
+    let mut body = String::from(
+        "# Rules\n\n\
+         Everything that `cargo xtask check` verifies, by the code that a finding shows. \
+         `cargo xtask explain CODE` prints the same, also for your own rules.\n",
+    );
+    for rule in rules {
+        body += &format!(
+            "\n## {}\n\n{}\n\n{}\n\nSource: {}\n",
+            rule.code,
+            rule.ensures,
+            rule.explain.trim_end(),
+            rule.source
+        );
+    }
+    assert_fresh("rules.md", "the texts of the rules", &body);
+}
+
+/// The section of the crate's documentation that describes the files, as Markdown.
+fn inventory_format() -> String {
+    let source = fs::read_to_string(format!("{INVENTORY}/lib.rs")).unwrap();
+    let docs = source.lines().map_while(|line| line.strip_prefix("//!"));
+    let section: Vec<&str> = docs
+        .map(|line| line.strip_prefix(' ').unwrap_or(line))
+        .skip_while(|line| *line != "# The files")
+        .skip(1)
+        .take_while(|line| *line != "# What is checked here")
+        .collect();
+    section.join("\n")
+}
+
+#[test]
+fn the_inventory_format_is_fresh() {
+    let body = format!("# The inventory\n{}", inventory_format());
+    assert_fresh("inventory.md", "lurus-spec/inventory/src/lib.rs", &body);
+}
+
+#[test]
+fn the_inventory_format_has_a_row_for_every_key_that_is_read() {
+    let format = inventory_format();
+    let mut keys = 0;
+    for file in fs::read_dir(INVENTORY).unwrap() {
+        let source = fs::read_to_string(file.unwrap().path()).unwrap_or_default();
+        // `const DISK_KIND: Key = …` declares the key `disk_kind`.
+        let constants = source.lines().filter_map(|line| {
+            let (name, _) = line.strip_prefix("const ")?.split_once(": Key =")?;
+            Some(name.to_lowercase())
+        });
+        for key in constants {
+            assert!(
+                format.contains(&format!("\n| `{key}` |")),
+                "{INVENTORY}/lib.rs has no row for the key `{key}`"
+            );
+            keys += 1;
+        }
+    }
+    assert!(keys > 10, "only {keys} keys");
+}
