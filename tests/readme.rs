@@ -1,7 +1,9 @@
-//! What the README shows is what `lurus new shop` writes, and every page leads to files that are there.
+//! What the README shows is what `lurus new shop` writes, and no page has a broken link.
 
 use std::fs;
 use std::path::{Path, PathBuf};
+
+use walkdir::WalkDir;
 
 use crate::compiled::{self, compiled};
 
@@ -54,7 +56,7 @@ fn the_output_that_it_shows_is_generated() {
 }
 
 #[test]
-fn the_picture_that_it_shows_is_that_of_the_book() {
+fn the_picture_that_it_shows_is_that_of_the_runbook() {
     const PICTURE: &str = "../docs/shop.svg";
     let shop = compiled(&shop::clusters()[0]);
     let drawn = compiled::read(&shop, "shop/topology.svg");
@@ -99,13 +101,31 @@ fn the_places_that_it_shows_are_still_there() {
     assert!(line(number).contains("Redis::new(\"cache\")"));
 }
 
+/// The anchors of a page: those that it declares, and those that code hosting sites derive from its headings.
+fn anchors(page: &str) -> Vec<String> {
+    let declared = page.split("<a id=\"").skip(1);
+    let declared = declared.filter_map(|rest| Some(rest.split_once('"')?.0.to_owned()));
+    let headings = page.lines().filter(|line| line.starts_with('#'));
+    let derived = headings.map(|line| {
+        let title = line.rsplit("</a>").next().unwrap_or(line);
+        let title = title.trim_start_matches('#').trim().to_lowercase();
+        let is_kept = |c: char| c.is_alphanumeric() || " -_".contains(c);
+        title.replace(|c| !is_kept(c), "").replace(' ', "-")
+    });
+    declared.chain(derived).collect()
+}
+
 #[test]
-fn every_file_that_a_page_links_exists() {
-    let mut pages: Vec<PathBuf> = fs::read_dir("../docs")
-        .unwrap()
-        .map(|entry| entry.unwrap().path())
-        .collect();
-    let of_root = ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md"];
+fn every_file_and_anchor_that_a_page_links_exists() {
+    let docs = WalkDir::new("../docs").into_iter();
+    let mut pages: Vec<PathBuf> = docs.map(|entry| entry.unwrap().into_path()).collect();
+    pages.retain(|path| path.extension().is_some_and(|extension| extension == "md"));
+    let of_root = [
+        "README.md",
+        "ARCHITECTURE.md",
+        "CHANGELOG.md",
+        "CONTRIBUTING.md",
+    ];
     pages.extend(of_root.map(|name| Path::new("..").join(name)));
     let mut links = 0;
     for page in pages {
@@ -115,9 +135,17 @@ fn every_file_that_a_page_links_exists() {
             .skip(1)
             .filter_map(|rest| rest.split(')').next());
         for link in targets.filter(|link| !link.starts_with("http")) {
-            let file = link.split('#').next().unwrap_or_default();
-            let path = page.parent().unwrap().join(file);
-            assert!(path.exists(), "{}: {link} does not exist", page.display());
+            let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
+            let path = match file {
+                "" => page.clone(),
+                file => page.parent().unwrap().join(file),
+            };
+            assert!(
+                path.exists()
+                    && (anchor.is_empty() || anchors(&read(&path)).contains(&anchor.to_owned())),
+                "{}: {link} does not exist",
+                page.display()
+            );
             links += 1;
         }
     }

@@ -103,7 +103,7 @@ median() {
 # row TITLE NAME: the medians in seconds.
 row() {
     # The figures are two words.
-    # shellcheck disable=SC2046
+    # shellcheck disable=SC2046,SC2183
     printf '%-52s %8s s %8s s\n' "$1" $(median "$2")
 }
 # ratio TITLE NAME OTHER [BOUND]: of the medians.
