@@ -3,6 +3,7 @@
 use lurus_spec::Compiled;
 use lurus_spec::plan::{Plan, Tls};
 use lurus_spec::prelude::*;
+use lurus_spec::targets::encryption::clients_before_authentication;
 
 use crate::compiled::{compiled, read};
 
@@ -118,4 +119,41 @@ fn etcd_is_told_its_other_port_while_it_listens_on_both() {
         ["--peer-urls=http://10.0.1.11:2380"]
     );
     assert!(urls(Encryption::Offered, true).is_empty());
+}
+
+#[test]
+fn clients_of_etcd_present_certificates_one_state_before_it_demands_them() {
+    let steps = Encryption::ALL.map(|state| {
+        let compiled = minimal(state);
+        [
+            (PATRONI, "cert: /etc/cluster-tls/tls.crt"),
+            (COMPOSE, "ETCDCTL_CERT"),
+            (COMPOSE, "--trusted-ca-file"),
+            (COMPOSE, "--client-cert-auth"),
+            (COMPOSE, "client-auth: certificate"),
+        ]
+        .map(|(path, text)| lines(&compiled, path, text).len())
+    });
+    assert_eq!(steps, [[0; 5], [0; 5], [1, 1, 0, 0, 0], [1; 5]]);
+}
+
+#[test]
+fn an_etcd_that_accepts_any_client_is_updated_after_patroni() {
+    let compiled = minimal(Encryption::Required);
+    let order = |running: &str| -> Vec<String> {
+        let plan = clients_before_authentication(&compiled.plans["hosts"], running);
+        let all = plan.order.iter().map(|step| step.component.to_string());
+        all.filter(|name| ["etcd", "pg", "haproxy"].contains(&name.as_str()))
+            .collect()
+    };
+    let (usual, upgrade) = (["etcd", "pg", "haproxy"], ["pg", "etcd", "haproxy"]);
+    assert_eq!(order(""), usual);
+    assert_eq!(order("etcd-1 required certificate\npg-1 required "), usual);
+    assert_eq!(order("etcd-1 required \npg-1 required "), upgrade);
+    assert_eq!(
+        order("etcd-1 required certificate\netcd-2 required "),
+        upgrade
+    );
+    // Pods are listed by their group.
+    assert_eq!(order("etcd accepted "), upgrade);
 }

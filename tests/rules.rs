@@ -182,6 +182,7 @@ const CASES: &[(&str, Case)] = &[
     ("L0704", Case::Described(encryption::l0704)),
     ("L0705", Case::Described(encryption::l0705)),
     ("L0706", Case::Described(encryption::l0706)),
+    ("L0710", Case::Described(etcd::l0710)),
     ("L0801", Case::Described(patroni::l0801)),
     ("L0802", Case::Described(redis_cluster::l0802)),
     ("L0803", Case::Described(version::l0803)),

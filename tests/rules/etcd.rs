@@ -1,6 +1,7 @@
 //! The smallest clusters that the rules of `etcd` refuse.
 
-use super::site::{NODES, empty};
+use super::site::{DATA, NODES, empty, inventory};
+use super::sketch::Sketch;
 use lurus_spec::prelude::*;
 
 /// An election after less than five missing heartbeats.
@@ -24,5 +25,14 @@ pub(crate) fn l0612() -> Cluster {
             .compaction_retention("0s")
             .quota("1MiB"),
     );
+    cluster
+}
+
+/// A client without a certificate, which keeps etcd open to all.
+pub(crate) fn l0710() -> Cluster {
+    let cluster = Cluster::new("test", inventory()).network(DATA);
+    let mut cluster = cluster.encryption(Encryption::Required);
+    cluster.add(Etcd::new("etcd").on(NODES));
+    cluster.add(Sketch::new("locks").on([NODES[0]]).needs("etcd", "client"));
     cluster
 }

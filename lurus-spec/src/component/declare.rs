@@ -111,6 +111,10 @@ pub struct Declaration {
     pub remedies: BTreeMap<String, String>,
     /// What it can do with TLS. It is filled from [`Component::speaks`] and [`Cluster::without_tls`].
     pub speaks: Speaks,
+    /// Whether its members present a client certificate to the stores in `needs` that use TLS. They get one from
+    /// [`Lowering::certified`](crate::component::Lowering::certified) or
+    /// [`Tls::client_with_certificate`](crate::plan::Tls::client_with_certificate).
+    pub presents_certificate: bool,
 }
 
 /// What the programs of a component can do with TLS.

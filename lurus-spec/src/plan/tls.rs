@@ -47,6 +47,20 @@ impl Tls {
             serves: None,
         }
     }
+
+    /// For a program that serves no TLS, but authenticates with [`Tls::CHAIN`] and [`Tls::KEY`]. `renewal` is the cost of replacing them.
+    pub fn client_with_certificate(renewal: Cost, trust: Cost) -> Self {
+        let certificate = Serves {
+            renewal,
+            fronts: Vec::new(),
+            names: Vec::new(),
+            ports: Vec::new(),
+        };
+        Self {
+            trust,
+            serves: Some(certificate),
+        }
+    }
 }
 
 /// The state of a component that can serve TLS, and what it takes to get there from a neighbouring one.
@@ -64,6 +78,8 @@ pub struct Encrypted {
     /// Before [`Encryption::Required`]: each prints a line for every client that still speaks plain, with its address and what else
     /// is known of it. Empty if the program cannot tell.
     pub plain_clients: Vec<Order>,
+    /// Whether members refuse clients without a certificate. The rollout that turns this on updates the clients first.
+    pub authenticates_clients: bool,
 }
 
 /// A command in a running member.

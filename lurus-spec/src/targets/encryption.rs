@@ -6,16 +6,30 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::literal::Name;
 use crate::model::{Encryption, Identity};
-use crate::plan::{Act, Order, Plan};
+use crate::plan::{Act, Order, Plan, Workload};
 use crate::targets::compose::Container;
 use crate::targets::{Target, shell};
 
 /// The states that the members of each component are in: two, where a step was interrupted. Components without members are absent.
 pub type States = BTreeMap<Name, BTreeSet<Encryption>>;
 
+/// The label of members that refuse clients without a certificate.
+pub(super) const CLIENT_AUTH: &str = "client-auth";
+
+/// The value of that label, if the members of a group have it.
+pub(super) fn client_auth(plan: &Plan, group: &Workload) -> Option<&'static str> {
+    let store = plan.encrypted.get(&group.component)?;
+    let serves = group.tls.as_ref()?.serves.is_some();
+    (store.authenticates_clients && serves).then_some("certificate")
+}
+
 /// The command that prints each member on the engine of this machine, with its state if it serves TLS.
 pub fn of_containers(identity: Identity<'_>) -> String {
-    let labels = ["com.docker.compose.service", &identity.label("encryption")];
+    let labels = [
+        "com.docker.compose.service",
+        &identity.label("encryption"),
+        &identity.label(CLIENT_AUTH),
+    ];
     let format = labels.map(|label| format!("{{{{.Label \"{label}\"}}}}"));
     let list = Container::list_as(Some(&identity.project()), &format.join(" "));
     shell::line(std::iter::once("docker".to_owned()).chain(list))
@@ -25,26 +39,62 @@ pub fn of_containers(identity: Identity<'_>) -> String {
 pub fn of_pods(plan: &Plan) -> String {
     let (space, word) = (plan.identity().project(), plan.identity().word());
     let label = |name: &str| format!("{{.metadata.labels.{name}}}");
-    let (group, state) = (
+    let (group, state, auth) = (
         label(r"app\.kubernetes\.io/name"),
         label(&format!("{word}/encryption")),
+        label(&format!("{word}/{CLIENT_AUTH}")),
     );
-    let each = format!(r#"jsonpath={{range .items[*]}}{group} {state}{{"\n"}}{{end}}"#);
+    let each = format!(r#"jsonpath={{range .items[*]}}{group} {state} {auth}{{"\n"}}{{end}}"#);
     shell::line(["kubectl", "-n", &space, "get", "pods", "-o", &each])
 }
 
-/// Reads what these commands printed.
-pub fn states(plan: &Plan, answer: &str) -> States {
+/// One line of what these commands printed.
+struct Running<'p> {
+    group: &'p Workload,
+    state: Encryption,
+    authenticates_clients: bool,
+}
+
+fn running<'p>(plan: &'p Plan, answer: &str) -> Vec<Running<'p>> {
     let members = plan.members().map(|(group, member)| (&member.name, group));
     let groups = plan.workloads.iter().map(|group| (&group.name, group));
     let named = members.chain(groups);
     let named: BTreeMap<&str, _> = named.map(|(name, group)| (name.as_str(), group)).collect();
+    let lines = answer.lines().filter_map(|line| {
+        let mut words = line.split_whitespace();
+        Some(Running {
+            group: named.get(words.next()?).copied()?,
+            state: words.next().and_then(Encryption::named).unwrap_or_default(),
+            authenticates_clients: words.next().is_some(),
+        })
+    });
+    lines.collect()
+}
+
+/// The plan in the order that is safe for what these commands printed. A store that is about to demand client certificates is updated
+/// after its clients, because the running ones may present none.
+pub fn clients_before_authentication(plan: &Plan, answer: &str) -> Plan {
+    let open = running(plan, answer).into_iter();
+    let open =
+        open.filter(|one| !one.authenticates_clients && client_auth(plan, one.group).is_some());
+    let stores: BTreeSet<&Name> = open.map(|one| &one.group.component).collect();
+    let mut plan = plan.clone();
+    for store in stores {
+        let order = &mut plan.order;
+        let own = order.iter().position(|step| &step.component == store);
+        let last_client = order.iter().rposition(|step| step.after.contains(store));
+        if let Some((own, last)) = own.zip(last_client).filter(|(own, last)| own < last) {
+            order[own..=last].rotate_left(1);
+        }
+    }
+    plan
+}
+
+/// Reads the states from what these commands printed.
+pub fn states(plan: &Plan, answer: &str) -> States {
     let mut of_groups: BTreeMap<(&Name, &Name), BTreeSet<Encryption>> = BTreeMap::new();
-    for line in answer.lines() {
-        let (name, state) = line.split_once(' ').unwrap_or((line, ""));
-        let group = named.get(name);
-        if let Some(group) = group.filter(|group| plan.encrypted.contains_key(&group.component)) {
-            let state = Encryption::named(state.trim()).unwrap_or_default();
+    for Running { group, state, .. } in running(plan, answer) {
+        if plan.encrypted.contains_key(&group.component) {
             let key = (&group.component, &group.name);
             of_groups.entry(key).or_default().insert(state);
         }

@@ -2,7 +2,7 @@
 
 use crate::component::{Check, Rule, View};
 use crate::literal::{Duration, Size};
-use crate::product::etcd::Etcd;
+use crate::product::etcd::{Etcd, tls};
 use crate::report::Report;
 
 /// The longest election timeout that etcd accepts.
@@ -12,7 +12,7 @@ const LONGEST_ELECTION: Duration = Duration::secs(50);
 const LEAST_QUOTA: Size = Size::mib(16);
 
 /// The rules of this product, by code.
-pub const RULES: &[Rule] = &[TIMING, ROOM];
+pub const RULES: &[Rule] = &[TIMING, ROOM, CLIENTS];
 
 const TIMING: Rule = Rule {
     code: "L0602",
@@ -40,6 +40,41 @@ Write `.compaction_retention("1h")` and `.quota("2GiB")`, or leave both out."#,
     source: "etcd, Maintenance: auto compaction, space quota; 0 disables auto compaction",
     check: Check::Described(room),
 };
+
+const CLIENTS: Rule = Rule {
+    code: "L0710",
+    ensures: "Ensure every client of an etcd that requires TLS presents a client certificate.",
+    explain: r"With `Encryption::Required`, etcd refuses clients without a certificate from the cluster's CA. Patroni and Citus present one.
+If any other component connects without one, etcd keeps accepting every client, so that this component is not locked out. Any
+container that reaches etcd can then change its keys. Patroni runs commands that it finds there, as the user `postgres`.
+
+In a component of your own, set `tls` of the workload to `Tls::client_with_certificate(renewal, trust)`, configure the program
+with `Tls::CHAIN` and `Tls::KEY`, and set `presents_certificate` in its declaration. A certificate gives full access to etcd, so
+give an application an etcd of its own instead.",
+    source: "etcd, Transport security model: client-cert-auth; Patroni, Security Considerations: protecting DCS",
+    check: Check::Described(clients),
+};
+
+fn clients(view: &View<'_>, report: &mut Report) {
+    for (etcd, _) in view.all::<Etcd>() {
+        let name = &etcd.meta.name.value;
+        if view.site.encryption(name).allows_plain() {
+            continue;
+        }
+        for (client, declaration) in &view.declared {
+            let Some(need) = tls::anonymous(name, declaration) else {
+                continue;
+            };
+            let client = &client.meta().name.value;
+            report.push(
+                CLIENTS
+                    .warning(format!("`{name}` accepts any client, because `{client}` has no client certificate"))
+                    .primary(need.origin.clone(), format!("`{client}` connects to `{name}`"))
+                    .help("give it a certificate with `Tls::client_with_certificate`, and set `presents_certificate` in its declaration"),
+            );
+        }
+    }
+}
 
 fn room(view: &View<'_>, report: &mut Report) {
     for (etcd, _) in view.all::<Etcd>() {

@@ -21,9 +21,17 @@ pub(super) fn lower(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Workload> {
     let name = &etcd.meta.name.value;
     let members = lowering.members(name).len();
     let state = lowering.site.encryption(name);
-    let authority = (checked("ETCDCTL_CACERT"), Tls::AUTHORITY.into());
+    // `etcdctl` has its certificate one state before any member asks for it.
+    let env = [
+        ("ETCDCTL_CACERT", Tls::AUTHORITY, state.is_served()),
+        ("ETCDCTL_CERT", Tls::CHAIN, state.is_used()),
+        ("ETCDCTL_KEY", Tls::KEY, state.is_used()),
+    ];
+    let env = env.into_iter().filter(|(.., is_set)| *is_set);
     vec![Workload {
-        env: state.is_served().then_some(authority).into_iter().collect(),
+        env: env
+            .map(|(name, path, _)| (checked(name), path.into()))
+            .collect(),
         // etcd reads its certificate for each connection, and the authority only when it starts.
         tls: lowering.certified(name, Cost::Nothing, Cost::Restart),
         // Runs as root: the image has no other user, and root owns a new volume. Without capabilities, root has no special
@@ -96,7 +104,12 @@ pub(super) fn command(
         let urls = urls.map(|(scheme, peer)| format!("{scheme}://{}", listen(own.unwrap_or(peer))));
         urls.collect::<Vec<_>>().join(",")
     };
-    // With `--trusted-ca-file`, clients would need certificates too.
+    // `--trusted-ca-file` alone already makes etcd demand client certificates.
+    let of_clients = [
+        format!("--trusted-ca-file={}", Tls::AUTHORITY),
+        "--client-cert-auth".to_owned(),
+    ];
+    let authenticates = tls::authenticates_clients(etcd, lowering);
     let certificates = [
         format!("--cert-file={}", Tls::CHAIN),
         format!("--key-file={}", Tls::KEY),
@@ -130,6 +143,7 @@ pub(super) fn command(
     ]
     .into_iter()
     .chain(certificates.into_iter().filter(|_| encryption.is_served()))
+    .chain(of_clients.into_iter().filter(|_| authenticates))
     .map(Text::from)
     .collect()
 }

@@ -3,8 +3,11 @@
 use crate::check::check;
 use crate::component::Cluster;
 use crate::fixture::{self, NODES, SIX, cluster, cluster_of_six, codes, plan};
-use crate::plan::{Act, ProcedureKind, Text};
+use crate::literal::Name;
+use crate::model::Encryption;
+use crate::plan::{Act, ProcedureKind, Text, checked};
 use crate::product::etcd::Etcd;
+use crate::product::postgres::Patroni;
 
 fn timed(heartbeat: &str, election: &str) -> Cluster {
     let mut cluster = cluster();
@@ -153,4 +156,18 @@ fn further_members_join_one_after_the_other() {
     }
     // etcd refuses a list with members that it does not know yet.
     assert!(!fourth.contains("etcd-5=") && fifth.contains("etcd-5="));
+}
+
+#[test]
+fn patroni_has_a_client_certificate_even_if_postgresql_is_not_encrypted() {
+    let mut cluster = cluster().encryption(Encryption::Required);
+    let etcd = cluster.add(Etcd::new("etcd").on(NODES));
+    let pg = cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd));
+    cluster.encryption_of(&pg, Encryption::Off);
+    let plan = plan(&cluster, "hosts");
+    assert!(plan.encrypted[&checked::<Name>("etcd")].authenticates_clients);
+    let tls = plan.workload(&checked("pg")).unwrap().tls.clone();
+    assert!(tls.unwrap().serves.is_some());
+    let settings = fixture::file(&cluster, "local/config/pg-1/patroni/patroni.yml");
+    assert!(settings.contains("\n  key: /etc/cluster-tls/tls.key\n"));
 }

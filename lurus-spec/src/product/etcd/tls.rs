@@ -1,6 +1,7 @@
 //! TLS of etcd. Clients of both kinds share a port; members have one for each kind, and keep in their data which one they use.
 
-use crate::component::Lowering;
+use crate::component::{Declaration, Lowering, Need};
+use crate::literal::Name;
 use crate::model::Encryption;
 use crate::plan::{Encrypted, Lookup, Order};
 use crate::product::etcd::{CLIENT, Etcd, PEER, PEER_TLS};
@@ -20,6 +21,20 @@ pub(super) fn served(state: Encryption) -> impl Iterator<Item = (&'static str, &
     let plain = state.allows_plain().then_some(("http", PEER));
     let tls = state.is_served().then_some(("https", PEER_TLS));
     plain.into_iter().chain(tls)
+}
+
+/// The first connection that a component makes to this etcd without a client certificate.
+pub(super) fn anonymous<'d>(etcd: &Name, client: &'d Declaration) -> Option<&'d Need> {
+    let mut needs = client.needs.iter();
+    needs.find(|need| &need.endpoint.component == etcd && !client.presents_certificate)
+}
+
+/// Whether members refuse clients without a certificate. They do not while that would lock out a component of the cluster.
+pub(super) fn authenticates_clients(etcd: &Etcd, lowering: &Lowering<'_>) -> bool {
+    let name = &etcd.meta.name.value;
+    let mut clients = lowering.declarations();
+    !lowering.site.encryption(name).allows_plain()
+        && clients.all(|(_, client)| anonymous(name, client).is_none())
 }
 
 /// Between the two states in which members listen on both ports, the cluster is told which one to use.
@@ -48,7 +63,10 @@ pub(super) fn encrypted(etcd: &Etcd, lowering: &Lowering<'_>) -> Encrypted {
             ..Order::new(&peer.name, update)
         }
     });
-    let mut encrypted = Encrypted::default();
+    let mut encrypted = Encrypted {
+        authenticates_clients: authenticates_clients(etcd, lowering),
+        ..Encrypted::default()
+    };
     match state {
         Encryption::Accepted => encrypted.rising = orders.collect(),
         Encryption::Offered => encrypted.falling = orders.collect(),

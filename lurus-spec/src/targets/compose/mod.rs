@@ -14,6 +14,7 @@ use crate::literal::{AbsPath, Duration, Name, Size};
 use crate::plan::{
     Act, Cost, Kind, LOG_FILE, LOG_FILES, Member, Plan, Symbol, Text, Tls, Whose, Workload,
 };
+use crate::targets::encryption::{CLIENT_AUTH, client_auth};
 use crate::targets::numbers::{seconds, sized};
 use crate::targets::written::written;
 use crate::targets::{recipe, shell};
@@ -488,6 +489,10 @@ impl Deployed<'_> {
         map([(identity.label("component"), component)])
             .with(identity.label("host"), Symbol::OwnHost.token())
             .with_some(identity.label("encryption"), state)
+            .with_some(
+                identity.label(CLIENT_AUTH),
+                client_auth(self.plan, self.workload),
+            )
             .with_some(
                 identity.label("behind"),
                 (!fronts.is_empty()).then(|| fronts.join(" ")),

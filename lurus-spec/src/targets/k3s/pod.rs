@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::file_tree::{TextImpact, digest};
 use crate::literal::{Duration, Name, Size};
 use crate::plan::{ConfigDir, Kind, Member, MemberPort, Text, Workload};
+use crate::targets::encryption::{CLIENT_AUTH, client_auth};
 use crate::targets::k3s::address::pod;
 use crate::targets::k3s::config::{Directory, directory};
 use crate::targets::k3s::controller::{PART, Part};
@@ -78,6 +79,10 @@ impl<'a> Template<'a> {
         let state = self.filler.plan.encryption(&self.workload.component);
         let labels = labels(self.filler.plan, self.workload)
             .with_some(identity.mark("encryption"), serves.then(|| state.as_str()))
+            .with_some(
+                identity.mark(CLIENT_AUTH),
+                client_auth(self.filler.plan, self.workload),
+            )
             .with_some(identity.mark(PART), self.part.label())
             .with_some(identity.mark(MEMBER), self.named());
         let labels = marks.fold(labels, |labels, (key, mark)| labels.with(key, mark));

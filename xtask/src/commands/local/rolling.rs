@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use lurus_spec::plan::{Kind, Member, Plan, Workload};
 use lurus_spec::targets::compose::{ComposeFile, Made, ServiceKind, answers, digests, shortfalls};
+use lurus_spec::targets::encryption::{clients_before_authentication, of_containers};
 use lurus_spec::targets::local::Local;
 
 use crate::commands::rollout::encryption::Pass;
@@ -25,6 +26,11 @@ pub(super) fn replace(
     longest: Duration,
 ) -> Result<(), Failure> {
     let state = project.answer(&Local::state(plan, project.file.as_str()))?;
+    let running = match pass.is_falling() {
+        true => String::new(),
+        false => project.answer(&of_containers(plan.identity()))?.out,
+    };
+    let plan = &clients_before_authentication(plan, &running);
     let mut groups = groups(plan, files, &state.out);
     if pass.is_falling() {
         groups.reverse();

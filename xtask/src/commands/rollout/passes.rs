@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::literal::Name;
 use lurus_spec::model::Encryption;
-use lurus_spec::targets::encryption::states;
+use lurus_spec::targets::encryption::{clients_before_authentication, states};
 
 use super::encryption::{self, Between, Pass};
 use super::there::There;
@@ -28,10 +28,6 @@ impl Rollout<'_> {
             });
         }
         self.judge(&hosts, arguments.anyway)?;
-        let change = |rollout: &Rollout<'_>, arguments: &Arguments, hosts: &_| match arguments.on {
-            On::K3s => rollout.change_pods(arguments, hosts),
-            On::Hosts | On::Local => rollout.change(arguments, hosts),
-        };
         let answer = match arguments.on {
             On::K3s => self.meet_kubernetes(&hosts)?,
             On::Hosts | On::Local => {
@@ -42,7 +38,7 @@ impl Rollout<'_> {
         let running = states(self.plan, &answer);
         let mut passes = encryption::passes(self.plan, &running, &self.begun(&hosts));
         let Some(first) = passes.first() else {
-            return change(self, arguments, &hosts);
+            return self.apply(arguments, &hosts);
         };
         if !self.without.is_empty() {
             return refuse(vec![format!(
@@ -58,8 +54,33 @@ impl Rollout<'_> {
         self.in_passes(arguments, &passes, |rollout, arguments| {
             let (_copies, hosts) = rollout.ask(arguments.on)?;
             rollout.judge(&hosts, arguments.anyway)?;
-            change(rollout, arguments, &hosts)
+            rollout.apply(arguments, &hosts)
         })
+    }
+
+    /// Carries out one change, in the order that the running members allow.
+    fn apply(&self, arguments: &Arguments, hosts: &BTreeMap<String, There>) -> Result<(), Failure> {
+        let running = match arguments.on {
+            // Such a pass updates all clients first anyway.
+            _ if self.pass.is_falling() => String::new(),
+            On::K3s => self.meet_kubernetes(hosts)?,
+            // A store that is stopped has to start before its clients.
+            On::Hosts | On::Local => {
+                let lines = hosts.values().flat_map(|there| {
+                    let lines = there.encryption.lines();
+                    lines.filter(move |line| {
+                        line.split(' ').next().is_some_and(|name| there.runs(name))
+                    })
+                });
+                lines.collect::<Vec<_>>().join("\n")
+            }
+        };
+        let plan = &clients_before_authentication(self.plan, &running);
+        let rollout = Rollout { plan, ..*self };
+        match arguments.on {
+            On::K3s => rollout.change_pods(arguments, hosts),
+            On::Hosts | On::Local => rollout.change(arguments, hosts),
+        }
     }
 
     /// The states that an interrupted rollout was on its way to.

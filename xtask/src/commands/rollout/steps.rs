@@ -250,10 +250,15 @@ impl<'p> Builder<'p, '_> {
         let (mut old, new): (Vec<_>, Vec<_>) = hosts
             .iter()
             .partition(|(host, members)| runs(host, members));
+        // Checks run in the first member, and its old container may have no client certificate for the new ones.
+        let store = self.plan.encrypted.get(component);
+        let checker = self.own(component).find_map(|group| group.members.first());
+        let checker = checker.filter(|_| store.is_some_and(|store| store.authenticates_clients));
+        let checker = checker.map(|member| member.host.to_string());
         old.sort_by_key(|(host, members)| {
             let mut members = members.iter();
             let leads = members.any(|member| self.known.leaders.contains(member));
-            (leads, self.zone(host))
+            (leads, checker.as_ref() != Some(host), self.zone(host))
         });
         self.resume(component, !old.is_empty());
         let at_once = self.at_once(component);

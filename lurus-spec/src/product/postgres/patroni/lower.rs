@@ -108,8 +108,14 @@ pub(in crate::product) fn members(
         // over from it.
         settles: Duration::secs(pause.as_secs().saturating_mul(3)),
         leads: Some(leads(state)),
-        // Patroni reads the authority for each connection.
-        tls: of_store.is_served().then(|| Tls::client(Cost::Nothing)),
+        // Patroni reads these files for each connection.
+        tls: match of_store {
+            Encryption::Off => None,
+            Encryption::Offered => Some(Tls::client(Cost::Nothing)),
+            Encryption::Accepted | Encryption::Required => {
+                Some(Tls::client_with_certificate(Cost::Nothing, Cost::Nothing))
+            }
+        },
         // The mount must be exactly here. The image declares a volume at this path, so an anonymous volume would hide a
         // mount above it. The data is in a directory below, because Patroni renames that directory when a bootstrap
         // fails.

@@ -230,6 +230,7 @@ impl Patroni {
         let survival = Survival::any(what, members.member_names());
         declaration.survival.push(survival);
         declaration.groups.push(members);
+        declaration.presents_certificate = true;
         let store = self.etcd.iter();
         let store = store.filter(|_| !self.elects_by_platform(site));
         declaration.needs.extend(store.map(|etcd| Need {
