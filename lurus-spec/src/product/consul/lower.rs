@@ -29,8 +29,33 @@ enum Role {
     Client,
 }
 
-fn reload() -> Cost {
-    Cost::Reload("consul reload".to_owned())
+/// A source address that no connection can have. To Consul, an empty list means everybody.
+const NOBODY: &str = "255.255.255.255/32";
+
+/// Endpoints that hand out a secret on a mere GET: the gossip key, and keys of the service mesh, which snapshots contain too.
+const SECRET_ENDPOINTS: [&str; 4] = [
+    "/v1/operator/keyring",
+    "/v1/snapshot",
+    "/v1/connect",
+    "/v1/agent/connect",
+];
+
+/// `consul reload` reports an invalid file, but needs write access to the API.
+fn reload(state: Encryption) -> Cost {
+    match state {
+        // An agent that reloads during a step to `Accepted` may still be read-only.
+        Encryption::Accepted | Encryption::Required => Cost::signal("HUP"),
+        Encryption::Off | Encryption::Offered => Cost::Reload("consul reload".to_owned()),
+    }
+}
+
+/// Who may do what with the HTTP API. On a host, all containers share the loopback address, so it proves nothing.
+fn http_config(state: Encryption) -> Node {
+    match state.allows_plain() {
+        true => map([("allow_write_http_from", ["127.0.0.0/8"])]),
+        false => map([("allow_write_http_from", [NOBODY])])
+            .with("block_endpoints", seq(SECRET_ENDPOINTS)),
+    }
 }
 
 pub(super) fn lower(consul: &Consul, lowering: &Lowering<'_>) -> Vec<Workload> {
@@ -73,6 +98,7 @@ fn agents(
         ),
     };
     let members = lowering.members(&group);
+    let state = lowering.site.encryption(&meta.name.value);
     let host_config = members.iter().map(|Member { host, .. }| {
         let services = instances.remove(host).unwrap_or_default();
         let registered = ConfigDir {
@@ -80,7 +106,7 @@ fn agents(
             files: vec![ConfigFile::new(
                 "services.json",
                 Body::json(map([("services", seq(services))])),
-                reload(),
+                reload(state),
             )],
         };
         (host.clone(), vec![registered])
@@ -88,7 +114,6 @@ fn agents(
     let settings = Body::json(agent(consul, lowering, role));
     let start = Body::Lines(include_str!("start.sh").into());
     let key = Symbol::Secret(meta.secret("gossip-key"));
-    let state = lowering.site.encryption(&meta.name.value);
     let http = Symbol::OwnPort(HTTP.into());
     let own = format!("127.0.0.1:{http}");
     let soft_limit = format!("{}B", limits.memory.bytes() / 10 * 9);
@@ -98,7 +123,7 @@ fn agents(
     };
     let leader = format!("wget -q -T 3 -O - http://{at}/v1/status/leader | grep -q :");
     // Checks read their authority only once.
-    let mut tls = lowering.certified(&group, reload(), Cost::Restart);
+    let mut tls = lowering.certified(&group, reload(state), Cost::Restart);
     if let (
         Role::Server,
         Some(Tls {
@@ -192,7 +217,6 @@ fn agent(consul: &Consul, lowering: &Lowering<'_>, role: Role) -> Node {
         // Port for other data centres, which this cluster does not have.
         .with("serf_wan", -1);
     let telemetry = map([("prometheus_retention_time", "5m")]).with("disable_hostname", true);
-    let writers = map([("allow_write_http_from", ["127.0.0.0/8"])]);
     let mut common = map([("node_name", Symbol::OwnName.token())])
         .with("datacenter", consul.datacenter_or_default().value.as_str())
         .with("data_dir", "/consul/data")
@@ -204,7 +228,7 @@ fn agent(consul: &Consul, lowering: &Lowering<'_>, role: Role) -> Node {
         .with("retry_interval", "5s")
         // Use the key of the description, not an older one from the volume.
         .with("disable_keyring_file", true)
-        .with("http_config", writers)
+        .with("http_config", http_config(state))
         .with("disable_update_check", true)
         .with("telemetry", telemetry);
     if state.is_served() {
@@ -256,6 +280,9 @@ fn with_tls(settings: Node, state: Encryption, has_section: bool) -> Node {
             between_agents(Node::empty_map(), "verify_incoming"),
         ),
     ]);
+    // The gRPC port has an API of its own, which `http_config` does not restrict.
+    let grpc = map([("verify_incoming", true)]);
+    let section = section.with_some("grpc", (!state.allows_plain()).then_some(grpc));
     settings.with("tls", section)
 }
 

@@ -4,8 +4,8 @@
 //! of this host, with the readiness probe of their component. The agent is a server, or a client agent on a host without a
 //! server. So a lost host removes exactly its own instances from the catalogue.
 //!
-//! Consul has no access tokens here. The HTTP interface accepts changes only from the agent's own host. No other component needs
-//! Consul, so you can leave it out by removing one line.
+//! ACLs are not enabled. If encryption is required, the HTTP API is read-only and reveals no keys; otherwise it accepts writes from
+//! the agent's own host. No other component needs Consul, so you can leave it out by removing one line.
 //!
 //! Agents speak TLS to the servers at the same port as plain. HTTPS has a port of its own; if encryption is required, plain HTTP
 //! stays on the loopback address, for the commands of operators.

@@ -1,6 +1,6 @@
 #!/bin/sh
-# The gossip is encrypted with 32 bytes: the digest of the secret, whatever the secret's length. The key is in no
-# argument list, and in no file but this one in memory.
+# The gossip key is the SHA-256 digest of the secret, so it always has 32 bytes. It is written only to tmpfs, and never appears
+# on a command line.
 set -eu
 umask 077
 digest=$(printf %s "${CONSUL_GOSSIP_KEY:?}" | sha256sum | cut -c 1-64)
@@ -12,7 +12,10 @@ key=$(
 )
 printf '{"encrypt": "%s"}\n' "$key" >/tmp/gossip.json
 unset CONSUL_GOSSIP_KEY
-# Operators on the same host use the loopback address, which every address includes.
+# Consul refuses to start a server that this file shows to have been down for 7 days (server_rejoin_age_max). The volume
+# belongs to this cluster, so the server may always rejoin.
+rm -f /consul/data/server_metadata.json
+# Operators use the loopback address, which 0.0.0.0 already includes.
 case "${2:?}" in
   0.0.0.0) clients=0.0.0.0 ;;
   *) clients="127.0.0.1 $2" ;;

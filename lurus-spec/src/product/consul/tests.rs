@@ -1,12 +1,12 @@
 //! Tests of Consul.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::component::Cluster;
 use crate::fixture::{NODES, SIX, cluster, cluster_of_six, codes, file, moved, plan};
 use crate::literal::SecretName;
 use crate::model::{Encryption, Loss};
-use crate::plan::{RotationStep, checked};
+use crate::plan::{Cost, RotationStep, checked};
 use crate::product::consul::Consul;
 use crate::product::nats::Nats;
 use crate::product::redis::RedisCluster;
@@ -72,7 +72,7 @@ fn every_instance_is_registered_once() {
     assert_eq!(ids, members);
     let clients = json(&cluster, "local/clients.json");
     let listed = &clients["consul"][0]["services"];
-    assert_eq!(*listed, serde_json::json!({ "redis": members }));
+    assert_eq!(*listed, json!({ "redis": members }));
 }
 
 #[test]
@@ -188,4 +188,38 @@ fn a_consul_that_stays_plain_verifies_what_it_checks() {
                 .env
                 .contains_key(&checked::<crate::literal::EnvName>("SSL_CERT_FILE"))
     );
+}
+
+#[test]
+fn required_encryption_lets_nobody_write_or_read_keys() {
+    let path = "hosts/node-1/config/consul-1/agent/agent.json";
+    let required = three().encryption(Encryption::Required);
+    let agent = json(&required, path);
+    let http = &agent["http_config"];
+    assert_eq!(http["allow_write_http_from"], json!(["255.255.255.255/32"]));
+    let blocked = http["block_endpoints"].as_array().unwrap();
+    assert!(blocked.contains(&json!("/v1/operator/keyring")));
+    assert_eq!(agent["tls"]["grpc"]["verify_incoming"], true);
+    // `consul reload` is a write.
+    let plan = plan(&required, "hosts");
+    let tls = plan.workload(&checked("consul")).unwrap().tls.clone();
+    assert_eq!(tls.unwrap().serves.unwrap().renewal, Cost::signal("HUP"));
+    // keyring.sh cuts the restrictions out of this file by their indentation.
+    let text = file(&required, path);
+    let (before, rest) = text.split_once("\n  \"http_config\"").unwrap();
+    let (_, after) = rest.split_once("\n  },").unwrap();
+    let mut expected = agent.clone();
+    expected.as_object_mut().unwrap().remove("http_config");
+    let cut: Value = serde_json::from_str(&format!("{before}{after}")).unwrap();
+    assert_eq!(cut, expected);
+}
+
+#[test]
+fn a_server_forgets_how_long_it_was_down_before_it_starts() {
+    let agent = "hosts/node-1/config/consul-1/agent";
+    let settings = json(&three(), &format!("{agent}/agent.json"));
+    let data = settings["data_dir"].as_str().unwrap();
+    let start = file(&three(), &format!("{agent}/start.sh"));
+    let (before, _) = start.split_once("\nexec consul agent").unwrap();
+    assert!(before.contains(&format!("\nrm -f {data}/server_metadata.json\n")));
 }
