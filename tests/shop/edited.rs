@@ -1,16 +1,63 @@
 //! The clusters of `lurus new shop`, with the edits of the inventory that `tests/rollout/shop.sh` makes.
 //!
 //! In: variables. `SSH_PORT` and `OPEN_PORT` are `ssh_port` and one of `open_ports` of node-3, and `WEB_IMAGE` is the image `web`.
+//! `NATS_IMAGE` adds the applications for drivers that the template has no values for.
 //! Out: the commands, for the edited description.
 
 use std::process::ExitCode;
 use std::str::FromStr;
 
-use lurus::model::{Host, ImagePin};
+use lurus::model::{Host, ImagePin, Network, Settings as _};
 use lurus::prelude::*;
 
 fn main() -> ExitCode {
-    lurus::run(|| shop::clusters().into_iter().map(edited).collect())
+    lurus::run(|| {
+        let clusters = shop::clusters().into_iter().map(edited);
+        match variable("NATS_IMAGE") {
+            Some(image) => clusters
+                .take(1)
+                .flat_map(|shop| with_drivers(shop, &image))
+                .collect(),
+            None => clusters.collect(),
+        }
+    })
+}
+
+/// The cluster with a service for postgres.js, and a second one with NATS.
+fn with_drivers(mut shop: Cluster, nats: &Image) -> [Cluster; 2] {
+    let nodes = ["node-1", "node-2", "node-3"].map(HostRef::new);
+    let idle = |name| {
+        let service = Service::new(name, ImageRef::new("web")).on(nodes);
+        service.command(["sleep", "1000000"])
+    };
+    let dsn = Patroni::new("pg").reference().primary().dsn("app");
+    shop.add(
+        idle("reports")
+            .env("NODE_EXTRA_CA_CERTS", dsn.authority())
+            .env("DATABASE_URL", dsn.without_ca_file()),
+    );
+
+    let network = Network::new(name!("bus"), cidr!("10.9.0.0/24"), ip!("10.9.0.1"));
+    let addresses = [ip!("10.9.0.11"), ip!("10.9.0.12"), ip!("10.9.0.13")];
+    let hosts = shop.inventory.hosts().iter().zip(addresses);
+    let hosts = hosts.map(|(host, address)| {
+        Host::new(host.name.clone(), 4, size!("8GiB"), size!("100GiB")).at(name!("bus"), address)
+    });
+    let mut images = shop.inventory.images().to_vec();
+    images.push(ImagePin::new(name!("nats"), nats.clone()));
+    let mut queue = Cluster::new(
+        "queue",
+        Inventory::new(vec![network], hosts.collect(), images),
+    )
+    .network(NetworkRef::new("bus"))
+    .encryption(Encryption::Required);
+    let url = queue.add(Nats::new("nats").on(nodes)).url();
+    queue.add(
+        idle("worker")
+            .env("NATS_CA_FILE", url.authority())
+            .env("NATS_URL", url),
+    );
+    [shop, queue]
 }
 
 fn edited(mut cluster: Cluster) -> Cluster {

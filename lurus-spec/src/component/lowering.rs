@@ -6,6 +6,7 @@
 mod address;
 mod edge;
 mod flow;
+mod names;
 mod tls;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -196,6 +197,7 @@ impl<'a> Lowering<'a> {
                 .unwrap_or_default(),
             published: Vec::new(),
             connections: None,
+            host_names: BTreeMap::new(),
             unprivileged: None,
         }
     }

@@ -3,7 +3,7 @@
 //! In: text and references to endpoints, as an author wrote them. Out: the text for one consumer on one target. This
 //! module knows no product: each product defines its own connection strings.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use crate::component::{EndpointRef, Lowering, Transport};
@@ -22,6 +22,7 @@ pub struct Value {
     parts: Vec<Part>,
     refused: Vec<Refused>,
     optional: bool,
+    omits_ca_file: bool,
 }
 
 /// A part of a value.
@@ -151,6 +152,7 @@ impl Value {
             parts: parts.into_iter().collect(),
             refused: Vec::new(),
             optional: false,
+            omits_ca_file: false,
         }
     }
 
@@ -172,6 +174,14 @@ impl Value {
     #[must_use]
     pub fn authority(&self) -> Self {
         Self::new(self.endpoints().next().cloned().map(Part::Authority))
+    }
+
+    /// The connection string without the path of the CA file, for drivers such as postgres.js 3 that send `sslrootcert` to the
+    /// server. The certificate is still verified, so pass the file in another variable, such as `NODE_EXTRA_CA_CERTS`.
+    #[must_use]
+    pub fn without_ca_file(mut self) -> Self {
+        self.omits_ca_file = true;
+        self
     }
 
     /// Adds texts that the author wrote and that a type rejected.
@@ -282,6 +292,35 @@ impl Value {
     /// The value as the members of a group read it. User and password are empty if the endpoint has no login. A
     /// password that comes from outside is escaped when it is part of a URL.
     pub fn resolve(&self, consumer: &Name, lowering: &Lowering<'_>) -> Text {
+        let addresses = |endpoint: &EndpointRef| lowering.addresses(consumer, endpoint);
+        self.resolve_at(consumer, lowering, &addresses)
+    }
+
+    /// [`Value::resolve`] with host names where the consumer verifies certificates. Adds each name to `names`, with its address.
+    pub(crate) fn resolve_by_name(
+        &self,
+        consumer: &Name,
+        lowering: &Lowering<'_>,
+        names: &mut BTreeMap<String, String>,
+    ) -> Text {
+        let named = |endpoint: &EndpointRef| lowering.named(consumer, endpoint);
+        let servers = self.leads_to().filter_map(named).flatten();
+        names.extend(servers.map(|server| (server.name, server.address)));
+        self.resolve_at(consumer, lowering, &|endpoint| match named(endpoint) {
+            Some(servers) => servers
+                .iter()
+                .map(|server| format!("{}:{}", server.name, server.port))
+                .collect(),
+            None => lowering.addresses(consumer, endpoint),
+        })
+    }
+
+    fn resolve_at(
+        &self,
+        consumer: &Name,
+        lowering: &Lowering<'_>,
+        addresses: &dyn Fn(&EndpointRef) -> Vec<String>,
+    ) -> Text {
         let login = |endpoint: &EndpointRef| lowering.login(endpoint);
         // A name may have one character that means something else in a URL.
         let is_url = self.texts().any(|text| text.contains("://"));
@@ -294,8 +333,7 @@ impl Value {
                 Part::Text(text) => vec![Piece::Literal(text.clone())],
                 Part::Inside { name, .. } | Part::UserNamed { user: name, .. } => named(name),
                 Part::Addresses(endpoint) => {
-                    let addresses = lowering.addresses(consumer, endpoint).join(",");
-                    Text::from(addresses).pieces().to_vec()
+                    Text::from(addresses(endpoint).join(",")).pieces().to_vec()
                 }
                 Part::Transport {
                     endpoint,
@@ -308,10 +346,10 @@ impl Value {
                         match lowering.transport(consumer, endpoint) {
                             Transport::Plain => (*plain).to_owned(),
                             Transport::Encrypted => (*encrypted).to_owned(),
-                            Transport::Verified { authorities: None } => (*verified).to_owned(),
                             Transport::Verified {
                                 authorities: Some(file),
-                            } => format!("{verified}{authorities}{file}"),
+                            } if !self.omits_ca_file => format!("{verified}{authorities}{file}"),
+                            Transport::Verified { .. } => (*verified).to_owned(),
                         },
                     )]
                 }
@@ -348,8 +386,7 @@ impl Value {
                         true => with_tls(scheme),
                         false => (*scheme).to_owned(),
                     };
-                    let addresses = lowering.addresses(consumer, endpoint);
-                    let urls: Vec<String> = addresses
+                    let urls: Vec<String> = addresses(endpoint)
                         .iter()
                         .map(|address| format!("{scheme}://{login}{address}"))
                         .collect();
@@ -390,6 +427,9 @@ pub(crate) fn optional<'v>(values: &[&'v Value]) -> BTreeSet<&'v EndpointRef> {
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.parts.iter().try_for_each(|part| part.fmt(f))?;
+        if self.omits_ca_file {
+            f.write_str(" (without CA file)")?;
+        }
         if self.optional {
             f.write_str(" (optional)")?;
         }

@@ -21,6 +21,12 @@ pub trait Platform: fmt::Debug + Sync {
     /// How peers and clients inside the cluster address a member of a group: a name or an IP address.
     fn address(&self, cluster: Identity<'_>, group: &Name, member: &Member) -> String;
 
+    /// The name of a host on one of its networks, for clients that cannot verify a certificate against an IP address. `None`
+    /// where [`Platform::address`] is a name already.
+    fn host_name(&self, _host: &str, _network: &Name) -> Option<String> {
+        None
+    }
+
     /// The source address of a member's connections to listeners on this network.
     fn source(&self, inventory: &Inventory, member: &Member, network: &Name) -> Cidr;
 

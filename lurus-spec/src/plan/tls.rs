@@ -24,6 +24,9 @@ pub struct Serves {
     pub fronts: Vec<Name>,
     /// Further names that the program asks for.
     pub names: Vec<String>,
+    /// Whether members advertise each other's addresses. Clients verify those against the host name that they first connected to,
+    /// so each certificate has the host names of all members.
+    pub advertises: bool,
     /// The ports that speak nothing but TLS.
     pub ports: Vec<PortName>,
 }

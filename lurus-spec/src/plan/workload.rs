@@ -123,6 +123,9 @@ pub struct Workload {
     /// The connections of its members, as a tree for the program's configuration files: the same texts as in `env`, by
     /// subject. `None` if the program is not an application.
     pub connections: Option<Node>,
+    /// The [host names](crate::plan::Platform::host_name) in `env`, each with the address to which it has to resolve. Both may
+    /// have placeholders.
+    pub host_names: BTreeMap<String, String>,
 }
 
 impl Workload {

@@ -2,7 +2,7 @@
 //! file with the same data.
 //!
 //! In: a workload with connections, and the values that the target gives the symbols of one of its members. Out: two files with
-//! exactly the values of the member's environment. Secrets are references to variables. It knows no product.
+//! exactly the values of the member's environment. Secrets are references to variables, and comments say how host names resolve. It knows no product.
 
 use crate::file_tree::{File, header};
 use crate::plan::{Symbol, Text, Whose};
@@ -25,8 +25,12 @@ impl Deployed<'_> {
         let texts =
             connections.map_strings(&|text: &str| Text::fill(text, |symbol| self.referred(symbol)));
         let path = format!("connections/{}", self.workload.name);
-        let env = File::text(format!("# {header}\n{lines}"));
-        let yml = File::text(document(&header, &texts));
+        let names: String = (self.workload.host_names.iter())
+            .map(|(name, address)| format!("# /etc/hosts: {address} {name}\n"))
+            .collect();
+        let names = Text::fill(&names, |symbol| self.referred(symbol));
+        let env = File::text(format!("# {header}\n{lines}{names}"));
+        let yml = File::text(document(&header, &texts) + &names);
         vec![(format!("{path}.env"), env), (format!("{path}.yml"), yml)]
     }
 

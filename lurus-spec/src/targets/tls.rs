@@ -26,6 +26,8 @@ pub struct Holder<'p> {
     pub folder: String,
     /// The names in its certificate; empty if it only verifies others.
     pub names: BTreeSet<String>,
+    /// Those of them that a certificate must have if a team brings its own: host names only while an application uses them.
+    pub required: BTreeSet<String>,
 }
 
 impl Holder<'_> {
@@ -52,27 +54,35 @@ impl Holder<'_> {
 pub fn holders<'p>(target: &dyn Target, plan: &'p Plan) -> Vec<Holder<'p>> {
     let mut holders = Vec::new();
     let reached = std::cell::LazyCell::new(|| target.names(plan));
+    let mut all = plan.workloads.iter();
+    let is_any_named = all.any(|workload| !workload.host_names.is_empty());
+    let host_name = |member: &Member| target.host_name(member.host.as_str(), &member.network);
     for workload in &plan.workloads {
         let Some(tls) = &workload.tls else { continue };
-        let names = |members: &'p [Member]| {
-            let names = tls.serves.iter().flat_map(|serves| {
-                let fronts = serves.fronts.iter().filter_map(|name| plan.workload(name));
-                let all = members
-                    .iter()
-                    .chain(fronts.flat_map(|front| &front.members));
-                let all = all.flat_map(|member| &reached[&member.name]);
-                all.chain(&serves.names).cloned()
-            });
-            names.collect()
-        };
         let mut add = |name: &'p Name, members: &'p [Member], folder: String| {
+            let (mut names, mut required) = (BTreeSet::new(), BTreeSet::new());
+            if let Some(serves) = &tls.serves {
+                let fronts = serves.fronts.iter().filter_map(|name| plan.workload(name));
+                let fronts = fronts.flat_map(|front| &front.members);
+                for member in members.iter().chain(fronts) {
+                    required.extend(reached[&member.name].iter().cloned());
+                    required.extend(host_name(member).filter(|_| is_any_named));
+                    names.extend(host_name(member));
+                }
+                required.extend(serves.names.iter().cloned());
+                names.extend(required.iter().cloned());
+                if serves.advertises {
+                    names.extend(workload.members.iter().filter_map(host_name));
+                }
+            }
             holders.push(Holder {
                 name,
                 workload,
                 tls,
                 members,
                 folder: format!("{folder}/{name}"),
-                names: names(members),
+                names,
+                required,
             });
         };
         let (on, tls) = (target.name(), Tls::FOLDER);

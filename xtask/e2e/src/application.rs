@@ -25,6 +25,7 @@ pub fn postgres(directory: &Path, secrets: &EnvFile) -> Result<Vec<Config>> {
         let what = || format!("in {}", file.display());
         let values = EnvFile::parse(&text).with_context(what)?;
         for (name, value) in values.filled(secrets, |text| text.starts_with(SCHEME))? {
+            let value = resolved(value, &text);
             if seen.insert(value.clone()) {
                 let config = understood(&value).parse::<Config>();
                 found.push(config.with_context(|| format!("{name} in {}", file.display()))?);
@@ -32,6 +33,16 @@ pub fn postgres(directory: &Path, secrets: &EnvFile) -> Result<Vec<Config>> {
         }
     }
     Ok(found)
+}
+
+/// A connection string with addresses instead of host names, as the comments of its file give them.
+fn resolved(dsn: String, file: &str) -> String {
+    let entries = file.lines();
+    let entries = entries.filter_map(|line| line.strip_prefix("# /etc/hosts: ")?.split_once(' '));
+    entries.fold(dsn, |dsn, (address, name)| {
+        let dsn = dsn.replace(&format!("@{name}:"), &format!("@{address}:"));
+        dsn.replace(&format!(",{name}:"), &format!(",{address}:"))
+    })
 }
 
 /// A connection string in the words of this client, which always verifies the name, and finds the authority by itself.

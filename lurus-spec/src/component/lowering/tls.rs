@@ -54,6 +54,7 @@ impl Lowering<'_> {
             renewal,
             fronts: sorted(fronts.map(|(front, _)| front.clone())),
             names: Vec::new(),
+            advertises: false,
             ports: declaration.group(group)?.tls_ports.clone(),
         };
         Some(Tls {

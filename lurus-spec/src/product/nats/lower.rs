@@ -200,7 +200,12 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
             .chain(reloads)
             .collect(),
         }],
-        tls: lowering.certified(name, reload.clone(), reload),
+        tls: (lowering.certified(name, reload.clone(), reload)).map(|mut tls| {
+            if let Some(serves) = &mut tls.serves {
+                serves.advertises = true;
+            }
+            tls
+        }),
         volumes: vec![Volume {
             name: "data",
             mount: checked(STORE),

@@ -19,9 +19,15 @@ const OPEN_FILES: u32 = 16_384;
 pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload> {
     let meta = &service.meta;
     let name = &meta.name.value;
+    let by_address = service.by_address.as_ref().is_some_and(|set| set.value);
+    let mut host_names = BTreeMap::new();
+    let mut resolve = |value: &Value| match by_address {
+        true => value.resolve(name, lowering),
+        false => value.resolve_by_name(name, lowering, &mut host_names),
+    };
     let env: BTreeMap<EnvName, Text> = service
         .environment()
-        .map(|(variable, value, _)| (variable.clone(), value.resolve(name, lowering)))
+        .map(|(variable, value, _)| (variable.clone(), resolve(&value)))
         .collect();
     let runs = service.runs();
     let summary = if let Some(Runs { schedule, .. }) = &runs {
@@ -75,6 +81,7 @@ pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload>
         command: words.map(|word| Text::literal(word)).collect(),
         connections: Some(connections(service, &env, lowering)),
         env,
+        host_names,
         health: service.health(|port| match service.fixed(port) {
             // The check runs inside the instance, which has its own network.
             Some(number) => format!("127.0.0.1:{number}"),

@@ -142,6 +142,16 @@ pub struct Service {
         call = r#".env("PG_DSN", pg.primary().dsn("billing"))"#
     )]
     variables: Vec<Setting<Variable>>,
+    /// Puts IP addresses into its variables, even with TLS. By default, TLS connections on hosts use names such as `node-1-lan`,
+    /// because several Node.js drivers cannot verify an address. Use this if your certificates lack these names, or if the
+    /// program needs the host's `/etc/hosts`.
+    #[option(
+        default_value = "false",
+        cost = "recreate",
+        manual,
+        call = ".by_address()"
+    )]
+    by_address: Option<Setting<bool>>,
     /// A file that the program reads, with its text. The folder of the file then holds nothing else. The text is committed in
     /// `generated/`, so secrets belong into variables.
     #[option(
@@ -309,6 +319,16 @@ impl Service {
     #[must_use = "a setter returns the component that it changed"]
     pub fn singleton(mut self) -> Self {
         self.singleton = Some(Setting::new(true, Origin::caller()));
+        self
+    }
+
+    /// Puts IP addresses into its variables, even with TLS.
+    ///
+    /// Default: TLS connections on hosts use host names. A change recreates the container.
+    #[track_caller]
+    #[must_use = "a setter returns the component that it changed"]
+    pub fn by_address(mut self) -> Self {
+        self.by_address = Some(Setting::new(true, Origin::caller()));
         self
     }
 

@@ -4,7 +4,9 @@ use crate::check::check;
 use crate::component::{Cluster, Component as _, Own};
 use crate::fixture::{NODES, SIX, book, cluster, cluster_of_six, codes, file, plan};
 use crate::literal::Duration;
-use crate::model::{Described as _, ImageRef, Loss, OptionCost, Settings as _, TargetFeature};
+use crate::model::{
+    Described as _, Encryption, ImageRef, Loss, OptionCost, Settings as _, TargetFeature,
+};
 use crate::plan::{Act, Ask, ProcedureKind, Workload, checked};
 use crate::product::alertmanager::{Alertmanager, Receiver};
 use crate::product::etcd::Etcd;
@@ -15,6 +17,9 @@ use crate::product::postgres::{Patroni, PatroniRef, Postgres as _};
 use crate::product::prometheus::Prometheus;
 use crate::product::redis::RedisCluster;
 use crate::product::service::{Check, ProbeTool, RedisClient, Service, observe};
+use crate::targets::compose::ComposeFile;
+use crate::targets::holders;
+use crate::targets::hosts::Hosts;
 
 const APP: ImageRef = ImageRef::new("app");
 
@@ -83,6 +88,63 @@ fn applications_find_what_instances_are_told() {
         insta::assert_snapshot!(format!("variables_{target}"), read("env"));
         insta::assert_snapshot!(format!("connections_{target}"), read("yml"));
     }
+}
+
+/// The names in the certificate of a member on hosts: all, and those that are required.
+fn certified(cluster: &Cluster, member: &str) -> [String; 2] {
+    let plan = plan(cluster, "hosts");
+    let mut all = holders(&Hosts, &plan).into_iter();
+    let holder = all.find(|holder| holder.name.as_str() == member).unwrap();
+    [holder.names, holder.required].map(|names| {
+        let names = names.into_iter().filter(|name| name.starts_with("node-"));
+        names.collect::<Vec<_>>().join(" ")
+    })
+}
+
+#[test]
+fn tls_connections_use_names_that_resolve_and_are_certified() {
+    let cluster = whole().encryption(Encryption::Required);
+    let network = lowered(&cluster).members[0].network.clone();
+    let compose = file(&cluster, "hosts/node-2/docker-compose.yml");
+    let compose = ComposeFile::read(&compose).unwrap();
+    let web = &compose.services["web-3"].0;
+    let connections = file(&cluster, "hosts/node-2/connections/web.env");
+    for (variable, member, host) in [
+        ("PG_DSN", "pg-1", "node-2"),
+        ("REDIS_ADDRS", "redis-1", "node-1"),
+        ("NATS_URL", "nats-1", "node-3"),
+    ] {
+        let name = format!("{host}-{network}");
+        let value = web["environment"][variable].as_str().unwrap();
+        assert!(value.contains(&format!("{name}:")), "{value}");
+        assert!(certified(&cluster, member)[0].contains(&name), "{member}");
+        let mut entries = web["extra_hosts"].as_array().unwrap().iter();
+        let address = entries.find_map(|entry| entry.as_str()?.strip_prefix(&format!("{name}:")));
+        let line = format!("# /etc/hosts: {} {name}\n", address.unwrap());
+        assert!(connections.contains(&line), "{connections}");
+    }
+    assert!(lowered(&whole()).host_names.is_empty());
+}
+
+#[test]
+fn only_used_names_are_listed_and_required() {
+    let with = |service: Service| {
+        let mut cluster = cluster().encryption(Encryption::Required);
+        let pg = postgres(&mut cluster);
+        cluster.add(service.env("DSN", pg.primary().dsn("web").without_ca_file()));
+        cluster
+    };
+    // With the names of other hosts, a new host would restart every instance.
+    let named = with(web());
+    assert_eq!(lowered(&named).host_names.len(), 1);
+    let [names, required] = certified(&named, "pg-1");
+    assert_eq!(names, required);
+
+    let addressed = with(web().by_address());
+    assert_eq!(certified(&addressed, "pg-1"), [names, String::new()]);
+    let connections = file(&addressed, "hosts/node-2/connections/web.env");
+    assert!(!connections.contains("node-2"), "{connections}");
+    assert!(connections.ends_with("?sslmode=verify-full\"\n"));
 }
 
 #[test]

@@ -48,6 +48,11 @@ impl Platform for Hosts {
         member.address.to_string()
     }
 
+    /// The same name as in `/etc/hosts` of the hosts, unless it is too long for a DNS label.
+    fn host_name(&self, host: &str, network: &Name) -> Option<String> {
+        Some(format!("{host}-{network}")).filter(|name| name.len() <= 63)
+    }
+
     /// A member connects from its host's address on that network, or from its own address if the host is not on it.
     fn source(&self, inventory: &Inventory, member: &Member, network: &Name) -> Cidr {
         let there = inventory

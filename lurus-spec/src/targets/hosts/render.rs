@@ -10,7 +10,7 @@ use crate::targets::compose::{Delivery, Deployed, Services, write};
 use crate::targets::hosts::firewall::Firewall;
 use crate::targets::hosts::{baseline, differences, inside, rollout, ssh_config, system};
 use crate::targets::referred::port;
-use crate::yaml::{Node, map};
+use crate::yaml::{Node, map, seq};
 
 pub(super) fn render(plan: &Plan) -> FileTree {
     let mut hosts: BTreeMap<&HostName, Vec<(&Workload, &Member)>> = BTreeMap::new();
@@ -84,7 +84,7 @@ fn host_tree(
             true => inside::connection(workload, member),
             false => map([("network_mode", "host")]),
         };
-        (deployed, network)
+        (deployed, with_names(network, workload))
     });
     let deployed = deployed.collect();
     let mut workloads = members.iter().map(|(workload, _)| workload);
@@ -95,6 +95,22 @@ fn host_tree(
     let file = "docker-compose.yml";
     write(&mut tree, file, plan, deployed, networks, Some(services));
     tree
+}
+
+/// Makes the host names in the variables of a workload resolve in its containers, whatever the host's `/etc/hosts` says.
+fn with_names(network: Node, workload: &Workload) -> Node {
+    if workload.host_names.is_empty() {
+        return network;
+    }
+    let names = workload.host_names.iter();
+    let names = names.map(|(name, address)| format!("{name}:{address}"));
+    // Docker then no longer copies the host's file, and programs in Java fail if their own hostname does not resolve.
+    let hostname = (!inside::is_inside(workload)).then(|| Symbol::OwnHost.token());
+    let own = hostname.as_ref();
+    let own = own.map(|name| format!("{name}:{}", Symbol::OwnAddress));
+    network
+        .with_some("hostname", hostname)
+        .with("extra_hosts", seq(names.chain(own)))
 }
 
 pub(super) fn fill(index: &Index<'_>, member: &Member, symbol: &Symbol) -> String {

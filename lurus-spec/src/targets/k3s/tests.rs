@@ -471,6 +471,7 @@ fn a_token_is_made_once() {
 fn the_pods_of_a_group_share_a_secret_with_the_names_of_all() {
     let plan = changed(|web| {
         let serves = Serves {
+            advertises: false,
             renewal: Cost::Nothing,
             fronts: Vec::new(),
             names: Vec::new(),

@@ -159,7 +159,7 @@ impl<'a> Store<'a> {
                 }
                 (Ok(None), false) if authority.is_plain => Some("it has none".to_owned()),
                 (Ok(None), false) => Some(format!("bring a certificate for {names}")),
-                (Ok(Some(own)), false) => match &own.lacks(&holder.names)[..] {
+                (Ok(Some(own)), false) => match &own.lacks(&holder.required)[..] {
                     [] if renews && own.valid[1] < now + SOON * DAY => Some(format!(
                         "it {}: bring a new one for {names}",
                         end(own.valid[1], now)

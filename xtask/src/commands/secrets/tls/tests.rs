@@ -31,6 +31,7 @@ impl Place {
 
     pub(crate) fn serve(&mut self, names: &[&str]) {
         let serves = Serves {
+            advertises: false,
             renewal: Cost::Reload("reload".to_owned()),
             fronts: Vec::new(),
             names: names.iter().map(ToString::to_string).collect(),

@@ -1,0 +1,54 @@
+//! Host names for applications, on a target that addresses members by IP.
+//!
+//! Several widely used drivers cannot verify a certificate against an IP address: those of Node.js compare it with `localhost`.
+
+use crate::component::{EndpointRef, Lowering, Reached};
+use crate::literal::Name;
+use crate::plan::{Member, Symbol};
+
+/// A server, by a name in its certificate. Each text may have placeholders.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Named {
+    pub(crate) name: String,
+    /// The address to which the name has to resolve.
+    pub(crate) address: String,
+    pub(crate) port: String,
+}
+
+impl Lowering<'_> {
+    /// [`Lowering::addresses`] with host names; `None` if the consumer verifies no certificate of the cluster there, or if the
+    /// target has no such names.
+    pub(crate) fn named(&self, consumer: &Name, endpoint: &EndpointRef) -> Option<Vec<Named>> {
+        if !self.transport(consumer, endpoint).is_of_cluster() {
+            return None;
+        }
+        let (group, _) = self.entry(endpoint)?;
+        let members = self.members(group);
+        let name = |member: &Member| {
+            let host = member.host.as_str();
+            self.platform.host_name(host, &member.network)
+        };
+        let names: Vec<String> = members.iter().map(name).collect::<Option<_>>()?;
+        match self.reached(consumer, endpoint)? {
+            Reached::Beside { group, port } => {
+                // All members of a group listen on the same network.
+                let network = &members.first()?.network;
+                let host = Symbol::OwnHost.token();
+                Some(vec![Named {
+                    name: self.platform.host_name(&host, network)?,
+                    address: Symbol::BesideAddress(group.clone(), port.clone()).token(),
+                    port: Symbol::BesidePort(group.clone(), port.clone()).token(),
+                }])
+            }
+            Reached::Members(peers) => {
+                let named = names.into_iter().zip(peers).map(|(name, peer)| Named {
+                    name,
+                    address: peer.address,
+                    port: peer.port.to_string(),
+                });
+                Some(named.collect())
+            }
+            Reached::Role { .. } | Reached::Outside(_) => None,
+        }
+    }
+}
