@@ -63,7 +63,11 @@ impl Home {
     fn receives_service(&self, service: Service) {
         let mut cluster = empty();
         cluster.add(service.on([NODES[0]]));
-        let compiled = compiled(&cluster);
+        self.receives_of(&cluster);
+    }
+
+    fn receives_of(&self, cluster: &Cluster) {
+        let compiled = compiled(cluster);
         let root = self.path().display();
         for (path, file) in compiled.tree.iter() {
             let Some(path) = path.as_str().strip_prefix("test/hosts/node-1/") else {
@@ -74,7 +78,7 @@ impl Home {
             self.write(&format!("{NEXT}/{path}"), &file.text);
         }
         let mut script = read(&compiled, "test/hosts/node-1/rollout.sh").to_owned();
-        for top in ["/opt/", "/etc/", "/run/", "/var/"] {
+        for top in ["/opt/", "/etc/", "/run/", "/var/", "/proc/cpuinfo"] {
             script = script.replace(top, &format!("{root}{top}"));
         }
         self.write(&format!("{NEXT}/rollout.sh"), &script);
@@ -186,6 +190,33 @@ fn a_folder_of_the_same_name_is_left_alone() {
         home.text("home/test/.env").as_deref(),
         Some("the only copy")
     );
+}
+
+#[test]
+fn a_cpu_on_which_a_member_would_crash_is_refused() {
+    let survey = |release: &str, cpuinfo: &str| {
+        let image = format!("clickhouse/clickhouse-server:{release}-alpine");
+        let mut cluster = empty();
+        cluster.inventory = crate::images::inventory(&[("clickhouse", &image)]);
+        cluster.add(ClickHouse::new("logs").on([NODES[0]]));
+        let home = Home::new(DOCKER);
+        home.receives_of(&cluster);
+        home.write("proc/cpuinfo", cpuinfo);
+        home.says("survey")
+    };
+    let generic = "flags\t\t: fpu sse4_2 avx fma4 bmi1\n";
+    let said = survey("26.8.36.3", generic);
+    for part in ["refuse logs-1 ", "lacks avx2 bmi2 fma:", "ClickHouse 26.3"] {
+        assert!(said.contains(part), "{said}");
+    }
+    for (release, cpuinfo) in [
+        ("26.3.9.8", generic),
+        ("26.8.36.3", "flags\t\t: fpu fma bmi1 bmi2 avx2\n"),
+        ("26.8.36.3", "Features\t: fp asimd\n"),
+    ] {
+        let said = survey(release, cpuinfo);
+        assert!(!said.contains("refuse"), "{said}");
+    }
 }
 
 #[test]

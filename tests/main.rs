@@ -17,6 +17,7 @@ mod host_differences;
 mod host_rollout;
 mod host_tasks;
 mod hostile;
+mod images;
 mod inventory;
 mod k3s;
 mod macros;

@@ -1,6 +1,6 @@
 //! Every program that a container calls is in its image: in commands, health checks, scripts, settings, and the steps of the book.
 //!
-//! The lists in `programs/` say what public images have. What a recipe adds is read from the recipe.
+//! `images/public.tsv` and the lists in `programs/` say what public images have. What a recipe adds is read from the recipe.
 
 mod shell;
 
@@ -29,12 +29,12 @@ fn system(name: &str) -> BTreeSet<&'static str> {
 
 /// The programs of public images, by their names without tags.
 static PUBLIC: LazyLock<BTreeMap<&str, BTreeSet<&str>>> = LazyLock::new(|| {
-    let lines = include_str!("programs/images.txt").lines();
-    let lines = lines.filter(|line| !line.starts_with('#'));
-    let images = lines.filter_map(|line| {
-        let mut words = line.split_whitespace();
-        let (image, system) = (words.next()?, system(words.next()?));
-        Some((image, system.into_iter().chain(words).collect()))
+    let images = crate::images::table::ROWS.iter().map(|row| {
+        let own = row.programs.iter().copied();
+        (
+            row.image,
+            system(row.system).into_iter().chain(own).collect(),
+        )
     });
     images.collect()
 });
@@ -49,7 +49,7 @@ const PACKAGES: &[(&str, &[&str])] = &[
 ];
 
 /// Images of applications: their authors know what is in them.
-fn is_own(image: &str) -> bool {
+pub(crate) fn is_own(image: &str) -> bool {
     ["calciumion/", "example/", "ghcr.io/lurus/lurus-"]
         .iter()
         .any(|own| image.starts_with(own))
@@ -59,7 +59,7 @@ fn is_own(image: &str) -> bool {
 fn has(workload: &Workload) -> Option<BTreeSet<&str>> {
     let public = |image: &str| {
         let programs = PUBLIC.get(image).cloned();
-        programs.unwrap_or_else(|| panic!("programs/images.txt does not say what {image} has"))
+        programs.unwrap_or_else(|| panic!("images/public.tsv does not say what {image} has"))
     };
     let image = workload.image.repository();
     let Some(build) = &workload.build else {

@@ -1,4 +1,4 @@
-# What the generated recipes are built from, out of Debian's packages, where no registry can be reached: see `make`.
+# What the generated Dockerfiles are built from, out of Debian's packages, where no registry can be reached: see `make`.
 ARG SUITE=bookworm
 
 FROM lurus-ci/debian:bookworm AS programs
@@ -23,7 +23,7 @@ RUN patchelf --replace-needed libxml2.so.16 libxml2.so.2 /pgbackrest/usr/bin/pgb
    && stat --printf 'Filename: pgbackrest.deb\nSize: %s\n' /pgdg/pgbackrest.deb \
    && sha256sum /pgdg/pgbackrest.deb | sed 's/ .*//; s/^/SHA256: /'; } >/pgdg/dists/bookworm-pgdg/main/binary-amd64/Packages
 
-# Recipes copy single programs out of these two.
+# The generated Dockerfiles copy single programs out of these two.
 FROM scratch AS redis
 COPY --from=programs /programs/usr/bin/redis-check-rdb /usr/local/bin/redis-server
 COPY --from=programs /programs/usr/bin/redis-cli /usr/local/bin/
@@ -39,7 +39,7 @@ USER 1001
 ENTRYPOINT ["/exporter/usr/bin/prometheus-nginx-exporter"]
 
 # As docker-library/postgres has it, which is without Python, curl and certificate authorities.
-FROM lurus-ci/debian:$SUITE AS postgres
+FROM lurus-ci/debian:$SUITE AS server
 ARG MAJOR=15
 RUN groupadd --system --gid 999 postgres \
  && useradd --system --gid postgres --uid 999 --home-dir /var/lib/postgresql --shell /bin/bash postgres \
@@ -51,19 +51,28 @@ RUN groupadd --system --gid 999 postgres \
     less locales xz-utils zstd postgresql-$MAJOR libatomic1 libjemalloc2 liblzf1 \
  && localedef --inputfile en_US --charmap UTF-8 en_US.UTF-8 \
  && rm -rf /var/lib/apt/lists/* \
- && install --directory --owner postgres --group postgres --mode 1777 /var/lib/postgresql /var/lib/postgresql/data \
+ && install --directory --owner postgres --group postgres --mode 1777 /var/lib/postgresql \
  && install --directory --owner postgres --group postgres --mode 3777 /run/postgresql \
  && sed --in-place "s/^#listen_addresses = 'localhost'/listen_addresses = '*'/" /usr/share/postgresql/$MAJOR/postgresql.conf.sample \
- # Debian has no 16.
- && if [ "$MAJOR" = 15 ]; then ln -s 15 /usr/lib/postgresql/16 && ln -s 15 /usr/share/postgresql/16; fi \
+ # Debian has no 16, and no stable release has 18.
+ && if [ "$MAJOR" = 15 ]; then for other in 16 18; do ln -s 15 /usr/lib/postgresql/$other && ln -s 15 /usr/share/postgresql/$other; done; fi \
  && echo 'deb [trusted=yes] file:/pgdg bookworm-pgdg main' >/etc/apt/sources.list.d/pgdg.list \
  # The former major version, for an image that has both.
  && if [ "$MAJOR" = 17 ]; then sed 's/trixie/bookworm/' /etc/apt/sources.list >>/etc/apt/sources.list.d/pgdg.list; fi
 COPY --from=packages /pgdg /pgdg
 COPY docker-entrypoint.sh /usr/local/bin/
-ENV LANG=en_US.utf8 PGDATA=/var/lib/postgresql/data PATH=$PATH:/usr/lib/postgresql/$MAJOR/bin
-VOLUME /var/lib/postgresql/data
+ENV LANG=en_US.utf8 PATH=$PATH:/usr/lib/postgresql/$MAJOR/bin
 ENTRYPOINT ["docker-entrypoint.sh"]
 STOPSIGNAL SIGINT
 EXPOSE 5432
 CMD ["postgres"]
+
+FROM server AS postgres
+RUN install --directory --owner postgres --group postgres --mode 1777 /var/lib/postgresql/data
+ENV PGDATA=/var/lib/postgresql/data
+VOLUME /var/lib/postgresql/data
+
+# Since 18, the image has no data directory, and its volume is the parent directory.
+FROM server AS postgres-18
+ENV PGDATA=/var/lib/postgresql/18/docker
+VOLUME /var/lib/postgresql

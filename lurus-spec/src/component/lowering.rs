@@ -178,6 +178,7 @@ impl<'a> Lowering<'a> {
                 needed: Duration::secs(1),
             },
             resources,
+            cpu: None,
             init: false,
             read_only: true,
             scratch: Vec::new(),

@@ -120,8 +120,8 @@ pub use text::{
 pub use tls::{Encrypted, Lookup, Order, Serves, Tls};
 pub use unsupported::{Said, Unsupported};
 pub use workload::{
-    Ask, Build, ConfigDir, ConfigFile, Health, HostDir, HostPath, Kind, LOG_FILE, LOG_FILES,
-    MOST_OPEN_FILES, Probe, Resources, SharedVolume, Stop, Volume, Workload,
+    Ask, Build, ConfigDir, ConfigFile, CpuFeatures, Health, HostDir, HostPath, Kind, LOG_FILE,
+    LOG_FILES, MOST_OPEN_FILES, Probe, Resources, SharedVolume, Stop, Volume, Workload,
 };
 
 /// Everything that a target needs to write a cluster's files.

@@ -87,6 +87,8 @@ pub struct Workload {
     pub stop: Stop,
     /// Resource limits of a member.
     pub resources: Resources,
+    /// CPU features without which the program crashes; `None` if it runs on any CPU that its image is built for.
+    pub cpu: Option<CpuFeatures>,
     /// Whether the program needs an init process that reaps its children.
     pub init: bool,
     /// Whether the root file system is read-only, so that the program can write only to volumes and `scratch`.
@@ -181,6 +183,15 @@ pub enum Kind {
     },
     /// Runs to its end on a schedule.
     Scheduled(Box<Runs>),
+}
+
+/// Features that a program needs of an x86-64 CPU.
+#[derive(Clone, Debug)]
+pub struct CpuFeatures {
+    /// Their names in the `flags` of `/proc/cpuinfo`.
+    pub flags: &'static [&'static str],
+    /// What to do if a host cannot get them, such as which release to pin.
+    pub otherwise: &'static str,
 }
 
 /// Files from which an image is built.
@@ -305,6 +316,15 @@ pub struct Health {
 }
 
 impl Health {
+    /// Whether each run may leave an orphaned process, which stays a zombie unless PID 1 reaps it. BusyBox's `wget` does not wait for
+    /// its TLS helper, and its `timeout` detaches a watcher.
+    pub(crate) fn leaves_orphans(&self) -> bool {
+        let command: Vec<String> = self.command.iter().map(Text::tokens).collect();
+        let words = || command.iter().flat_map(|text| text.split([' ', '\'', '"']));
+        let calls = |program| words().any(|word| word.rsplit('/').next() == Some(program));
+        calls("timeout") || calls("wget") && words().any(|word| word.starts_with("https://"))
+    }
+
     /// A command that runs every five seconds for at most four seconds. The member is unhealthy after three failures in
     /// a row.
     pub fn command<T: Into<Text>>(

@@ -10,7 +10,7 @@ use crate::model::{Described as _, ImagePin, Setting};
 use crate::product::backups::configuration::days;
 use crate::product::backups::{Backups, IMAGE};
 use crate::product::postgres::{
-    CITUS, POSTGRES, backrest, names_backrest, tag_with, with_programs,
+    CITUS, POSTGRES, backrest, names_backrest, needs_newer_base, tag_with, with_programs,
 };
 use crate::report::{Diagnostic, Origin, Report};
 
@@ -385,6 +385,7 @@ fn program(view: &View<'_>, report: &mut Report) {
         report.extend(baseless(view, backups));
         let stores = backups.of.iter();
         report.extend(stores.filter_map(|store| unnumbered(view, backups, store)));
+        report.extend(on_old_base(view, backups));
     }
     let mut images: BTreeMap<&str, Needed<'_>> = BTreeMap::new();
     let backed_up = view.declared.iter().filter(|(component, _)| {
@@ -408,6 +409,30 @@ fn program(view: &View<'_>, report: &mut Report) {
     for (image, needed) in images {
         report.extend(lacking(image, needed, newest, &good));
     }
+}
+
+/// The findings about stores whose programs do not run on the base of the backup image.
+fn on_old_base(view: &View<'_>, backups: &Backups) -> Vec<Diagnostic> {
+    let name = &backups.meta.name.value;
+    let found = view.declared.iter().filter_map(|(store, _)| {
+        let own = &store.meta().name.value;
+        backups.of.iter().find(|of| of.value == *own)?;
+        let (pin, base, debian) = needs_newer_base(*store, &view.site)?;
+        let release = base.written.tag().split('-').next()?;
+        let wanted = format!("{}:{release}-{debian}", base.written.repository());
+        Some(
+            PROGRAM
+                .error(format!("`{name}` cannot run the backup tools of `{own}`"))
+                .primary(pin.origin.clone(), format!("its tools need Debian {debian}"))
+                .secondary(base.origin.clone(), "the backup image is built on this image")
+                .note("another Debian release may sort text differently: PostgreSQL then warns of a collation version mismatch, and needs `REINDEX`")
+                .help(format!(
+                    "write `{} = \"{wanted}\"`, or keep `{own}` on a release that has an image for the older Debian (Redis: up to 8.2)",
+                    base.name
+                )),
+        )
+    });
+    found.collect()
 }
 
 /// The finding about backups whose image cannot be built. Where PostgreSQL runs, its own rules report that.

@@ -10,7 +10,9 @@ use crate::plan::{
 };
 use crate::product::backups::{Backups, MEMORY, METRICS, Store, base_of};
 use crate::product::postgres::archive::link_variables;
-use crate::product::postgres::{Base, POSTGRES, ProgramImages, of_backups};
+use crate::product::postgres::{
+    Base, POSTGRES, ProgramImages, of_backups, without_anonymous_volume,
+};
 use crate::product::probe;
 use crate::words::Words;
 
@@ -172,7 +174,7 @@ impl Common<'_> {
         let (image, build) = built.map_or((workload.image, None), |(image, build)| {
             (image, Some(build))
         });
-        Workload {
+        without_anonymous_volume(Workload {
             image,
             build,
             user: Some("postgres".to_owned()),
@@ -193,7 +195,7 @@ impl Common<'_> {
             scratch: vec![checked("/tmp")],
             unprivileged: Some((999, 999)),
             ..workload
-        }
+        })
     }
 
     fn env(&self) -> BTreeMap<EnvName, Text> {

@@ -231,6 +231,45 @@ fn backups_have_an_image_of_their_own() {
     assert!(other.contains("-redis7.2.18-"), "{other}");
 }
 
+/// Since 8.4, Redis has no image for bookworm.
+#[test]
+fn the_tools_of_redis_come_from_an_image_that_exists_and_run_on_the_base() {
+    let with = |postgres, is_backed_up: bool| {
+        let mut cluster = empty(WITH);
+        cluster.inventory = with_images(&[
+            ("nats", "nats:2.14.10-alpine"),
+            ("nats-exporter", "natsio/prometheus-nats-exporter:0.20.3"),
+            ("patroni", WITH),
+            ("postgres", postgres),
+            ("redis", "redis:8.4.0-alpine"),
+            ("redis-exporter", "oliver006/redis_exporter:v1.97.0-alpine"),
+        ]);
+        let redis = cluster.add(Redis::new("redis").on([NODES[0]]));
+        let stream = crate::product::nats::Stream::new("S").subject("s.>");
+        let nats = cluster.add(
+            crate::product::nats::Nats::new("nats")
+                .on(NODES)
+                .stream(stream),
+        );
+        cluster.add(match is_backed_up {
+            true => backups().of(&redis),
+            false => backups().of(&nats),
+        });
+        cluster
+    };
+    let dockerfile = |cluster| {
+        let plan = plan(&cluster, "hosts");
+        let workload = plan.workload(&checked("backups")).expect("a repository");
+        workload.build.clone().expect("a Dockerfile").recipe
+    };
+    let newer = dockerfile(with("postgres:16.16-trixie", true));
+    assert!(newer.contains("COPY --from=redis:8.4.0-trixie "), "{newer}");
+    let unneeded = dockerfile(with("postgres:16.16-bookworm", false));
+    assert!(!unneeded.contains("redis:"), "{unneeded}");
+    let found = codes(&with("postgres:16.16-bookworm", true));
+    assert!(found.contains(&"error L1306".to_owned()), "{found:?}");
+}
+
 /// Programs of another release may not read the copies, and without any there are no copies.
 #[test]
 fn the_programs_of_a_store_are_of_the_release_that_it_runs() {

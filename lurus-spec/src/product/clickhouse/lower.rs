@@ -8,8 +8,8 @@ use crate::component::Lowering;
 use crate::literal::{Duration, EnvName, Size};
 use crate::model::Encryption;
 use crate::plan::{
-    Body, ClientAccess, ConfigDir, ConfigFile, Cost, Health, Kind, Resources, Stop, Symbol, Text,
-    Tls, Volume, Workload, checked, sorted,
+    Body, ClientAccess, ConfigDir, ConfigFile, Cost, CpuFeatures, Health, Kind, Resources, Stop,
+    Symbol, Text, Tls, Volume, Workload, checked, sorted,
 };
 use crate::product::clickhouse::{
     CLIENT_MEMORY, ClickHouse, DATABASE, HTTP, HTTPS, MEMORY, METRICS, NATIVE, NATIVE_TLS, READER,
@@ -78,8 +78,18 @@ const USER: &str = "101:101";
 /// write to this folder. The server refuses a folder that it does not own, so it creates one inside.
 const VOLUME: &str = "/var/tmp";
 
+/// The first release that is compiled for x86-64-v3.
+const NEEDS_AVX2: [u64; 2] = [26, 6];
+
+const X86_64_V3: CpuFeatures = CpuFeatures {
+    flags: &["avx2", "bmi1", "bmi2", "fma"],
+    otherwise: "pin ClickHouse 26.3 in spec/images.toml, unless a later release has already written its data",
+};
+
 pub(super) fn lower(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Vec<Workload> {
-    vec![server(clickhouse, lowering), schema(clickhouse, lowering)]
+    let mut server = server(clickhouse, lowering);
+    server.cpu = (server.image.version()[..] >= NEEDS_AVX2[..]).then_some(X86_64_V3);
+    vec![server, schema(clickhouse, lowering)]
 }
 
 /// The access data for programs outside the cluster: the HTTP address, the users, and the columns for a log line and its time.

@@ -106,6 +106,10 @@ again:
 
 Change the tag in spec/images.toml, build the image, and push it before you start members with it.
 
+A package name alone installs the release that is newest at build time. Append a release to pin it: `-pgvector0.8.1`. Always pin
+TimescaleDB, as in `-timescaledb2.19.3`: a member or a restore test with another release cannot open the database. For a running
+cluster, pin the release that it has: `SELECT extversion FROM pg_extension WHERE extname = 'timescaledb'`.
+
 `pg_cron` can be in one database of a server only, and its jobs are there. The administrator lets a role have jobs with
 `GRANT USAGE ON SCHEMA cron TO …`, and can run some in other databases with `cron.schedule_in_database(…)`. The primary runs them, and after
 a failover the new one does.
@@ -419,10 +423,22 @@ fn library(view: &View<'_>, report: &mut Report) {
                 }
             };
             // Another rule reports images that are not pinned.
-            let Some(pin) = pin.filter(|pin| !package.is_in(&pin.image)) else {
+            let Some(pin) = pin.filter(|_| told.insert(package.mark)) else {
                 continue;
             };
-            if !told.insert(package.mark) {
+            if let Some(part) = package.unpinned(&pin.image) {
+                let mark = package.mark;
+                report.push(
+                    LIBRARY
+                        .warning(format!("the image of `{component}` does not pin the release of `{name}`"))
+                        .primary(pin.origin.clone(), "a later build installs another release")
+                        .secondary(origin.clone(), "only works with the same release on all members")
+                        .help(format!(
+                            "replace `-{part}` with a full release, such as `-{mark}2.19.3`; a running cluster shows its release with `SELECT extversion FROM pg_extension WHERE extname = '{mark}'`"
+                        )),
+                );
+            }
+            if package.is_in(&pin.image) {
                 continue;
             }
             let (image, mark) = (pin.image.without_digest(), package.mark);

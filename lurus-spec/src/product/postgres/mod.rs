@@ -27,8 +27,8 @@ pub use streaming::{Streaming, StreamingRef};
 pub(super) use check::RULES;
 pub(super) use check::memory::servers;
 pub(super) use common::image::{
-    Base, CITUS, POSTGRES, ProgramImages, backrest, names_backrest, of_backups, tag_with,
-    with_programs,
+    Base, CITUS, POSTGRES, ProgramImages, backrest, names_backrest, needs_newer_base, of_backups,
+    tag_with, with_programs, without_anonymous_volume,
 };
 #[cfg(test)]
 pub(super) use common::tests;

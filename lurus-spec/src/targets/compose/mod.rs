@@ -303,6 +303,7 @@ impl Deployed<'_> {
             Kind::Task { .. } => "on-failure",
             Kind::Scheduled(_) => "no",
         };
+        let init = workload.init || workload.health.iter().any(|it| it.leaves_orphans());
         let room = bytes(workload.scratch_share());
         let scratch = workload.scratch.iter();
         let scratch = scratch.map(|path| format!("{path}:size={room}"));
@@ -333,7 +334,7 @@ impl Deployed<'_> {
             .with("restart", restart)
             // `up` does not start a scheduled task.
             .with_some("scale", is_scheduled.then_some(0_u32))
-            .with_some("init", workload.init.then_some(true))
+            .with_some("init", init.then_some(true))
             .with_some("read_only", workload.read_only.then_some(true))
             .with_filled("tmpfs", seq(scratch.chain(programs)))
             .with("cap_drop", seq(["ALL"]))

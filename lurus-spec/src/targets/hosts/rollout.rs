@@ -55,6 +55,29 @@ struct Script {
     /// The columns in which Docker lists how members are, and whose a container is.
     states: &'static str,
     containers: &'static str,
+    /// What the host's members need of its CPU.
+    cpu: Vec<Cpu>,
+}
+
+#[derive(Debug, Default, Serialize)]
+struct Cpu {
+    flags: String,
+    /// The member's name, and what to do if the CPU lacks a flag: each as one word of a shell.
+    member: String,
+    otherwise: String,
+}
+
+fn cpu(plan: &Plan, host: &HostName) -> Vec<Cpu> {
+    let needs = plan.workloads.iter().filter_map(|workload| {
+        let cpu = workload.cpu.as_ref()?;
+        let member = workload.members.iter().find(|it| it.host == *host)?;
+        Some(Cpu {
+            flags: shell::line(cpu.flags),
+            member: shell::line([member.name.as_str()]),
+            otherwise: shell::line([cpu.otherwise]),
+        })
+    });
+    needs.collect()
 }
 
 /// The script of a host. Nothing that runs reads it. `names` are those of all hosts, as in `/etc/hosts`.
@@ -89,6 +112,7 @@ pub(super) fn script(plan: &Plan, host: &HostName, names: &str, files: &FileTree
         timers: timers.join(" "),
         told: told_by_tasks(plan.identity()).to_string(),
         names: names.to_owned(),
+        cpu: cpu(plan, host),
         states: "{{.Service}} {{.State}} {{.Health}} {{.ExitCode}}",
         containers: r#"{{.Names}} {{.Label "com.docker.compose.project"}}"#,
     };
@@ -181,7 +205,11 @@ mod tests {
 
     #[test]
     fn the_script_has_what_its_template_reads() {
-        let mistakes = template::check_against(TEMPLATE, &Script::default());
+        let script = Script {
+            cpu: vec![Cpu::default()],
+            ..Script::default()
+        };
+        let mistakes = template::check_against(TEMPLATE, &script);
         assert!(mistakes.is_empty(), "{mistakes:#?}");
     }
 }

@@ -84,6 +84,25 @@ fn a_package_with_a_typing_error_is_corrected_in_the_tag() {
 }
 
 #[test]
+fn timescaledb_is_pinned_to_one_release() {
+    let with = |tag: &str| {
+        let patroni = format!("ghcr.io/lurus/patroni:4.1.5-pg16-{tag}");
+        let images = inventory_with(&[("patroni", &patroni)]);
+        let mut cluster = Cluster::new("test", images).network(DATA).trusts(DATA);
+        let etcd = cluster.add(Etcd::new("etcd").on(NODES));
+        let orders = SqlDatabase::new("orders").extension("timescaledb");
+        cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd).database(orders));
+        let mut found = codes(&cluster);
+        found.retain(|code| code.ends_with("L1404"));
+        found
+    };
+    assert!(with("timescaledb2.19.3").is_empty());
+    assert_eq!(with("timescaledb"), ["warning L1404"]);
+    assert_eq!(with("timescaledb2.19"), ["warning L1404"]);
+    assert_eq!(with("timescaledb2.x"), ["error L1404"]);
+}
+
+#[test]
 fn the_log_and_each_operation_fit() {
     let orders = [SqlDatabase::new("orders")];
     let with = |name: &'static str, value: &str| found(&orders, Some((name, value)));

@@ -11,7 +11,8 @@ use crate::literal::Image;
 /// makes up for runs that were due while there was no primary.
 pub(in crate::product) const CRON: &str = "pg_cron";
 
-/// A package with extensions. An image has it if its tag has its mark, as `4.1.5-pg16-pgvector` does.
+/// A package with extensions. An image has it if its tag has its mark, as `4.1.5-pg16-pgvector` does. A release after
+/// the mark pins the package: `-pgvector0.8.1`.
 #[derive(Debug)]
 pub(in crate::product) struct Package {
     /// The part of an image's tag that says so.
@@ -245,17 +246,40 @@ pub(in crate::product) fn too_old(
 impl Package {
     /// Whether the tag of an image says that it has the package.
     pub(in crate::product) fn is_in(&self, image: &Image) -> bool {
-        image.tag().split('-').any(|part| part == self.mark)
+        self.release(image).is_some()
+    }
+
+    /// The release after the mark in the tag, which is empty if the package is not pinned; `None` if the tag does not name the package.
+    fn release<'i>(&self, image: &'i Image) -> Option<&'i str> {
+        let is_number = |part: &str| part.parse::<u32>().is_ok();
+        let parts = image.tag().split('-');
+        let releases = parts.filter_map(|part| part.strip_prefix(self.mark));
+        let releases = releases.filter(|rest| rest.is_empty() || rest.split('.').all(is_number));
+        releases.max_by_key(|release| release.len())
+    }
+
+    /// The part of the tag that names the package without an exact release, if members break when their releases differ. TimescaleDB
+    /// loads a library named after the release in the database, and its package has only one.
+    pub(in crate::product) fn unpinned(&self, image: &Image) -> Option<String> {
+        let release = self.release(image).filter(|_| self.mark == "timescaledb")?;
+        (release.split('.').count() != 3).then(|| format!("{}{release}", self.mark))
     }
 }
 
-/// The packages that the tag of an image names, for this major version, as Debian calls them.
-pub(in crate::product) fn packages(image: &Image, major: u64) -> Vec<String> {
-    let named = PACKAGES.iter().filter(|package| package.is_in(image));
-    let names = named.flat_map(|package| package.names);
-    names
-        .map(|name| format!("postgresql-{major}-{name}"))
-        .collect()
+/// The Debian packages that the image tag names for this major version, as arguments for `apt-get install`. `is_former` is for the
+/// older of two servers in one image.
+pub(in crate::product) fn packages(image: &Image, major: u64, is_former: bool) -> Vec<String> {
+    let named = PACKAGES.iter().filter_map(|package| {
+        let release = package.release(image)?;
+        // Each major version of PostgreSQL has its own pgAudit releases.
+        let is_pinned = !(release.is_empty() || is_former && package.mark == "pgaudit");
+        // Debian's version goes on with `-1` or `+dfsg-1`. apt takes a pattern that ends in `*` for a plain prefix.
+        let version = is_pinned.then(|| format!("={release}[+-]*[0-9]"));
+        let version = version.unwrap_or_default();
+        let names = package.names.iter();
+        Some(names.map(move |name| format!("postgresql-{major}-{name}{version}")))
+    });
+    named.flatten().collect()
 }
 
 #[cfg(test)]
@@ -266,7 +290,7 @@ mod tests {
     fn the_tag_says_what_an_image_has() {
         let packages = |tag: &str| {
             let image: Image = format!("example/patroni:{tag}").parse().unwrap();
-            packages(&image, 16)
+            packages(&image, 16, false)
         };
         assert!(packages("4.1.5-pg16-backrest2.60.1").is_empty());
         assert_eq!(

@@ -1,7 +1,7 @@
-//! The recipes of the image with Patroni and of the image for backups, and what the tags of these images say.
+//! The Dockerfiles of the images that no registry has (Patroni, backups, streaming replication on PostgreSQL 18), and their tags.
 //!
-//! In: the images that the inventory pins. Out: a recipe that installs what the tag names. A host that has an image with a tag does
-//! not build it again, so whatever may differ between two images is in their tags.
+//! In: the images that the inventory pins. Out: a Dockerfile that installs what the tag names. Hosts build the same tag at different
+//! times, so everything that must be equal on all of them is in the tag.
 
 use std::collections::BTreeSet;
 
@@ -9,9 +9,9 @@ use serde::Serialize;
 
 use crate::component::{Component, Site};
 use crate::file_tree::digest;
-use crate::literal::Image;
+use crate::literal::{Image, Size};
 use crate::model::{ImagePin, Meta};
-use crate::plan::Build;
+use crate::plan::{Build, Workload, checked};
 use crate::product::postgres::common::extensions;
 use crate::template;
 
@@ -58,7 +58,27 @@ pub(in crate::product) struct Base {
     pub(in crate::product) example: &'static str,
 }
 
-/// Values for `Dockerfile.hbs`.
+const DOCKERFILE: &str = concat!(
+    include_str!("Dockerfile.layout.hbs"),
+    include_str!("Dockerfile.hbs")
+);
+const SERVER_DOCKERFILE: &str = concat!(
+    include_str!("Dockerfile.layout.hbs"),
+    include_str!("Dockerfile.server.hbs")
+);
+
+/// The first major version whose image has no data directory, and declares the parent directory as its volume.
+const NEW_LAYOUT: u64 = 18;
+
+impl Base {
+    fn has_new_layout(&self, site: &Site<'_>) -> bool {
+        let pin = site.inventory.image(self.image);
+        let major = pin.and_then(|pin| (self.major)(&pin.image.version()));
+        major.is_some_and(|major| major >= NEW_LAYOUT)
+    }
+}
+
+/// Values for the Dockerfile templates.
 #[derive(Debug, Default, Serialize)]
 pub(in crate::product::postgres) struct Recipe {
     /// The server in the base image.
@@ -70,7 +90,11 @@ pub(in crate::product::postgres) struct Recipe {
     pub(in crate::product::postgres) backrest: Option<String>,
     /// Packages of Debian with extensions, which the tag of the image names.
     pub(in crate::product::postgres) packages: Vec<String>,
-    /// Programs of other stores, which copy their data and on which drills try it.
+    /// Packages that the tag pins to a release, as `NAME=PATTERN` for apt.
+    pub(in crate::product::postgres) pinned: Vec<String>,
+    /// Whether the base image lacks the directory on which the data volume is mounted.
+    pub(in crate::product::postgres) lacks_data: bool,
+    /// Programs of other stores, for their backups and restore tests.
     pub(in crate::product::postgres) programs: Vec<Program>,
 }
 
@@ -155,11 +179,15 @@ fn on(base: &Base, site: &Site<'_>, name: fn(&ImagePin) -> &Image) -> Option<Rec
     let backrest = backrest(built).map(|release| release.map(|part| part.to_string()).join("."));
     let major = (base.major)(&below.image.version());
     let packages = major.map(|major| packages(built, major));
+    let packages = packages.into_iter().flatten();
+    let (pinned, packages) = packages.partition(|package: &String| package.contains('='));
     Some(Recipe {
         server: base.server,
         base: name(below).to_string(),
         backrest,
-        packages: packages.unwrap_or_default(),
+        packages,
+        pinned,
+        lacks_data: base.has_new_layout(site),
         ..Recipe::default()
     })
 }
@@ -169,12 +197,49 @@ fn packages(built: &Image, major: u64) -> Vec<String> {
     let former = after(built, FROM);
     let server = former.map(|former| format!("postgresql-{former}"));
     let majors = former.into_iter().chain([major]);
-    let extensions = majors.flat_map(|major| extensions::packages(built, major));
+    let extensions = majors.flat_map(|of| extensions::packages(built, of, of != major));
     server.into_iter().chain(extensions).collect()
 }
 
 fn rendered(recipe: &Recipe) -> String {
-    template::render("Dockerfile", include_str!("Dockerfile.hbs"), recipe)
+    template::render("Dockerfile", DOCKERFILE, recipe)
+}
+
+/// The official image plus the data directory, with its Dockerfile; `None` if the official image has the directory. The tag follows
+/// from the content, so it needs no pin of its own.
+pub(in crate::product::postgres) fn of_server(site: &Site<'_>) -> Option<(Image, Build)> {
+    let pin = site.inventory.image(POSTGRES.image)?;
+    // Streaming replication also runs releases that `POSTGRES` does not list.
+    pin.image
+        .version()
+        .first()
+        .filter(|major| **major >= NEW_LAYOUT)?;
+    let on = |base: &Image| {
+        let recipe = Recipe {
+            base: base.to_string(),
+            ..Recipe::default()
+        };
+        template::render("Dockerfile", SERVER_DOCKERFILE, &recipe)
+    };
+    let (repository, version) = (pin.image.repository(), version(&pin.image)?);
+    let content = content(&on(&pin.written));
+    let image = format!("{repository}-streaming:{version}-{content}");
+    let recipe = on(&pin.image);
+    Some((image.parse().ok()?, Build { recipe }))
+}
+
+/// Mounts a tmpfs over the volume that the base image declares since PostgreSQL 18. Without it, every container would leave an
+/// anonymous volume behind.
+pub(in crate::product) fn without_anonymous_volume(mut workload: Workload) -> Workload {
+    let build = workload.build.as_ref();
+    if build.is_some_and(|build| build.recipe.contains(" AS layout\n")) {
+        // Nothing is stored there, so the other directories keep their sizes.
+        let each = workload.scratch_share().bytes();
+        workload.scratch.push(checked("/var/lib/postgresql"));
+        let all = workload.scratch.iter().chain(&workload.scratch_programs);
+        workload.scratch_size = Some(Size::of_bytes(all.map(|_| each).sum()));
+    }
+    workload
 }
 
 /// The image that makes and tries backups, with its recipe: it has the programs of all stores, so that another release of one of them
@@ -185,6 +250,11 @@ pub(in crate::product) fn of_backups(
     site: &Site<'_>,
     ProgramImages(programs): &ProgramImages<'_>,
 ) -> Option<(Image, Build)> {
+    let below = &site.inventory.image(base.image)?.image;
+    // A program that could not run is left out. `L1306` reports it if a backup needs it.
+    let programs = programs.iter();
+    let programs = programs.filter(|(source, pin)| source.runs_on(&pin.image, below));
+    let programs: Vec<_> = programs.collect();
     let with = |name: fn(&ImagePin) -> &Image| {
         let programs = programs.iter();
         let programs = programs.filter_map(|(source, pin)| source.in_image(name(pin)));
@@ -200,7 +270,7 @@ pub(in crate::product) fn of_backups(
     let versions: BTreeSet<String> = versions.collect();
     // A mirror is another way to the same image.
     let content = content(&rendered(&with(|pin| &pin.written)?));
-    let below = version(&site.inventory.image(base.image)?.image)?;
+    let below = version(below)?;
     let repository = site.inventory.image(base.built)?.image.repository();
     let versions = Vec::from_iter(versions).concat();
     let image = format!("{repository}-backups:{below}{versions}-{content}");
@@ -214,6 +284,19 @@ pub(in crate::product) fn with_programs<'a>(
     site: &Site<'a>,
 ) -> Option<&'a ImagePin> {
     product_and_pin(store, site).map(|(_, pin)| pin)
+}
+
+/// The pin of this store, the pin of the backup image's base, and the Debian release that this base would need to run the store's
+/// programs; `None` if they run.
+pub(in crate::product) fn needs_newer_base<'a>(
+    store: &dyn Component,
+    site: &Site<'a>,
+) -> Option<(&'a ImagePin, &'a ImagePin, &'static str)> {
+    let (product, pin) = product_and_pin(store, site)?;
+    let base = site.inventory.image(POSTGRES.image)?;
+    let source = PROGRAMS.iter().find(|source| source.product == product)?;
+    let debian = (source.debian)(&pin.image.version())?;
+    (!source.runs_on(&pin.image, &base.image)).then_some((pin, base, debian))
 }
 
 fn product_and_pin<'a>(
@@ -252,34 +335,54 @@ impl<'a> ProgramImages<'a> {
 struct Source {
     /// Name of the product's image in the inventory.
     product: &'static str,
-    /// The variant of the image whose programs run in the base image.
-    variant: &'static str,
+    /// The Debian release that a release of the image is built on; `None` if its program is static, and its default variant has it.
+    debian: fn(&[u64]) -> Option<&'static str>,
     path: &'static str,
 }
 
 const PROGRAMS: [Source; 3] = [
     Source {
         product: "redis",
-        variant: "-bookworm",
+        debian: debian_of_redis,
         path: "/usr/local/bin/redis-server",
     },
     Source {
         product: "redis",
-        variant: "-bookworm",
+        debian: debian_of_redis,
         path: "/usr/local/bin/redis-cli",
     },
     Source {
         product: "nats",
-        variant: "",
+        debian: |_| None,
         path: "/nats-server",
     },
 ];
 
+/// Debian releases, oldest first.
+const DEBIAN: [&str; 4] = ["bullseye", "bookworm", "trixie", "forky"];
+
+/// Each Redis release has an image for one Debian release only.
+fn debian_of_redis(version: &[u64]) -> Option<&'static str> {
+    Some(match version >= [8, 4].as_slice() {
+        true => "trixie",
+        false => "bookworm",
+    })
+}
+
 impl Source {
+    /// Whether the base has the C library that the program was linked against, or a newer one. A tag that names no Debian release may
+    /// be bookworm.
+    fn runs_on(&self, image: &Image, base: &Image) -> bool {
+        let age = |name: &str| DEBIAN.iter().position(|known| *known == name);
+        let named = base.tag().split('-').find_map(age);
+        (self.debian)(&image.version()).and_then(age) <= named.or(age("bookworm"))
+    }
+
     fn in_image(&self, image: &Image) -> Option<Program> {
         let (repository, version) = (image.repository(), version(image)?);
+        let variant = (self.debian)(&image.version()).map(|debian| format!("-{debian}"));
         Some(Program {
-            image: format!("{repository}:{version}{}", self.variant),
+            image: format!("{repository}:{version}{}", variant.unwrap_or_default()),
             path: self.path,
         })
     }
@@ -314,10 +417,13 @@ mod tests {
         let recipe = Recipe {
             programs: vec![Program::default()],
             packages: vec![String::new()],
+            pinned: vec![String::new()],
             ..Recipe::default()
         };
-        let mistakes = check_against(include_str!("Dockerfile.hbs"), &recipe);
-        assert!(mistakes.is_empty(), "{mistakes:?}");
+        for template in [DOCKERFILE, SERVER_DOCKERFILE] {
+            let mistakes = check_against(template, &recipe);
+            assert!(mistakes.is_empty(), "{mistakes:?}");
+        }
     }
 
     #[test]
@@ -347,6 +453,24 @@ mod tests {
                 "postgresql-16",
                 "postgresql-16-pgvector",
                 "postgresql-17-pgvector"
+            ]
+        );
+    }
+
+    /// `pg_upgrade` needs the same TimescaleDB on both sides, but a pgAudit release exists for one major version only.
+    #[test]
+    fn a_pinned_release_holds_for_both_servers_where_it_can() {
+        assert_eq!(
+            packages(
+                &image("4.1.5-pg17-from16-pgaudit17.1-timescaledb2.19.3"),
+                17
+            ),
+            [
+                "postgresql-16",
+                "postgresql-16-pgaudit",
+                "postgresql-16-timescaledb=2.19.3[+-]*[0-9]",
+                "postgresql-17-pgaudit=17.1[+-]*[0-9]",
+                "postgresql-17-timescaledb=2.19.3[+-]*[0-9]"
             ]
         );
     }

@@ -9,7 +9,7 @@ use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Cost, Election, Health, KeyCost, MemberSteps,
     Resizing, Resources, Stop, Symbol, Text, Tls, Workload, checked,
 };
-use crate::product::postgres::common::image::{POSTGRES, recipe};
+use crate::product::postgres::common::image::{POSTGRES, recipe, without_anonymous_volume};
 use crate::product::postgres::common::scripts::{self, Databases, Particulars};
 use crate::product::postgres::common::{
     Contents, Postgres as _, Promises, REST, archive, observe as postgres, owners, tls,
@@ -163,6 +163,7 @@ pub(in crate::product) fn members(
             },
         )
     };
+    let members = without_anonymous_volume(members);
     archive::archived(tls::served(members, lowering), meta, lowering)
 }
 

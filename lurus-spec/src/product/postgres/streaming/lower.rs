@@ -8,7 +8,9 @@ use crate::model::Described as _;
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Health, Resources, Stop, Symbol, Text, Workload, checked,
 };
-use crate::product::postgres::common::image::{POSTGRES, recipe};
+use crate::product::postgres::common::image::{
+    POSTGRES, of_server, recipe, without_anonymous_volume,
+};
 use crate::product::postgres::common::scripts::{self, Databases, Particulars};
 use crate::product::postgres::common::{
     Postgres as _, SQL, archive, observe, owners, settings, tls,
@@ -219,8 +221,15 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
             },
         )
     };
+    if meta.image.is_none()
+        && !built
+        && let Some((image, build)) = of_server(&lowering.site)
+    {
+        (members.image, members.build) = (image, Some(build));
+    }
     members.config[0].files.extend(reloaded);
     members.config[0].files.extend(kept);
+    let members = without_anonymous_volume(members);
     let members = archive::archived(tls::served(members, lowering), meta, lowering);
     [members].into_iter().chain(exporter).collect()
 }
