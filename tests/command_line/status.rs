@@ -15,9 +15,9 @@ fn check(docker: &str, code: i32, says: &str) {
     let others = std::env::var("PATH").unwrap();
     let mut status = place.command("status small");
     status.env("PATH", format!("{}:{others}", tools.display()));
-    let end = End::of(&mut status, code);
-    end.says("target: small on local (Docker on this machine)\n");
-    end.says(says);
+    End::of(&mut status, code)
+        .says("target: small on local (Docker on this machine)\n")
+        .says(says);
 }
 
 #[test]
