@@ -32,6 +32,7 @@ mod program_copies;
 mod programs;
 mod promtool;
 mod readme;
+mod redis_access;
 mod redis_changes;
 mod redis_form;
 mod redis_replicas;

@@ -22,6 +22,7 @@ const CLIENT: &str = r#"#!/bin/sh
 case "$*" in
 *"sentinel master cache") cat elected 2>/dev/null ;;
 *dbsize) cat keys ;;
+*"info keyspace") printf '# Keyspace\r\n' ;;
 esac
 "#;
 

@@ -162,6 +162,41 @@ fn keys_come_back_and_newer_ones_stay() {
 }
 
 #[test]
+#[ignore = "needs redis-server; .ci/run has it"]
+fn every_database_is_backed_up_and_restored() {
+    let start = "exec redis-server --port $1 --requirepass secret --save '' --dir . --logfile log";
+    let env = [
+        ("REDIS_SERVERS", "127.0.0.1:PORT"),
+        ("REDISCLI_AUTH", "secret"),
+        ("AT", "PORT"),
+    ];
+    let store = Store::start("redis-server", REDIS, start, &env);
+    let ask = |database: u32, words: &str| {
+        let line = format!("redis-cli -p $AT -n {database} {words}");
+        store.run(&["sh", "-c", &line]).expect("an answer")
+    };
+    let databases = [0, 1, 15];
+    let values = || databases.map(|database| ask(database, "get job"));
+    for database in databases {
+        ask(database, &format!("set job in-{database}"));
+    }
+    assert_eq!(store.copies(&["copy"]), number(3));
+    assert_eq!(store.copies(&["try"]), number(3));
+
+    ask(0, "del job");
+    let refused = store.copies(&["restore"]);
+    assert!(refused.is_err_and(|why| why.contains("holds 2 keys")));
+    ask(1, "set job newer");
+    ask(15, "del job");
+    assert_eq!(store.copies(&["restore", "job"]), number(2));
+    assert_eq!(values(), ["in-0", "newer", "in-15"]);
+
+    ask(0, "flushall");
+    assert_eq!(store.copies(&["restore"]), number(3));
+    assert_eq!(values(), ["in-0", "in-1", "in-15"]);
+}
+
+#[test]
 #[ignore = "needs nats-server; .ci/run has it"]
 fn a_stream_comes_back_and_newer_messages_stay() {
     let conf = r#"{"jetstream": {"store_dir": "data"}, "authorization": {"user": "app", "password": "secret"}}"#;

@@ -25,6 +25,7 @@ pub(super) struct Configuration {
     listening: tls::Listening,
     bus_port: String,
     clients: u32,
+    metrics_user: String,
     /// In milliseconds.
     node_timeout: u64,
     /// In bytes, like all sizes here.
@@ -131,6 +132,7 @@ pub(super) fn configuration(
         listening: tls::Listening::of(state),
         bus_port: Symbol::OwnPort(BUS.into()).token(),
         clients: CLIENTS,
+        metrics_user: server::metrics_user(),
         node_timeout: redis.node_timeout_or_default().value.as_millis(),
         max_memory: redis.max_memory_or_default().value.bytes(),
         policy: server::said(redis.policy.as_ref(), Eviction::NoEviction),

@@ -390,6 +390,6 @@ impl Component for RedisCluster {
     }
 
     fn rotations(&self, lowering: &Lowering<'_>) -> Vec<Rotation> {
-        vec![shared::rotation(&self.meta, lowering)]
+        vec![shared::rotation(&self.meta, lowering, false)]
     }
 }

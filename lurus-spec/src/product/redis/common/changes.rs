@@ -1,5 +1,4 @@
-//! What changes while servers run, in a cluster or single: how to see whether they still are as described, and how their password
-//! gets a new value.
+//! Drift detection and password rotation, for Redis and Redis Cluster.
 
 use crate::component::Lowering;
 use crate::literal::Name;
@@ -23,13 +22,17 @@ pub(in crate::product) fn compared(
     }
 }
 
-/// The same for servers with replicas.
-pub(in crate::product) fn rotation(meta: &Meta, lowering: &Lowering<'_>) -> Rotation {
+/// The password rotation of servers with replicas. `sentinels` says whether a Sentinel runs beside each.
+pub(in crate::product) fn rotation(
+    meta: &Meta,
+    lowering: &Lowering<'_>,
+    sentinels: bool,
+) -> Rotation {
     let explains = Words::new(
         "Members accept both passwords until all clients have the new one, and no login is refused. Each master that is recreated hands over to a replica first: in a test, the longest write took 2 s.",
         "在所有客户端换用新口令之前，成员同时接受新旧两个口令，不会有登录被拒绝。每个主节点在重建之前先由从节点接替：实测最长一次写入耗时 2 秒。",
     );
-    turned(meta, lowering, explains)
+    turned(meta, lowering, explains, sentinels)
 }
 
 /// How the password of a component's servers changes.
@@ -37,6 +40,7 @@ pub(in crate::product) fn turned(
     meta: &Meta,
     lowering: &Lowering<'_>,
     explains: Words,
+    sentinels: bool,
 ) -> Rotation {
     let members = lowering.members(&meta.name.value).iter();
     let members: Vec<Name> = members.map(|member| member.name.clone()).collect();
@@ -44,8 +48,10 @@ pub(in crate::product) fn turned(
         says,
         members: members.clone(),
         command: ["sh", "/etc/redis/password.sh", what]
+            .into_iter()
+            .chain(sentinels.then_some("sentinel"))
             .map(str::to_owned)
-            .to_vec(),
+            .collect(),
     };
     let both = Words::new(
         "Let every member accept both passwords",

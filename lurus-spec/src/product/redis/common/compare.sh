@@ -30,6 +30,7 @@
   # Where a server is, and whom it copies from, is its own affair.
   $1 == "wanted" && !n {
     if ($2 ~ /^(port|bind|dir)$|^(cluster|replica)-announce|^cluster-(port|config)/) next
+    if ($2 == "user") { described[$3] = 1; next }
     value = substr($0, length($1 $2) + 3)
     wanted[$2] = value == "\"\"" ? "" : value
     next
@@ -61,7 +62,7 @@
     next
   }
   $1 == "user" {
-    if (index(wanted["user"], $2 " ") == 1) next
+    if ($2 in described) next
     if ($2 != "default") { differs("user " $2 " of " name[n] " is not described", at(n, "acl deluser " quoted($2))); next }
     passwords = gsub(/ #[0-9a-f]+/, "")
     if (passwords > 1) differs(name[n] " accepts " passwords " passwords: a change of the password has not ended")

@@ -123,13 +123,26 @@ def of_cluster(rows):
     return {" ".join(ranges[master]): members[master] for master in members}
 
 
+def databases(server):
+    """For each database that has keys: how many, and how many of them expire."""
+    found = {}
+    for line in server.ask("INFO", "keyspace").decode().split()[2:]:
+        database, fields = line.split(":")
+        pairs = (pair.split("=") for pair in fields.split(","))
+        counts = {name: int(number) for name, number in pairs if name in ("keys", "expires")}
+        found[int(database.removeprefix("db"))] = collections.Counter(counts)
+    return found
+
+
 def held(server):
-    """How many keys it has, and how many of them expire."""
-    count = collections.Counter()
-    for space in server.ask("INFO", "keyspace").decode().split()[2:]:
-        pairs = (pair.split("=") for pair in space.split(":")[1].split(","))
-        count.update({name: int(number) for name, number in pairs if name in ("keys", "expires")})
-    return count
+    """How many keys a server has in all its databases, and how many of them expire."""
+    return sum(databases(server).values(), collections.Counter())
+
+
+def select(servers, database):
+    """Switches databases and waits for the replies: after a failed SELECT in a pipeline, keys would end up in the wrong one."""
+    for server in set(servers):
+        server.ask("SELECT", database)
 
 
 def told(count):
@@ -217,7 +230,8 @@ def restore(pattern=None):
     found = shards()
     masters = {slots: Redis(members[0]) for slots, members in found.items()}
     for slots, master in masters.items():
-        if not pattern and (number := master.ask("DBSIZE")):
+        master.ask("DBSIZE")  # Unlike INFO, it fails while the server is still loading its data.
+        if not pattern and (number := held(master)["keys"]):
             sys.exit(f"refused: {found[slots][0]} holds {number} keys; {EMPTY}")
     owners = {}
     for slots, master in masters.items():
@@ -234,14 +248,22 @@ def restore(pattern=None):
     return told(sum(map(held, masters.values()), collections.Counter()))
 
 
-def fill(file, pattern, owners):
-    """Restores the keys of a file that match a pattern and are missing. Returns their number."""
-    put = there = 0
-    with served(file) as server:
+def matching(server, pattern, owners):
+    """The keys that match, in batches. While a batch is handled, its database is selected on the server and on the masters."""
+    for database in databases(server):
+        select([server, *owners.values()], database)
         cursor = None
         while cursor != b"0":
             server.send([[b"SCAN", cursor or b"0", b"MATCH", os.fsencode(pattern), b"COUNT", b"100"]])
             cursor, keys = server.reply()
+            yield keys
+
+
+def fill(file, pattern, owners):
+    """Restores the keys of a file that match a pattern and are missing. Returns their number."""
+    put = there = 0
+    with served(file) as server:
+        for keys in matching(server, pattern, owners):
             server.send([word, key] for key in keys for word in (b"DUMP", b"PTTL"))
             waiting = collections.defaultdict(list)
             for key in keys:
@@ -281,6 +303,8 @@ def play(owners):
         while file.peek(1):
             words = read(file)
             if words[0] == b"SELECT":
+                flush(waiting)
+                select(waiting, int(words[1]))
                 continue
             if words[0] == b"FUNCTION":
                 to = list(waiting)

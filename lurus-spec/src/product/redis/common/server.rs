@@ -246,6 +246,10 @@ pub(in crate::product) fn rules(name: &Name, down: &str, action: &str) -> RuleGr
             "job:redis_commands_processed:rate5m",
             "sum by (job) (rate(redis_commands_processed_total{$job}[5m]))",
         )
+        // Published alert rules read these series, which the exporter would need `CONFIG GET` for. `INFO` has the same values.
+        .record("redis_config_maxclients", "redis_max_clients{$job}")
+        .record("redis_config_maxmemory", "redis_memory_max_bytes{$job}")
+        .record("redis_config_repl_backlog_size", "redis_replication_backlog_bytes{$job}")
         .alert(Alert::down(
             "RedisExporterDown",
             Severity::Warning,
@@ -367,20 +371,34 @@ pub(in crate::product) fn panels() -> [Panel; 4] {
     ]
 }
 
+/// The ACL user of the exporter.
+const METRICS: &str = "metrics";
+
+/// The name and the ACL rules of the exporter's user. Whoever reaches the exporter chooses the server that it logs in to (`target`) and
+/// the keys that it reads (`check-keys`), so the user has no password and no access to keys. `CONFIG GET` would reveal `requirepass`,
+/// and `SLOWLOG GET` the arguments of commands.
+pub(in crate::product) fn metrics_user() -> String {
+    format!(
+        "{METRICS} on nopass -@all +ping +info +client|setname +cluster|info +latency|latest +latency|histogram +slowlog|len"
+    )
+}
+
 /// One exporter on each host, if the cluster collects metrics. The collector tells it which server to query.
 pub(in crate::product) fn exporter(meta: &Meta, lowering: &Lowering<'_>) -> Option<Workload> {
     let (bind, port) = (Symbol::OwnBind, Symbol::OwnPort(EXPORTED.into()));
     // It knows the authority before the collector asks for TLS.
     let verifies = lowering.site.encryption(&meta.name.value).is_served();
     let authority = verifies.then(|| format!("--tls-ca-cert-file={}", Tls::AUTHORITY));
-    let words = [format!("--web.listen-address={bind}:{port}")].into_iter();
+    let words = [
+        format!("--web.listen-address={bind}:{port}"),
+        format!("--redis.user={METRICS}"),
+        "--config-command=-".to_owned(),
+    ];
     lowering.site.monitored.then(|| Workload {
-        command: words.chain(authority).map(Text::from).collect(),
+        command: words.into_iter().chain(authority).map(Text::from).collect(),
         tls: verifies.then(|| Tls::client(Cost::Restart)),
-        env: BTreeMap::from([(
-            checked("REDIS_PASSWORD"),
-            Symbol::Secret(meta.secret("password")).into(),
-        )]),
+        // Without a password, the exporter would not log in at all. Redis accepts any for this user.
+        env: BTreeMap::from([(checked("REDIS_PASSWORD"), "none".into())]),
         // The user and group that its image sets.
         unprivileged: Some((59_000, 59_000)),
         // Some builds of its image contain no tool for a health check, so it has none. Prometheus queries it, and `up`

@@ -7,7 +7,7 @@ use crate::literal::Duration;
 use crate::model::{Described as _, Encryption};
 use crate::plan::{ClientAccess, Cost, Health, Member, Stop, Symbol, Workload};
 use crate::product::redis::common::{AppendSync, CLIENTS, Eviction, server, tls};
-use crate::product::redis::single::{Redis, replicas};
+use crate::product::redis::single::{DATABASES, Redis, replicas};
 use crate::template;
 use crate::words::Words;
 use crate::yaml::map;
@@ -18,6 +18,8 @@ pub(super) struct Configuration {
     bind: String,
     listening: tls::Listening,
     clients: u32,
+    databases: u32,
+    metrics_user: String,
     /// In bytes.
     max_memory: u64,
     policy: String,
@@ -87,6 +89,8 @@ pub(super) fn configuration(redis: &Redis, state: Encryption) -> Configuration {
         bind: Symbol::OwnBind.token(),
         listening: tls::Listening::of(state),
         clients: CLIENTS,
+        databases: DATABASES,
+        metrics_user: server::metrics_user(),
         max_memory: redis.max_memory_or_default().value.bytes(),
         policy: server::said(redis.policy.as_ref(), Eviction::NoEviction),
         append_sync: server::said(redis.append_sync.as_ref(), AppendSync::EverySecond),

@@ -22,11 +22,12 @@ use crate::component::{
     SecretDeclaration, Site, Speaks, Survival, Transport, Value, place,
 };
 use crate::literal::{Port, Size};
-use crate::model::{ChangeCosts, Described as _, Encryption, Meta, Setting, Upgrade};
+use crate::model::{ChangeCosts, Described as _, Encryption, Meta, Refused, Setting, Upgrade};
 use crate::plan::{Ask, ClientAccess, Comparison, Encrypted, Probe, Procedure, Rotation, Workload};
 use crate::product::redis::common::{
     AppendSync, BUFFERS, CLIENT, CLIENTS, Eviction, KEPT, changes, copies, server, tls,
 };
+use crate::report::Origin;
 use crate::words::Words;
 
 pub(in crate::product) use check::RULES;
@@ -71,6 +72,9 @@ pub struct Redis {
 const SERVERS: &str = "servers";
 const SENTINEL: &str = "sentinel";
 
+/// The number of logical databases, which is the Redis default.
+const DATABASES: u32 = 16;
+
 impl RedisRef {
     /// The address of the server, or of whatever leads to the master.
     pub fn address(&self) -> EndpointRef {
@@ -82,13 +86,31 @@ impl RedisRef {
         EndpointRef::new(self, SERVERS)
     }
 
-    /// `redis://default:password@address:port/0`, or `rediss://…` where the client is to speak TLS.
+    /// `redis://default:password@address:port/0`, or `rediss://…` if the client uses TLS. For another database than 0, use
+    /// [`database_url`](Self::database_url).
     pub fn url(&self) -> Value {
+        self.database_url(0)
+    }
+
+    /// Like [`url`](Self::url), for one of the databases 0 to 15: `.env("QUEUE_URL", cache.database_url(1))`. The databases share
+    /// the password, the memory and the eviction policy.
+    #[track_caller]
+    pub fn database_url(&self, database: u32) -> Value {
+        let origin = Origin::caller();
         let server = Part::Urls {
             scheme: "redis",
             endpoint: self.address(),
         };
-        Value::new([server, Part::Text("/0".to_owned())])
+        let refused = (database >= DATABASES).then(|| Refused {
+            option: "database_url",
+            text: database.to_string(),
+            why: format!(
+                "Redis has {DATABASES} databases; write a number from 0 to {}",
+                DATABASES - 1
+            ),
+            origin,
+        });
+        Value::new([server, Part::Text(format!("/{database}"))]).refusing(refused)
     }
 
     /// The password. Log in as user `default` or without a user name.
@@ -275,12 +297,12 @@ impl Component for Redis {
 
     fn rotations(&self, lowering: &Lowering<'_>) -> Vec<Rotation> {
         if self.has_replicas() {
-            return vec![changes::rotation(&self.meta, lowering)];
+            return vec![changes::rotation(&self.meta, lowering, true)];
         }
         let explains = Words::new(
             "The server accepts both passwords until all clients have the new one. It is recreated once, and clients wait until it has read its append-only file again.",
             "在所有客户端换用新口令之前，服务器同时接受新旧两个口令。它会被重建一次，客户端需等待它重新读取写入日志。",
         );
-        vec![changes::turned(&self.meta, lowering, explains)]
+        vec![changes::turned(&self.meta, lowering, explains, false)]
     }
 }

@@ -1,4 +1,4 @@
-//! The start script of servers with replicas. It knows their addresses; who of them is the master, it learns from the others.
+//! The start script of a replicated Redis. It has the addresses of all servers, and asks the Sentinels which one is the master.
 
 use serde::Serialize;
 
@@ -8,6 +8,12 @@ use crate::plan::{Body, ConfigFile, Cost, Order, Symbol, Tls, Workload};
 use crate::product::redis::common::{CLIENT, tls};
 use crate::product::redis::single::{Redis, SENTINEL};
 use crate::template;
+
+/// What Sentinel allows without a password: the commands that client libraries use to find the master and to follow a failover. The
+/// category has `CLIENT SETINFO` where it exists; Redis 7.0 would not start with that name.
+const DISCOVERY: &str = "-@all +@connection -@dangerous +info +role +subscribe +unsubscribe +psubscribe +punsubscribe \
+    +sentinel|get-master-addr-by-name +sentinel|master +sentinel|masters +sentinel|replicas +sentinel|slaves +sentinel|sentinels \
+    +sentinel|ckquorum +sentinel|myid";
 
 /// The values for `replicas.sh.hbs`.
 #[derive(Debug, Default, Serialize)]
@@ -22,6 +28,7 @@ pub(super) struct Start {
     pub(super) sentinel_port: String,
     pub(super) bind: String,
     pub(super) majority: usize,
+    pub(super) discovery: &'static str,
     /// `address:port` of each server.
     pub(super) servers: Vec<String>,
     /// Whether there is `tls.sh`.
@@ -43,6 +50,7 @@ pub(super) fn start(redis: &Redis, lowering: &Lowering<'_>) -> String {
         sentinel_port: Symbol::OwnPort(SENTINEL.into()).token(),
         bind: Symbol::OwnBind.token(),
         majority: servers.len() / 2 + 1,
+        discovery: DISCOVERY,
         servers,
         tls: state.is_served(),
     };

@@ -86,6 +86,19 @@ fn a_program_is_given_one_url_with_the_password() {
 }
 
 #[test]
+fn a_url_names_one_of_16_databases() {
+    let with = |database| {
+        let url = cache().reference().database_url(database);
+        used(cache(), |web| web.env("QUEUE_URL", url))
+    };
+    let values = file(&with(15), "local/connections/web.env");
+    assert!(values.contains("@cache-1:6379/15\""), "{values}");
+    let server = file(&with(15), "hosts/node-1/config/cache-1/redis/redis.conf");
+    assert!(server.contains("\ndatabases 16\n"), "{server}");
+    assert_eq!(codes(&with(16)), ["error L0102"]);
+}
+
+#[test]
 fn a_client_for_clusters_cannot_use_it() {
     let web = |web: Service| web.speaks(RedisClient::Cluster);
     assert_eq!(codes(&used(cache(), web)), ["error L1211"]);
@@ -175,6 +188,12 @@ fn it_has_an_exporter_if_metrics_are_collected() {
         assert!(rules.contains(&format!("alert: {alert}\n")), "{rules}");
     }
     assert!(!rules.contains("redis_cluster"), "{rules}");
+    // Callers choose the server that it logs in to.
+    let plan = plan(&cluster, "hosts");
+    let exporter = plan.workload(&checked("cache-exporter"));
+    let exporter = exporter.expect("it runs");
+    let given = format!("{:?} {:?}", exporter.env, exporter.command);
+    assert!(!given.contains("CACHE_PASSWORD"), "{given}");
 }
 
 #[test]

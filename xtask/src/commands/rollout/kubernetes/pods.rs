@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use lurus_spec::Compiled;
 use lurus_spec::file_tree::{Impact, TreePath};
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Act, Kind, Member, Plan, Steps, Workload};
+use lurus_spec::plan::{About, Act, Kind, Member, Plan, Steps, Workload};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::k3s::K3s;
@@ -145,8 +145,11 @@ impl<'p> Pods<'p> {
         }
         let mut stages = vec![Stage::alone(format!("{name} gets its new settings"), first)];
 
+        // A new exporter may log in as a user that old members lack, and would report them as down.
+        let (exporters, others): (Vec<&Workload>, Vec<&Workload>) =
+            groups.iter().partition(|own| self.queries(own, &stores));
         let mut lines: Vec<String> = stores.iter().map(|own| self.told(own, true)).collect();
-        for group in groups {
+        for group in others {
             let mut jobs = self.survey.of("Job", group.name.as_str());
             let has_failed = matches!(group.kind, Kind::Task { .. })
                 && jobs.any(|job| Survey::has_ended_as(job, "Failed"));
@@ -183,10 +186,21 @@ impl<'p> Pods<'p> {
         stages.push(Stage::alone(format!("{name} gets its new settings"), last));
 
         let mut lines: Vec<String> = stores.iter().map(|own| self.told(own, false)).collect();
+        lines.extend(exporters.iter().map(|own| self.applied(&manifest(own))));
         let services = groups.iter().filter(|group| group.kind == Kind::Service);
         lines.extend(services.map(|group| K3s::rolled_out(self.plan, group)));
         stages.push(Stage::alone(format!("the pods of {name} are ready"), lines));
         stages
+    }
+
+    /// Whether a group is an exporter that queries the members of one of these stores.
+    fn queries(&self, exporter: &Workload, stores: &[&Workload]) -> bool {
+        self.plan.scrapes.iter().any(|scrape| {
+            let About::Asked { group, .. } = &scrape.about else {
+                return false;
+            };
+            scrape.group == exporter.name && stores.iter().any(|store| store.name == *group)
+        })
     }
 
     /// The stage in which a member gets today's pod, and others notice it.

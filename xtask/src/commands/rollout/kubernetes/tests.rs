@@ -210,6 +210,19 @@ fn a_store_changes_before_its_clients_and_its_leader_last() {
 }
 
 #[test]
+fn an_exporter_changes_after_the_members_that_it_queries() {
+    let lines = lines(&stages(|survey| {
+        with_new_template(survey, "redis-exporter");
+        with_new_template(survey, "redis");
+    }));
+    let (member, exporter) = (
+        lines.rfind("replaced"),
+        lines.find("groups/redis-exporter.yaml"),
+    );
+    assert!(member.is_some() && member < exporter, "{lines}");
+}
+
+#[test]
 fn an_interrupted_change_goes_on_with_what_was_due() {
     let stages = stages(|survey| {
         let set = object(survey, "StatefulSet", "pg");
