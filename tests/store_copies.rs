@@ -240,7 +240,7 @@ fn a_stream_comes_back_and_newer_messages_stay() {
     assert!(
         store
             .copies(&["restore", "JOBS"])
-            .is_err_and(|why| why.contains("may be done"))
+            .is_err_and(|why| why.contains("may already have been processed"))
     );
 
     store.talk("nats.ask('STREAM.MSG.DELETE.ORDERS', {'seq': 2}); put('orders.a', '4')");

@@ -239,7 +239,7 @@ fn a_stream_that_stays_is_named_before_it_refuses_another() {
     place
         .run("gen", 1)
         .says("nats stream USAGE (events.>, 3 replicas, 64MiB) → EVENTS (")
-        .says("so the servers refuse EVENTS")
+        .says("so the servers reject EVENTS")
         .says("$JS.API.STREAM.DELETE.USAGE");
 }
 

@@ -20,13 +20,13 @@ const STREAMS_ARE_APART: Rule = Rule {
     code: "L0110",
     ensures: "Ensure no two streams of one NATS cluster have the same name or store the same messages.",
     explain: "\
-At most one stream can store a message. So the server refuses a stream whose subjects overlap with those of another \
+At most one stream can store a message. So the server rejects a stream whose subjects overlap with those of another \
 stream of the account (error 10065). It treats a second stream of the same name as a change of the first. Without this \
 rule, the task that creates the streams would fail on the running cluster, or two descriptions of one stream would \
 overwrite each other at every run.
 
 Give each stream its own subjects: `orders.>` and `usage.>` do not overlap, `orders.>` and `orders.new` do. A stream \
-without `.subject(…)` listens to all subjects below its name in lower case: `ORDERS` listens to `orders.>`.",
+without `.subject(…)` captures all subjects below its name in lower case: `ORDERS` captures `orders.>`.",
     source: "nats-server v2.10, server/stream.go, checkStreamCfg and SubjectsCollide",
     check: Check::Described(streams_are_apart),
 };
@@ -35,8 +35,8 @@ const MEMORY_IS_ENOUGH: Rule = Rule {
     code: "L0504",
     ensures: "Ensure the memory limit of a NATS server is enough for its in-memory streams and the server itself.",
     explain: "\
-`max_memory_store` is the memory that in-memory streams may use. Connections, routes, the metadata of streams on disk and \
-the garbage of the runtime need at least 256 MiB more. A server with a lower limit is killed when its streams are full. It \
+`max_memory_store` is the memory that in-memory streams may use. Connections, routes, the metadata of file-based streams and \
+garbage collection need at least 256 MiB more. A server with a lower limit is OOM-killed when its streams are full. It \
 restarts, and is killed again while it catches up.
 
 Raise `.memory(…)`, lower `.max_memory_store(…)`, or remove `.memory`: the limit is then 512 MiB above the store.",
@@ -46,14 +46,14 @@ Raise `.memory(…)`, lower `.max_memory_store(…)`, or remove `.memory`: the l
 
 const STREAMS_FIT: Rule = Rule {
     code: "L0505",
-    ensures: "Ensure the streams of a NATS cluster fit on its servers, by number of copies and by size.",
+    ensures: "Ensure the streams of a NATS cluster fit on its servers, by replica count and by size.",
     explain: "\
-A stream has 1 to 5 copies, each on a different server. Every copy reserves the stream's `max_bytes` in the \
-`max_file_store` of its server. The server refuses a stream that does not fit (error 10005 or 10047), and the task that \
+A stream has 1 to 5 replicas, each on a different server. Every replica reserves the stream's `max_bytes` in the \
+`max_file_store` of its server. The server rejects a stream that does not fit (error 10005 or 10047), and the task that \
 creates the streams retries until it gives up.
 
-A stream with two copies needs both of them to store a message, so it stops when either server is lost: write `.replicas(3)`. A \
-message that is larger than `max_bytes` is refused.
+A stream with two replicas needs both for a quorum, so it stops when either server fails: write `.replicas(3)`. A \
+message that is larger than `max_bytes` is rejected.
 
 All streams together may reserve at most `max_file_store` times the number of servers. A single stream may reserve at most \
 the `max_file_store` of one server. \
@@ -66,36 +66,36 @@ const LAME_DUCK_IS_LONG_ENOUGH: Rule = Rule {
     code: "L0608",
     ensures: "Ensure a NATS server has at least 30 seconds to move its clients to other servers before it stops.",
     explain: "\
-`lame_duck_duration` is the time over which a stopping server closes its client connections one after the other, so that \
-the clients do not all reconnect to other servers at once. With less than 30 seconds, the server refuses its configuration \
+`lame_duck_duration` is the time over which a stopping server closes its client connections gradually, so that \
+the clients do not all reconnect to other servers at once. With less than 30 seconds, the server rejects its configuration \
 and does not start. A server without clients stops at once, however long this time is.",
-    source: "seen: `nats-server -t` of 2.10: invalid lame_duck_duration of 20s, minimum is 30 seconds",
+    source: "observed: `nats-server -t` of 2.10: invalid lame_duck_duration of 20s, minimum is 30 seconds",
     check: Check::Described(lame_duck_is_long_enough),
 };
 
 const TIMES_AGREE: Rule = Rule {
     code: "L0609",
-    ensures: "Ensure a stream remembers message ids for no longer than it keeps messages.",
+    ensures: "Ensure a stream's duplicate window is no longer than its maximum message age.",
     explain: "\
-`duplicate_window` is how long a stream remembers message ids, to refuse a second copy of a message. The server refuses a \
-stream whose window is longer than its `max_age`. It also refuses a stream where either is shorter than 100 ms. The window \
-is 2 minutes unless set, so a stream with a shorter `max_age` must set it too. All ids of this time are kept in memory: with \
-more than a day, a busy stream fills it.",
+`duplicate_window` is how long a stream remembers message IDs for deduplication. The server rejects a \
+stream whose window is longer than its `max_age`. It also rejects a stream where either is shorter than 100 ms. The window \
+is 2 minutes unless set, so a stream with a shorter `max_age` must set it too. All IDs in the window are kept in memory: with \
+more than a day, a busy stream can exhaust it.",
     source: "nats-server v2.10, server/stream.go, checkStreamCfg",
     check: Check::Described(times_agree),
 };
 
 const SINGLE_COPIES_ARE_WRITTEN: Rule = Rule {
     code: "L0621",
-    ensures: "Warn of streams with a single copy that may lose confirmed messages when their host loses power.",
+    ensures: "Warn of single-replica streams that may lose acknowledged messages when their host loses power.",
     explain: "\
-A server confirms a message before it is on disk, and writes to disk every `sync_interval`. A host that loses power or \
-crashes loses the messages that it confirmed since the last write. A stream with three copies still has them on other hosts. \
-A stream with a single copy has lost them.
+A server acknowledges a message before it is on disk, and flushes to disk every `sync_interval`. A host that loses power or \
+crashes loses the messages that it acknowledged since the last flush. A stream with three replicas still has them on other hosts. \
+A stream with a single replica has lost them.
 
-Write `.sync_interval(\"always\")` on the servers, so that each message is on disk before it is confirmed. This makes \
-publishing slower for all streams of these servers. Or set the time whose messages may be lost, or give the stream three \
-copies.",
+Write `.sync_interval(\"always\")` on the servers, so that each message is on disk before it is acknowledged. This makes \
+publishing slower for all streams of these servers. Or set an interval explicitly to accept the risk, or give the stream three \
+replicas.",
     source: "NATS documentation, JetStream, Syncing data to disk; nats-server, server/opts.go: sync_interval",
     check: Check::Described(single_copies_are_written),
 };
@@ -154,11 +154,11 @@ fn meeting(first: &Setting<Stream>, second: &Setting<Stream>) -> Option<Diagnost
             ))
             .primary(
                 second.origin.clone(),
-                format!("`{}` listens to `{theirs}`", other.name),
+                format!("`{}` captures `{theirs}`", other.name),
             )
             .primary(
                 first.origin.clone(),
-                format!("`{}` listens to `{mine}`", one.name),
+                format!("`{}` captures `{mine}`", one.name),
             )
             .help("write `.subject(\"…\")` with subjects that no other stream uses"),
     )
@@ -222,32 +222,35 @@ fn streams_fit(view: &View<'_>, report: &mut Report) {
                 report.push(
                     STREAMS_FIT
                         .warning(format!(
-                            "stream `{stream}` refuses messages of {size} and more"
+                            "stream `{stream}` rejects messages of {size} and more"
                         ))
                         .primary(
                             origin.clone(),
-                            format!("a message may have up to {LARGEST_MESSAGE}"),
+                            format!("a message may be up to {LARGEST_MESSAGE}"),
                         )
                         .help("write `.max_bytes(\"1GiB\")`"),
                 );
             }
             let fits = usize::try_from(copies).is_ok_and(|copies| copies <= servers);
-            // If the cluster claims to survive a loss, `L0204` judges this, and knows the exceptions.
+            // If the cluster claims to survive a loss, `L0204` checks this, and knows the exceptions.
             if copies == 2 && fits && view.cluster.survives.is_empty() {
                 report.push(
                     STREAMS_FIT
                         .warning(format!(
-                            "stream `{stream}` stops when one of two servers is lost"
+                            "stream `{stream}` stops when one of two servers fails"
                         ))
-                        .primary(origin.clone(), "both copies are needed to store a message")
+                        .primary(
+                            origin.clone(),
+                            "both replicas are needed to store a message",
+                        )
                         .help("write `.replicas(3)`"),
                 );
             }
             if !(1..=MOST_COPIES).contains(&copies) {
                 report.push(
                     STREAMS_FIT
-                        .error(format!("stream `{stream}` cannot have {copies} copies"))
-                        .primary(origin.clone(), "a stream can have 1 to 5 copies")
+                        .error(format!("stream `{stream}` cannot have {copies} replicas"))
+                        .primary(origin.clone(), "a stream can have 1 to 5 replicas")
                         .help("write `.replicas(3)`"),
                 );
             } else if !fits && servers > 0 {
@@ -255,11 +258,11 @@ fn streams_fit(view: &View<'_>, report: &mut Report) {
                 report.push(
                     STREAMS_FIT
                         .error(format!(
-                            "stream `{stream}` has more copies than `{name}` has servers"
+                            "stream `{stream}` has more replicas than `{name}` has servers"
                         ))
                         .primary(
                             origin.clone(),
-                            format!("{copies} copies need {copies} servers"),
+                            format!("{copies} replicas need {copies} servers"),
                         )
                         .primary(on, format!("{servers} servers"))
                         .help(format!(
@@ -271,7 +274,7 @@ fn streams_fit(view: &View<'_>, report: &mut Report) {
                 each_fits = false;
                 report.push(
                     STREAMS_FIT.error(format!("stream `{stream}` does not fit on a server of `{name}`"))
-                        .primary(origin.clone(), format!("each copy may use {size}"))
+                        .primary(origin.clone(), format!("each replica may use {size}"))
                         .note(format!("each server has room for {store} (`max_file_store`)"))
                         .help("raise `.max_file_store` of the servers, or lower `.max_bytes` of the stream"),
                 );
@@ -283,7 +286,10 @@ fn streams_fit(view: &View<'_>, report: &mut Report) {
                 STREAMS_FIT.error(format!("the streams of `{name}` do not fit on its servers"));
             let all = nats.streams.iter().rev().fold(finding, |finding, stream| {
                 let (copies, size) = (stream.value.replicas, stream.value.max_bytes);
-                finding.primary(stream.origin.clone(), format!("{copies} copies of {size}"))
+                finding.primary(
+                    stream.origin.clone(),
+                    format!("{copies} replicas of {size}"),
+                )
             });
             report.push(
                 all.note(format!("together they reserve {reserved}; {servers} servers have room for {store} each (`max_file_store`)"))
@@ -328,13 +334,13 @@ fn single_copies_are_written(view: &View<'_>, report: &mut Report) {
         for Setting { value, origin } in streams.filter(|stream| stream.value.replicas == 1) {
             report.push(
                 SINGLE_COPIES_ARE_WRITTEN.warning(format!(
-                        "stream `{}` loses confirmed messages when its host loses power",
+                        "stream `{}` loses acknowledged messages when its host loses power",
                         value.name
                     ),
                 )
                 .primary(
                     origin.clone(),
-                    format!("it has one copy, which is written to disk only every {lost}"),
+                    format!("it has one replica, which is flushed to disk only every {lost}"),
                 )
                 .help(format!(
                     "write `.replicas(3)` on the stream, `.sync_interval(\"always\")` on `{}`, or `.sync_interval(\"{lost}\")` there to accept the loss",
@@ -351,19 +357,21 @@ fn times_agree(view: &View<'_>, report: &mut Report) {
             let (window, age) = (value.duplicate_window, value.max_age);
             let refusal = if window < SHORTEST_MEMORY {
                 format!(
-                    "it remembers message ids for {window}; the server requires at least {SHORTEST_MEMORY}"
+                    "its duplicate window is {window}; the server requires at least {SHORTEST_MEMORY}"
                 )
             } else if let Some(age) = age.filter(|age| *age < SHORTEST_MEMORY) {
                 format!(
                     "it keeps messages for {age}; the server requires at least {SHORTEST_MEMORY}"
                 )
             } else if let Some(age) = age.filter(|age| *age < window) {
-                format!("it keeps messages for {age}, but remembers their ids for {window}")
+                format!("it keeps messages for {age}, but its duplicate window is {window}")
             } else {
                 if window > LONGEST_WINDOW {
-                    let title =
-                        format!("stream `{}` may fill the memory of its servers", value.name);
-                    let why = format!("they keep the message ids of {window} in memory");
+                    let title = format!(
+                        "stream `{}` may exhaust the memory of its servers",
+                        value.name
+                    );
+                    let why = format!("they keep {window} of message IDs in memory");
                     let finding = TIMES_AGREE.warning(title).primary(origin.clone(), why);
                     report.push(finding.help("write `.duplicate_window(\"2m\")`, or leave it out"));
                 }
@@ -372,7 +380,7 @@ fn times_agree(view: &View<'_>, report: &mut Report) {
             report.push(
                 TIMES_AGREE
                     .error(format!(
-                        "the server refuses `.max_age` or `.duplicate_window` of stream `{}`",
+                        "the server rejects `.max_age` or `.duplicate_window` of stream `{}`",
                         value.name
                     ))
                     .primary(origin.clone(), refusal)

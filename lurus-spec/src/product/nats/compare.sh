@@ -1,4 +1,4 @@
-# Compares the streams of a server with those of the description. For each difference it prints a line, and after a tab what ends it.
+# Compares the streams of a server with those of the description. Prints one line per difference, then a tab and the fix.
 # For each described stream it is given the name, the configuration, each setting as the server prints it, and an empty word.
 set -u
 
@@ -14,7 +14,7 @@ case $answer in
 *'"streams":['*) complete=yes ;;
 esac
 if [ $complete = no ]; then
-  printf 'not every stream answers: %.300s\n' "$answer" >&2
+  printf 'some streams are unavailable: %.300s\n' "$answer" >&2
   exit 1
 fi
 # The configuration of each stream, on a line of its own.

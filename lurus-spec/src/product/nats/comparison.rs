@@ -1,4 +1,4 @@
-//! How to see whether the streams that run are those of the description.
+//! Drift detection for streams.
 
 use crate::component::Lowering;
 use crate::plan::Comparison;

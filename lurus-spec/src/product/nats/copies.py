@@ -1,13 +1,13 @@
-"""Copies the streams of NATS that are on disk, with their consumers. Streams in memory are left out.
+"""Backs up and restores file-based NATS streams, with their consumers. In-memory streams are skipped.
 
-    copies.py copy|try|restore [PATTERN]    in the folder of one copy
+    copies.py copy|try|restore [PATTERN]    in the folder of one backup
 
 With a pattern, such as `ORDERS` or `KV_*`, only the streams of that name are restored, and others stay as they are. One that holds
 messages keeps them, and gets those that it lacks.
 
-Reads NATS_SERVERS (HOST:PORT, joined by commas), NATS_USER, NATS_PASSWORD, and NATS_STREAMS: the names of those without which
-a copy is not whole, joined by commas. For TLS also NATS_AUTHORITY, a file. The number at the end is that of the messages
-that have to come back.
+Reads NATS_SERVERS (HOST:PORT, joined by commas), NATS_USER, NATS_PASSWORD, and NATS_STREAMS: the streams that a
+backup must contain, joined by commas. For TLS also NATS_AUTHORITY, a file. The last line is the number of messages
+that a restore must contain.
 """
 
 import contextlib
@@ -24,14 +24,14 @@ import sys
 import tempfile
 import time
 
-LIST = "streams.json"  # configuration and number of consumers of each stream in the copy
+LIST = "streams.json"  # configuration and number of consumers of each stream in the backup
 CHUNK = 128 * 1024
-EMPTY = "it has to be empty first, as the chapter `The data of … is lost or wrong` of the book describes"
-BATCH = 500  # messages that are on their way at once
+EMPTY = "empty it first, as the runbook describes in `The data of … is lost or wrong`"
+BATCH = 500  # messages in flight
 PATIENCE = 30  # seconds for an answer
 AUTHORITY = os.environ.get("NATS_AUTHORITY")
 
-# In a trial, nothing may leave a stream before it is counted, and none reserves room for more than it holds.
+# In a restore test, nothing may leave a stream before it is counted, and none reserves room for more than it holds.
 KEPT = {"num_replicas": 1, "placement": None, "retention": "limits", "max_age": 0, "max_bytes": -1}
 KEPT |= {"allow_msg_ttl": False, "subject_delete_marker_ttl": 0, "allow_msg_schedules": False}
 
@@ -100,8 +100,8 @@ class Nats:
             for name in page.get("missing") or []:
                 # Its servers are down. A stream in memory looks the same from here, and must not stop all others.
                 if name in os.environ["NATS_STREAMS"].split(","):
-                    raise Refused(f"no server answers for the stream {name}")
-                print(f"left out: no server answers for the stream {name}", file=sys.stderr)
+                    raise Refused(f"the stream {name} is offline")
+                print(f"skipped: the stream {name} is offline", file=sys.stderr)
             found += page["streams"] or []
             if not page["streams"] or len(found) >= page["total"]:
                 return {one["config"]["name"]: one for one in found if one["config"]["storage"] == "file"}
@@ -110,7 +110,7 @@ class Nats:
         """Writes a stream to a file, and returns what the server says about it.
 
         The server is not asked to check the stream (`jsck`): it would take no message meanwhile, for seconds with each gigabyte.
-        The trial reads the copy anyway.
+        The restore test reads the backup anyway.
         """
         request = {"deliver_subject": f"{self.inbox}.data", "chunk_size": CHUNK}
         about = self.ask(f"STREAM.SNAPSHOT.{name}", request)
@@ -124,7 +124,7 @@ class Nats:
                     self.publish(reply)  # The server sends no more than a few parts ahead.
         status = header.partition("\r\n")[0].removeprefix("NATS/1.0").strip()
         if status and not status.startswith("204"):
-            raise Refused(f"the copy of {name} is not whole: {status}")
+            raise Refused(f"the snapshot of {name} is incomplete: {status}")
         return about
 
     def load(self, name, config, state):
@@ -180,7 +180,7 @@ def plain(header):
 
 
 class Refused(Exception):
-    """What a server says instead of an answer."""
+    """An error reply."""
 
 
 def answer(call, header, data):
@@ -206,7 +206,7 @@ def copy():
             continue
         saved[name] = {"config": about["config"], "state": before}
         messages += before["messages"]
-        # Messages come and go while a stream is copied, and some expire by themselves until the copy is tried.
+        # Messages come and go during a backup, and some expire before the restore test.
         if not about["config"].get("allow_msg_ttl"):
             things += max(after["messages"] - (after["last_seq"] - before["last_seq"]), 0)
     with open(LIST, "w") as file:
@@ -222,7 +222,7 @@ def copied():
 
 @contextlib.contextmanager
 def served():
-    """A server of its own, with the same login. It listens on the loopback address only."""
+    """A temporary server, with the same login. It listens on the loopback address only."""
     with tempfile.TemporaryDirectory(dir=".") as folder, socket.socket() as free:
         free.bind(("127.0.0.1", 0))
         address = "127.0.0.1:%d" % free.getsockname()[1]
@@ -239,8 +239,8 @@ def served():
             with contextlib.suppress(subprocess.TimeoutExpired):
                 if process.wait(timeout=5) == -signal.SIGKILL:
                     sys.exit(
-                        "nats-server was killed while it read the copy: its streams need more memory than this container has. "
-                        "Raise `.data(…)` of the backups to the size of all data; if it is that already, raise their `.memory(…)`"
+                        "nats-server was killed while loading the backup: the streams need more memory than this container has. "
+                        "Raise `.data(…)` of the backups to the size of all data; if it already is, raise their `.memory(…)`"
                     )
             raise
         finally:
@@ -282,7 +282,7 @@ def restore(pattern=None):
     here, things = nats.streams(), 0
     wanted = {name: about for name, about in copied().items() if fnmatch.fnmatchcase(name, pattern or "*")}
     if pattern and not wanted:
-        sys.exit(f"refused: the copy has no stream {pattern}, only {', '.join(copied())}")
+        sys.exit(f"refused: the backup has no stream {pattern}, only {', '.join(copied())}")
     in_use = [name for name in wanted if name in here and here[name]["state"]["messages"]]
     for name in in_use:
         if not pattern:
@@ -291,7 +291,7 @@ def restore(pattern=None):
     for name, about in wanted.items():
         if name in in_use:
             put = fill(nats, here[name], about)
-            print(f"{name} got {put} messages that it lacked, as its newest ones", file=sys.stderr)
+            print(f"{name} got {put} missing messages, appended at the end", file=sys.stderr)
         else:
             if name in here:
                 nats.ask(f"STREAM.DELETE.{name}")
@@ -306,18 +306,18 @@ def check_missing(config):
     """Ensures that what a stream lacks was lost, and that it can be added."""
     name = config["name"]
     if config["retention"] != "limits":
-        why = "those that it lacks may be done"
+        why = "the missing ones may already have been processed"
     elif config.get("allow_msg_counter"):
-        why = "it would count those of the copy again"
+        why = "its counters would count the restored ones twice"
     elif name.startswith("OBJ_"):
-        why = "an object consists of several"
+        why = "an object spans several messages"
     else:
         return
-    sys.exit(f"refused: {name} holds messages, and {why}: it comes back only as a whole, after it was deleted")
+    sys.exit(f"refused: {name} holds messages, and {why}: delete the stream, then restore it in full")
 
 
 def fill(nats, there, about):
-    """Adds the messages of a copy that a stream in use lacks. Returns their number."""
+    """Adds the messages of a backup that a stream in use lacks. Returns their number."""
     config, state = there["config"], there["state"]
     name = config["name"]
     # In a stream of keys, a subject is there if it has any value.
@@ -354,6 +354,6 @@ os.umask(0o077)
 try:
     print({"copy": copy, "try": attempt, "restore": restore}[sys.argv[1]](*sys.argv[2:]))
 except TimeoutError:
-    sys.exit("NATS: a server has stopped to answer")
+    sys.exit("NATS: a server stopped responding")
 except (OSError, Refused) as error:
     sys.exit(f"NATS: {error}")

@@ -1,4 +1,4 @@
-//! How the streams of NATS are copied, with their consumers.
+//! Backups of NATS streams, with their consumers.
 
 use crate::component::{Copied, Copier, Data, Means, Part, Value};
 use crate::literal::Size;

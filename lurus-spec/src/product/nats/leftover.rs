@@ -1,4 +1,4 @@
-//! What becomes of a stream that is no longer described. The servers keep it, and no two streams may take the same messages.
+//! What happens to a stream that is no longer described. The servers keep it, and streams may not have overlapping subjects.
 
 use crate::component::Leftover;
 use crate::product::nats::Subject;
@@ -19,7 +19,7 @@ fn told(gone: &str, described: &[&str]) -> String {
     });
     match refused.next() {
         Some((other, _)) => format!(
-            "{name} stays and takes the same messages, so the servers refuse {other}, and the task that creates streams fails; keep the name {name}; or stop the programs that write to it, wait until the others have read everything, delete it with {delete}, and only then copy the new files"
+            "{name} remains and has overlapping subjects, so the servers reject {other}, and the task that creates streams fails; keep the name {name}; or stop its publishers, wait until its consumers have read everything, delete it with {delete}, and only then copy the new files"
         ),
         None => format!("{name} stays until you run {delete}, which deletes its messages"),
     }
@@ -47,7 +47,7 @@ mod tests {
             )
         };
         let refused = said(Stream::new("METERING").subject("usage.*.done"));
-        assert!(refused.contains("the servers refuse METERING"), "{refused}");
+        assert!(refused.contains("the servers reject METERING"), "{refused}");
         let beside = said(Stream::new("METERING"));
         assert!(
             beside.contains("until you run `sh /etc/nats/ask.sh"),

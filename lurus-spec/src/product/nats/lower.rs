@@ -230,7 +230,7 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
             joining: None,
             leaving: MemberSteps {
                 steps: Words::new(
-                    "before one stops, take it out of JetStream, one after the other, so that other servers get its copies of the streams: `sh /etc/nats/ask.sh sys '$JS.API.SERVER.REMOVE' '{\"peer\":\"NAME\"}'`",
+                    "remove each from JetStream before it stops, one at a time, so that its stream replicas move to other servers: `sh /etc/nats/ask.sh sys '$JS.API.SERVER.REMOVE' '{\"peer\":\"NAME\"}'`",
                     "在停止之前，逐个将其移出 JetStream，让其他服务器接收它的流副本：`sh /etc/nats/ask.sh sys '$JS.API.SERVER.REMOVE' '{\"peer\":\"NAME\"}'`",
                 ),
                 most: None,
@@ -294,7 +294,7 @@ fn exporter(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
         ..lowering.workload(
             &nats.meta,
             &nats.meta.derive("exporter"),
-            Words::new("metrics of NATS", "NATS 指标"),
+            Words::new("NATS exporter", "NATS 指标导出器"),
             exporter_resources(&nats.meta),
         )
     }
@@ -360,7 +360,7 @@ fn streams(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
             &nats.meta,
             &nats.task(),
             Words::new(
-                "creates the streams of NATS, and may be run again",
+                "creates the NATS streams; safe to rerun",
                 "创建 NATS 的流（stream），可重复运行",
             ),
             Resources::memory(TASK_MEMORY, nats.meta.name.origin.clone()),

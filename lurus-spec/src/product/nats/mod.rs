@@ -46,10 +46,11 @@ pub struct Nats {
     /// Port for clients.
     #[option(default_value = "4222", cost = "recreate")]
     client_port: Option<Setting<Port>>,
-    /// Port on which servers reach each other.
+    /// Port for routes between the servers.
     #[option(default_value = "6222", cost = "recreate")]
     route_port: Option<Setting<Port>>,
-    /// Port of the monitoring pages. They reveal a lot about clients, so only health checks and exporters can reach them.
+    /// Port of the HTTP monitoring endpoints. They need no password and reveal client details, so the firewall admits only health
+    /// checks and exporters.
     #[option(default_value = "8222", cost = "recreate")]
     monitor_port: Option<Setting<Port>>,
     /// Port of the exporters. If metrics are collected, one exporter runs beside each server.
@@ -61,8 +62,8 @@ pub struct Nats {
     /// Disk space that streams may use on each server, in bytes.
     #[option(default_value = "10GiB", cost = "restart")]
     max_file_store: Option<Setting<Size>>,
-    /// How often a server writes confirmed messages to disk. A host that loses power or crashes loses the messages that it
-    /// confirmed since the last write. `always` writes each message to disk before it is confirmed, and is slower.
+    /// How often a server flushes messages to disk (fsync). A host that loses power or crashes loses the messages that it
+    /// acknowledged since the last flush. `always` flushes each message before it is acknowledged, and is slower.
     #[option(
         default_value = "10s",
         cost = "restart",
@@ -95,7 +96,7 @@ impl NatsRef {
     }
 
     /// The URLs of all servers, with the account for applications, joined by commas: `nats://app:password@address,…`.
-    /// They begin with `tls://` where the client is to speak TLS.
+    /// They begin with `tls://` if the client uses TLS.
     pub fn url(&self) -> Value {
         let endpoint = self.servers();
         Value::new([Part::Urls {
@@ -127,7 +128,8 @@ impl Nats {
             if at_least <= majority.at_least {
                 return None;
             }
-            let what = format!("servers with a majority of the {replicas} copies of stream {name}");
+            let what =
+                format!("servers with a majority of the {replicas} replicas of stream {name}");
             // With two copies, the loss of either stops the stream, just as with one.
             if *replicas < 3 && servers.members.len() >= 3 {
                 let remedy = format!("write `.replicas(3)` on the stream `{name}`");
@@ -239,7 +241,7 @@ impl Component for Nats {
                 ),
                 secret(
                     "route-password",
-                    "connections between the servers",
+                    "routes between the servers",
                     "服务器之间的路由",
                 ),
             ],

@@ -53,7 +53,7 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
             "NatsExporterDown",
             Severity::Warning,
             "NATS {{ $labels.instance }} is not monitored",
-            "The exporter{{ with $labels.host }} on {{ . }}{{ end }} does not answer, so a failure of this server would not be noticed. Check its log.",
+            "The exporter{{ with $labels.host }} on {{ . }}{{ end }} is down, so a failure of this server would go unnoticed. Check its log.",
         ))
         .alert(
             // The exporter repeats the last values of a server that is down. Only the health metric disappears.
@@ -64,8 +64,8 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
                 "up{$job} == 1 unless on (job, instance) gnatsd_healthz_status{$job}",
             )
             .says(
-                "NATS {{ $labels.instance }} does not answer",
-                "Clients have moved to the other servers. Streams work while a majority of their copies is online. Check its \
+                "NATS {{ $labels.instance }} is down",
+                "Clients have moved to the other servers. Streams work while a majority of their replicas is online. Check its \
                  log{{ with $labels.host }} on {{ . }}{{ end }}.",
             )
             .fires(&[(up, "1x60")], &[ONE, &[("host", "h")]].concat())
@@ -79,8 +79,8 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
                 "max by (job, instance) (gnatsd_healthz_status{$job}) == 1",
             )
             .says(
-                "NATS {{ $labels.instance }} reports that it is not healthy",
-                "`/healthz` of its monitoring page says why. Usually JetStream has no leader yet, or a stream is not current. Do not \
+                "NATS {{ $labels.instance }} is unhealthy",
+                "`/healthz` on its monitoring port shows why. Usually JetStream has no leader yet, or a stream is not current. Do not \
                  restart other servers until it is healthy.",
             )
             .fires(&[(&healthz, "1x60")], ONE)
@@ -94,8 +94,8 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
                 "increase(gnatsd_varz_slow_consumers{$job}[5m]) > 0",
             )
             .says(
-                "NATS {{ $labels.instance }} cuts off clients that read too slowly",
-                "These clients lose messages that no stream stores. The server's log names the clients.",
+                "NATS {{ $labels.instance }} is disconnecting slow consumers",
+                "These clients lose any messages that are not stored in a stream. The server's log names the clients.",
             )
             .fires(&[(&slow, "0+1x60")], &with_id)
             .silent(&[(&slow, "4x60")]),
@@ -108,9 +108,9 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
                 "max by (job, instance) (jetstream_server_jetstream_disabled{$job}) == 1",
             )
             .says(
-                "NATS {{ $labels.instance }} has switched JetStream off",
-                "Its store is damaged or its disk is full. Its log says which. If you empty its store, the server gets its copies from \
-                 the others.",
+                "NATS {{ $labels.instance }} has disabled JetStream",
+                "Its store is corrupt or its disk is full; check its log. If you empty its store, the server resynchronizes its \
+                 replicas from the others.",
             )
             .fires(&[(disabled, "1x60")], ONE)
             .silent(&[(disabled, "0x60")]),
@@ -124,7 +124,7 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
                  count by (job, cluster) (jetstream_server_total_streams{$job,is_meta_leader=\"true\"})",
             )
             .says(
-                "the servers of NATS cluster {{ $labels.cluster }} have no leader",
+                "NATS cluster {{ $labels.cluster }} has no JetStream meta leader",
                 "Streams cannot be created or moved, and a stream that loses its leader gets no new one. A majority of the servers is \
                  down, or the servers cannot reach each other.",
             )
@@ -142,8 +142,8 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
                 "gnatsd_varz_jetstream_stats_storage{$job} / (gnatsd_varz_jetstream_config_max_storage{$job} > 0) > 0.85",
             )
             .says(
-                "streams have filled most of the disk that NATS {{ $labels.instance }} may use",
-                "When the disk is full, publishers are refused. Lower `.max_bytes(…)` of a stream, or raise `.max_file_store(…)`.",
+                "NATS {{ $labels.instance }} uses more than 85% of its JetStream storage",
+                "When it is full, publishing fails. Lower `.max_bytes(…)` of a stream, or raise `.max_file_store(…)`.",
             )
             .fires(&[(&used, "90x60"), (&room, "100x60")], &with_id)
             .silent(&[(&used, "10x60"), (&room, "100x60")]),
@@ -156,8 +156,8 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
                 "max by (job, stream_name, consumer_name) (jetstream_consumer_num_pending{$job,is_consumer_leader=\"true\"}) > 10000",
             )
             .says(
-                "consumer {{ $labels.consumer_name }} of stream {{ $labels.stream_name }} is far behind",
-                "It reads more slowly than messages are published, or not at all. Check whether its program runs.",
+                "consumer {{ $labels.consumer_name }} of stream {{ $labels.stream_name }} has a large backlog",
+                "It reads more slowly than messages are published, or not at all. Check that its application is running.",
             )
             .fires(
                 &[(pending, "20000x60")],
@@ -172,8 +172,7 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
         Alert::new("NATSClusterSizeChanged", Severity::Critical, Duration::minutes(2), remotes)
             .says(
                 "NATS {{ $labels.instance }} is not connected to all other servers",
-                "A server is down, or the network between them is interrupted. Streams work while a majority is connected. Check which \
-                 server the others miss too.",
+                "A server is down, or there is a network partition. Streams work while a majority is connected. Check which server is missing from the routes of the others.",
             )
             .fires(&[(&seen, &fewer)], ONE)
             .silent(&[(&seen, &all)]),
@@ -186,12 +185,12 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
         name,
         [
             Panel::last(
-                "Servers that are healthy",
+                "Healthy servers",
                 Unit::UpDown,
                 &[("1 - max by (instance) (gnatsd_healthz_status{$job})", "{{instance}}")],
             ),
             Panel::last(
-                "Other servers that each sees",
+                "Connected peers",
                 Unit::Number,
                 &[("gnatsd_varz_remotes{$job}", "{{instance}}")],
             ),
@@ -207,12 +206,12 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
             ),
             lines("Clients", Unit::Number, "gnatsd_varz_connections{$job}"),
             lines(
-                "Disk of streams in use",
+                "JetStream storage used",
                 Unit::Ratio,
                 "gnatsd_varz_jetstream_stats_storage{$job} / (gnatsd_varz_jetstream_config_max_storage{$job} > 0)",
             ),
             Panel::lines(
-                "Messages that consumers have not read",
+                "Pending messages by consumer",
                 Unit::Number,
                 &[(
                     "max by (stream_name, consumer_name) (jetstream_consumer_num_pending{$job,is_consumer_leader=\"true\"})",

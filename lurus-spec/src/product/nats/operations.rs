@@ -1,4 +1,4 @@
-//! What the runbook of NATS is filled with. Its text is in `runbook.md.hbs`.
+//! The values for the NATS runbook. Its text is in `runbook.md.hbs`.
 
 use serde_json::json;
 

@@ -1,7 +1,7 @@
-//! How the passwords of NATS change while everything runs.
+//! NATS password rotation without downtime.
 //!
 //! A server knows one password for each account. The pauses below were measured on NATS 2.10 and 2.15 with a client that wrote to
-//! a stream with three copies all the time.
+//! a stream with three replicas all the time.
 
 use crate::component::Lowering;
 use crate::literal::Name;
@@ -31,18 +31,18 @@ fn application(nats: &Nats, servers: &[Name]) -> Rotation {
     let (first, others) = servers.split_at(servers.len().min(1));
     let explains = match others {
         [] => Words::new(
-            "There is one server. From its new start, it refuses each client until that client is recreated too.",
-            "只有一台服务器：它以新密码启动后，各客户端在重建之前会被拒绝。",
+            "There is only one server. After its restart, it rejects each client until that client is recreated too.",
+            "只有一台服务器：它以新口令启动后，各客户端在重建之前会被拒绝。",
         ),
         _ => Words::new(
-            "No client is refused: one server takes the new password before the clients have it, and the others take the old one until then. Each client connects again when its server stops, within a second.",
-            "不会有客户端被拒绝：先有一台服务器接受新密码，其他服务器在客户端更换之前仍接受旧密码。服务器停止时，其客户端会在一秒内重新连接。",
+            "No client is locked out: one server gets the new password before the clients do, and the others keep the old one until then. Clients reconnect within a second when their server stops.",
+            "不会有客户端被拒绝：先有一台服务器接受新口令，其他服务器在客户端更换之前仍接受旧口令。服务器停止时，其客户端会在一秒内重新连接。",
         ),
     };
     let mut turns = vec![
         recreate(
             "Give the new password to one server",
-            "让一台服务器使用新密码",
+            "让一台服务器使用新口令",
             first,
         ),
         RotationStep::RecreateClients,
@@ -50,7 +50,7 @@ fn application(nats: &Nats, servers: &[Name]) -> Rotation {
     if !others.is_empty() {
         turns.push(recreate(
             "Give it to the other servers",
-            "让其他服务器使用新密码",
+            "让其他服务器使用新口令",
             others,
         ));
     }
@@ -65,12 +65,12 @@ fn operators(nats: &Nats, servers: &[Name]) -> Rotation {
     Rotation {
         secret: nats.meta.secret("sys-password"),
         explains: Words::new(
-            "Only operators use this account, on the servers themselves. Clients connect again when their server stops, within a second.",
+            "Only operators use this account, on the servers themselves. Clients reconnect within a second when their server stops.",
             "只有运维人员在服务器上使用该账户。服务器停止时，其客户端会在一秒内重新连接。",
         ),
         turns: vec![recreate(
             "Give the new password to the servers",
-            "让各服务器使用新密码",
+            "让各服务器使用新口令",
             servers,
         )],
     }
@@ -82,21 +82,21 @@ fn routes(nats: &Nats, servers: &[Name]) -> Rotation {
     Rotation {
         secret: nats.meta.secret("route-password"),
         explains: Words::new(
-            "The servers stay connected. Clients connect again when their server stops, within a second.",
+            "The servers stay connected. Clients reconnect within a second when their server stops.",
             "服务器之间的连接不会中断。服务器停止时，其客户端会在一秒内重新连接。",
         ),
         turns: vec![
             RotationStep::Tell {
                 says: Words::new(
-                    "Let every server accept the new password from the others",
-                    "让每台服务器接受其他服务器的新密码",
+                    "Accept the new route password on every server",
+                    "让每台服务器接受其他服务器的新口令",
                 ),
                 members: servers.to_vec(),
                 command: ["sh", "/etc/nats/route.sh"].map(str::to_owned).to_vec(),
             },
             recreate(
                 "Give the new password to the servers",
-                "让各服务器使用新密码",
+                "让各服务器使用新口令",
                 servers,
             ),
         ],

@@ -20,10 +20,10 @@ literal! {
 }
 
 literal! {
-    /// A subject that a stream listens to: tokens joined by dots, `*` for one token, `>` for all that follow.
+    /// A subject that a stream captures: tokens joined by dots, `*` for one token, `>` for all that follow.
     ///
     /// Good: `orders.>`, `usage.*.done`. Bad: `orders..new`, `a b`, `>.x`, `$JS.API.>`, and `>` or `*.done`, which
-    /// would include the server's own subjects: the server refuses such a stream.
+    /// would include the server's own subjects: the server rejects such a stream.
     pub struct Subject(check_subject);
 }
 
@@ -74,7 +74,7 @@ impl Subject {
     }
 }
 
-/// When messages leave a stream.
+/// The retention policy: when messages are removed from a stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[lurus_macros::manual]
 pub enum Retention {
@@ -86,14 +86,14 @@ pub enum Retention {
     WorkQueue,
 }
 
-/// How a full stream treats new messages. A full work queue refuses them unless something else is said, because its oldest messages
-/// are jobs that nobody has done. All other streams delete the oldest ones.
+/// The discard policy: how a full stream treats new messages. By default a full work queue rejects them, because its oldest
+/// messages are unprocessed jobs. All other streams delete their oldest messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[lurus_macros::manual]
 pub enum Discard {
     /// Deletes the oldest message.
     Old,
-    /// Refuses the new message.
+    /// Rejects the new message.
     New,
 }
 
@@ -113,7 +113,7 @@ pub struct Stream {
 
 #[lurus_macros::manual]
 impl Stream {
-    /// A stream with three replicas and 1 GiB that listens to the subject `<name in lower case>.>` until
+    /// A stream with three replicas and 1 GiB that captures the subject `<name in lower case>.>` until
     /// [`Stream::subject`] names others.
     #[track_caller]
     pub fn new(name: impl Into<Input<StreamName>>) -> Self {
@@ -136,7 +136,7 @@ impl Stream {
         }
     }
 
-    /// Listens to this subject. Each call adds one.
+    /// Captures this subject. Each call adds one.
     #[must_use]
     #[track_caller]
     pub fn subject(mut self, subject: impl Into<Input<Subject>>) -> Self {
@@ -146,29 +146,29 @@ impl Stream {
         self
     }
 
-    /// The number of copies, each on a different server, 1 to 5 (the server's `StreamMaxReplicas`); 3 unless set.
+    /// The number of replicas, each on a different server, 1 to 5 (the server's `StreamMaxReplicas`); 3 unless set.
     #[must_use]
     pub fn replicas(mut self, replicas: u32) -> Self {
         self.replicas = replicas;
         self
     }
 
-    /// When messages leave the stream; [`Retention::Limits`] unless set.
+    /// The retention policy; [`Retention::Limits`] unless set.
     #[must_use]
     pub fn retention(mut self, retention: Retention) -> Self {
         self.retention = retention;
         self
     }
 
-    /// How a full stream treats new messages. Unless set: [`Discard::New`] for a [`Retention::WorkQueue`], which would lose jobs that
-    /// nobody has done, and [`Discard::Old`] for all others.
+    /// How a full stream treats new messages. Unless set: [`Discard::New`] for a [`Retention::WorkQueue`], which would otherwise lose
+    /// unprocessed jobs, and [`Discard::Old`] for all others.
     #[must_use]
     pub fn discard(mut self, discard: Discard) -> Self {
         self.discard = Some(discard);
         self
     }
 
-    /// The largest size of each copy, in bytes; 1 GiB unless set. Lowering it deletes messages at once.
+    /// The maximum size of each replica, in bytes; 1 GiB unless set. Lowering it deletes messages at once.
     #[must_use]
     #[track_caller]
     pub fn max_bytes(mut self, size: impl Into<Input<Size>>) -> Self {
@@ -187,7 +187,7 @@ impl Stream {
         self
     }
 
-    /// How long the server remembers message ids to refuse duplicates; 2 minutes unless set.
+    /// How long the server remembers message IDs for deduplication; 2 minutes unless set.
     #[must_use]
     #[track_caller]
     pub fn duplicate_window(mut self, window: impl Into<Input<Duration>>) -> Self {

@@ -1,4 +1,4 @@
-//! How often a server writes messages to disk.
+//! How often a server flushes messages to disk.
 //!
 //! In: `always` or a time, as the author wrote it. Out: the setting for the server's configuration, and how much a power
 //! failure may lose.
@@ -6,7 +6,7 @@
 use crate::literal::{Duration, LiteralError, literal};
 
 literal! {
-    /// `always`, or the time between two writes to disk, at least a second.
+    /// `always`, or the interval between flushes to disk (fsync), at least a second.
     ///
     /// Good: `always`, `1s`, `2m`. Bad: `0s`, for which the server uses its own default of two minutes, and `10`.
     pub struct SyncInterval(check_sync_interval);
@@ -20,7 +20,7 @@ fn check_sync_interval(text: &str) -> Result<(), LiteralError> {
         return Ok(());
     }
     Err(LiteralError::not_a(
-        "a time between two writes to disk",
+        "a sync interval",
         text,
         "write `always`, or a second or more, such as `10s`",
     ))

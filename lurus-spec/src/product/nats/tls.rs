@@ -1,4 +1,4 @@
-//! TLS of NATS. Clients of both kinds share a port. The port for routes has one kind, which all servers change together.
+//! TLS for NATS. TLS and plaintext clients share a port. Routes use one or the other, so all servers switch together.
 
 use serde::Serialize;
 

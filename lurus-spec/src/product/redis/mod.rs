@@ -1,4 +1,4 @@
-//! Redis: a cluster with shards, and a single server with or without replicas.
+//! Redis Cluster, and Redis without sharding: one server, or a master with replicas and Sentinel.
 //!
 //! Other products use what is named here, and nothing below it.
 

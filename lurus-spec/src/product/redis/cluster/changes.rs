@@ -1,4 +1,4 @@
-//! How to see whether a cluster still is as described, and how it takes a step of encryption.
+//! Drift detection for Redis Cluster, and switching the cluster bus to TLS and back.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +26,7 @@ pub(super) fn comparison(redis: &RedisCluster, lowering: &Lowering<'_>) -> Compa
         shards.insert(filled, "-".to_owned());
     }
     let what = Words::new(
-        "slots, roles, users and settings of Redis",
+        "Redis slots, roles, users and settings",
         "Redis 的槽、角色、用户与设置",
     );
     compared(what, name, lowering, shards)

@@ -24,10 +24,10 @@ const COPIES_ARE_APART: Rule = Rule {
     code: "L0208",
     ensures: "Ensure a Redis Cluster has at least three masters on separate hosts, each with a replica on another host.",
     explain: "\
-When a master is lost, the other masters elect one of its replicas to replace it. A cluster therefore needs at least \
-three masters: with two, the one that is left is not a majority. Each master needs a replica, and the two must not be \
-lost together. No host may carry so many masters that the masters on other hosts are not a majority. One master per \
-host guarantees this for any number of shards. Two masters on one host are refused, because a failover can turn them \
+When a master fails, the other masters elect one of its replicas to replace it. A cluster therefore needs at least \
+three masters: with two, the remaining one is not a majority. Each master needs a replica, and the two must not \
+fail together. No host may run so many masters that the masters on other hosts are not a majority. One master per \
+host guarantees this for any number of shards. Two masters on one host are rejected, because a failover can turn them \
 into three.
 
 Leave `.place` out: the compiler puts the n-th master on the n-th host, and spreads the replicas evenly over other \
@@ -44,7 +44,7 @@ const BUSES_HAVE_PORTS: Rule = Rule {
     code: "L0302",
     ensures: "Ensure every member of a Redis Cluster has a valid bus port, 10000 above its client port.",
     explain: "\
-Members of a Redis Cluster talk to each other on a second port, the bus port. It is the client port plus 10000, so the \
+Members of a Redis Cluster communicate on a second port, the cluster bus port. It is the client port plus 10000, so the \
 client port of a member is at most 55535. Each member uses the next port after that of the previous member: with \
 `.port(7001)` and six members, the client ports are 7001 to 7006 and the bus ports 17001 to 17006.",
     source: "Redis Cluster specification, cluster bus port; redis.conf, cluster-port",
@@ -55,28 +55,28 @@ const MEMORY_IS_ENOUGH: Rule = Rule {
     code: "L0502",
     ensures: "Ensure the memory limit of a Redis Cluster member is enough while it rewrites its append-only file.",
     explain: "\
-`maxmemory` counts only the data. While Redis rewrites its append-only file or sends a first copy to a replica, every \
-memory page that is written to exists twice. The buffers for replicas are not counted either. If the limit is too low, \
-the member is killed at that moment, which is when the cluster is busiest.
+`maxmemory` counts only the data. While Redis rewrites its append-only file or sends a full synchronization to a replica, \
+copy-on-write duplicates every modified memory page. Replication buffers are not counted either. If the limit is too \
+low, the member is OOM-killed just when the cluster is busiest.
 
 The memory limit must be at least 1.5 times `max_memory` plus 64 MiB. That is the default, so leave `.memory` out. \
-What clients write while a replica copies its master waits in memory too, in half of what the limit leaves beside the data. \
-A replica that needs more is cut off, and begins again: give members that are written to quickly a higher limit.
+Writes during a full synchronization are buffered too, in up to half of the memory between `max_memory` and the limit. \
+If the buffer overflows, the replica is disconnected and starts over: raise the limit for write-heavy workloads.
 
-Of `max_memory`, a member takes up to 20 MiB by itself, most of it for its replicas. With less, every write is refused.",
-    source: "Redis manual, persistence (copy-on-write) and redis.conf (maxmemory, client-output-buffer-limit); seen: 150 MB at 1.5 MB/s, beside writes of 2.6 MB/s, never ends with 64 MB of buffers",
+A member uses up to 20 MiB of `max_memory` itself, mostly for the replication backlog. With less, it rejects every write.",
+    source: "Redis manual, persistence (copy-on-write) and redis.conf (maxmemory, client-output-buffer-limit); observed: with 64 MB of buffers and writes of 2.6 MB/s, synchronizing 150 MB at 1.5 MB/s never finishes",
     check: Check::Described(memory_is_enough),
 };
 
 const MEMBERS_HAVE_TIME: Rule = Rule {
     code: "L0611",
-    ensures: "Ensure members of a Redis Cluster have time to answer before they count as lost, and that a lost master is replaced soon.",
-    explain: r#"`.node_timeout(…)` is how long a member may fail to answer. A busy member pauses now and then: while it forks to rewrite its
-append-only file, while it runs a slow command, while its host is short of processor time. With less than a second, each
-pause can cost a failover, and with it the writes that the replica does not have yet. With no time at all, every member
-counts as lost.
+    ensures: "Ensure the Redis Cluster node timeout tolerates short pauses and still allows a quick failover.",
+    explain: r#"`.node_timeout(…)` is how long a member may be unreachable. A busy member pauses now and then: while it forks to rewrite its
+append-only file, while it runs a slow command, while its host is short of CPU. With less than a second, each
+pause can trigger a failover, which loses the writes that the replica has not received. With zero, every member is
+marked as failed.
 
-A lost master is replaced within about twice this time. Until then, its keys can be neither read nor written.
+A failover takes up to about twice this time. Until then, the shard's keys can be neither read nor written.
 
 Write `.node_timeout("5s")`, or leave it out."#,
     source: "redis.conf, cluster-node-timeout; Redis manual, latency: fork takes 10 ms and more for each GB",
@@ -89,8 +89,8 @@ const RELEASE_IS_KNOWN: Rule = Rule {
     explain: "\
 The cluster is formed with commands and configured with options that older releases do not know: `cluster-port`, \
 `CLUSTER ADDSLOTSRANGE`, `ACL DRYRUN`. Before 7.0, a member stops at the first unknown option in its configuration \
-file. Before 7.2, members whose bus is plain send clients with TLS to their plain ports, so encryption cannot change \
-while clients work. Pin an image of Redis 7 or later in `spec/images.toml`. An image whose tag is not a version is not checked.",
+file. Before 7.2, members with a plaintext bus redirect TLS clients to their plaintext ports, so encryption cannot be \
+turned on without downtime. Pin Redis 7 or later in `spec/images.toml`. An image whose tag is not a version is not checked.",
     source: "Redis 7.0 release notes; cluster.c of Redis 7.0 and 7.2",
     check: Check::Described(release_is_known),
 };
@@ -100,8 +100,8 @@ const SHARDS_REMAIN: Rule = Rule {
     ensures: "Ensure at least three shards of a Redis Cluster keep their keys while others are emptied.",
     explain: "\
 `.emptied(2)` moves the keys of the last two shards to the others, so that their members can be removed. At least three \
-shards must remain, because the masters that hold keys elect the replica that replaces a lost one: with two, the one \
-that is left is not a majority.
+shards must remain, because the masters that hold keys elect the replica that replaces a failed one: with two, the \
+remaining one is not a majority.
 
 To go from six shards to three, write `.emptied(3)`, apply it, and wait until the task that forms the cluster has \
 moved the keys. Then remove the emptied shards from the description, and `.emptied(3)` with them.",
@@ -138,11 +138,11 @@ fn alone(redis: &RedisCluster) -> Option<Diagnostic> {
     let by_hand = !redis.placements.is_empty() || !redis.further_shards.is_empty();
     (!by_hand).then(|| {
         finding(format!(
-            "one host cannot carry the Redis Cluster `{}`",
+            "the Redis Cluster `{}` cannot run on one host",
             redis.meta.name.value
         ))
         .primary(on.origin.clone(), format!("only {host}"))
-        .help("use `Redis`, here and in production, so that programs need one URL on both; or name at least 3 hosts")
+        .help("use `Redis`, here and in production, so that applications use one URL on both; or name at least 3 hosts")
     })
 }
 
@@ -160,7 +160,7 @@ fn numbers(redis: &RedisCluster) -> Vec<Diagnostic> {
             ))
             .primary(
                 origin(&redis.shards),
-                "when one master is lost, the others must still be a majority",
+                "when one master fails, the others must still be a majority",
             )
             .help("write `.shards(3)` or more"),
         );
@@ -170,7 +170,7 @@ fn numbers(redis: &RedisCluster) -> Vec<Diagnostic> {
             finding(format!("the masters of `{}` have no replicas", name.value))
                 .primary(
                     origin(&redis.replicas),
-                    "the loss of any master would lose its shard",
+                    "the failure of any master would take down its shard",
                 )
                 .help("write `.replicas(1)` or more"),
         );
@@ -217,7 +217,7 @@ fn by_hand(redis: &RedisCluster) -> Vec<Diagnostic> {
         if u64::try_from(hosts).is_ok_and(|hosts| hosts > copies) {
             findings.push(
                 finding(format!(
-                    "shard {shard} of `{name}` is placed on {hosts} hosts but has only {copies} copies"
+                    "shard {shard} of `{name}` is placed on {hosts} hosts but has only {copies} nodes"
                 ))
                 .primary(
                     origin.clone(),
@@ -240,7 +240,7 @@ fn by_hand(redis: &RedisCluster) -> Vec<Diagnostic> {
 
 /// Help for what `.place` puts on one host.
 const PLACED_APART: &str =
-    "put each copy on a different host, or leave `.place` out to let the compiler place them";
+    "put each node on a different host, or leave `.place` out to let the compiler place them";
 
 /// Hosts that carry two masters, or two copies of one shard.
 fn together(redis: &RedisCluster, declaration: &Declaration) -> Vec<Diagnostic> {
@@ -279,7 +279,7 @@ fn together(redis: &RedisCluster, declaration: &Declaration) -> Vec<Diagnostic> 
             findings.push(
                 blamed(
                     finding(format!(
-                        "{} copies of shard {shard} of `{name}` are on {host}",
+                        "{} nodes of shard {shard} of `{name}` are on {host}",
                         copies.len()
                     )),
                     &copies,
@@ -358,10 +358,7 @@ fn shards_remain(view: &View<'_>, report: &mut Report) {
                     .error(format!(
                         "`{name}` would keep its keys in {kept} but needs at least 3"
                     ))
-                    .primary(
-                        emptied.origin.clone(),
-                        "these shards give their keys to the others",
-                    )
+                    .primary(emptied.origin.clone(), "these shards are emptied")
                     .help(match all {
                         3 => "leave `.emptied` out".to_owned(),
                         more => format!("write `.emptied({})` or less", more - 3),
@@ -424,13 +421,13 @@ fn memory_is_enough(view: &View<'_>, report: &mut Report) {
                 "write `.memory(\"{needed}\")` or more, leave it out, or lower `.max_memory`"
             ));
         let finding = match &redis.max_memory {
-            Some(set) => finding.primary(set.origin.clone(), format!("its data may take {data}")),
+            Some(set) => finding.primary(set.origin.clone(), format!("its data may use {data}")),
             None => finding.note(format!(
-                "its data may take {data}, unless you set a lower `.max_memory`"
+                "its data may use {data}, unless you set a lower `.max_memory`"
             )),
         };
         report.push(finding.note(format!(
-            "the data, half as much again for duplicated pages, and {BUFFERS} of buffers need {needed}"
+            "the data, 50% more for copy-on-write, and {BUFFERS} of buffers need {needed}"
         )));
     }
 }
@@ -442,17 +439,19 @@ fn members_have_time(view: &View<'_>, report: &mut Report) {
         };
         let name = &redis.meta.name.value;
         let replaced = Duration::millis(set.value.as_millis().saturating_mul(2));
-        let late = format!("a lost master of `{name}` is replaced only after {replaced}");
-        let busy = "a busy member may need longer to answer";
-        let waits = "its keys are missing until then";
+        let late = format!("a failover of `{name}` takes up to {replaced}");
+        let busy = "a busy member may take longer to reply";
+        let waits = "the shard's keys are unavailable until then";
         let (finding, why) = match set.value.as_millis() {
             0 => (
-                MEMBERS_HAVE_TIME.error(format!("every member of `{name}` would count as lost")),
+                MEMBERS_HAVE_TIME.error(format!(
+                    "every member of `{name}` would be marked as failed"
+                )),
                 busy,
             ),
             1..1000 => (
                 MEMBERS_HAVE_TIME.warning(format!(
-                    "a short pause of a master of `{name}` costs a failover"
+                    "a short pause of a master of `{name}` triggers a failover"
                 )),
                 busy,
             ),

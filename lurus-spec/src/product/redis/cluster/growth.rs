@@ -1,4 +1,4 @@
-//! More and fewer shards, while clients go on: what a comparison of two descriptions says.
+//! What `diff` says about adding and removing shards.
 
 use crate::plan::{Cost, MemberSteps, MostMembers, Resizing};
 use crate::product::redis::cluster::RedisCluster;
@@ -11,7 +11,7 @@ pub(super) fn resizing(redis: &RedisCluster) -> Resizing {
         joining: Some(MemberSteps {
             steps: Words::new(
                 format!(
-                    "once they run, {task} gives new shards their share of the keys, while clients go on"
+                    "once they are running, {task} rebalances the keys onto the new shards, without downtime"
                 ),
                 format!("它们运行之后，{task} 会把应有份额的键移到新分片，客户端不受影响"),
             ),
@@ -28,7 +28,7 @@ pub(super) fn resizing(redis: &RedisCluster) -> Resizing {
                 MostMembers::ForEach("emptied", usize::try_from(copies).unwrap_or(usize::MAX)),
                 Words::new(
                     format!(
-                        "their keys would be lost: first describe them with `.emptied(…)`, and wait until {task} has moved the keys to the other shards"
+                        "their keys would be lost: first mark them with `.emptied(…)`, and wait until {task} has moved the keys to the other shards"
                     ),
                     format!(
                         "它们的键会丢失：先用 `.emptied(…)` 描述它们，等 {task} 把键移到其他分片"
@@ -51,7 +51,7 @@ pub(super) fn cost_of_forming(redis: &RedisCluster) -> Cost {
     };
     Cost::Procedure(Words::new(
         format!(
-            "it moves the slots of {which} to the others when it runs again, while clients go on; it prints `no slots` for each of them when they can be removed from the description"
+            "it moves the slots of {which} to the others on its next run, without downtime; once it prints `no slots` for a shard, that shard can be removed from the description"
         ),
         format!(
             "再次运行时，它把最后 {emptied} 个分片的槽移到其他分片，客户端不受影响；对每个分片都输出 `no slots` 之后，即可从描述中删除它们"

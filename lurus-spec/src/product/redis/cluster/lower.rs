@@ -70,7 +70,7 @@ fn members(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
     );
     // Redis reads its configuration file only when it starts.
     let restart = Words::new(
-        "restart one member of a shard at a time, and never a master: run CLUSTER FAILOVER on its replica before, and on the member itself afterwards",
+        "restart one member of a shard at a time, and never a master: first run CLUSTER FAILOVER on its replica, and afterwards on the member itself",
         "每个分片一次一个成员，成员为主节点时不得变更：变更前在其从节点上执行 CLUSTER FAILOVER，变更后在其自身执行",
     );
     let port = Symbol::OwnPort(tls::port(state).into()).token();
@@ -99,7 +99,7 @@ fn members(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
         ..server::workload(
             &redis.meta,
             lowering,
-            Words::new("member of a Redis Cluster", "Redis Cluster 成员"),
+            Words::new("Redis Cluster node", "Redis Cluster 成员"),
             &redis.max_memory_or_default(),
             redis.memory_limit(),
             [
@@ -178,7 +178,7 @@ fn form(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
             meta,
             &redis.task(),
             Words::new(
-                "forms the Redis Cluster and can be run again",
+                "forms the Redis Cluster; safe to rerun",
                 "组建 Redis Cluster，可重复运行",
             ),
             Resources::memory(TASK_MEMORY, meta.name.origin.clone()),

@@ -2,8 +2,8 @@
 //!
 //! Members `<name>-1` to `<name>-<shards>` are the first masters. The replicas follow: first one for each shard, then the
 //! second ones. Shards that were added later come after all of them, in the same order, so no member gets another number.
-//! A task forms the cluster in exactly this layout, brings back a member that lost its volume, and moves slots to shards
-//! that are new and from shards that are to be emptied. It changes no roles, so it can run at any time.
+//! A task forms the cluster in exactly this layout, rejoins a member that lost its volume, and moves slots to new shards
+//! and away from emptied ones. It changes no roles, so it can run at any time.
 
 mod changes;
 mod check;
@@ -37,21 +37,21 @@ use placement::{Copy, PlacementRequest, layout};
 pub(in crate::product) use check::RULES;
 pub use placement::Placement;
 
-/// A Redis Cluster. Each key is stored in one shard, and a replica takes over when a master is lost. Clients connect to
+/// A Redis Cluster. Each key is stored in one shard, and a replica is promoted when its master fails. Clients connect to
 /// every node.
 #[derive(Component, Clone, Debug)]
 #[component(kind = "redis-cluster")]
 pub struct RedisCluster {
     meta: Meta,
-    /// Number of shards with which the cluster is formed, at least 3. Each shard holds a part of the keys and has its own
-    /// master. To add shards to a running cluster, use `further_shards`: another number here gives members other numbers.
+    /// Initial number of shards, at least 3. Each shard holds a part of the keys and has its own
+    /// master. To add shards to a running cluster, use `further_shards`: changing this number renumbers the members.
     #[option(default_value = "3", cost = "procedure", plain)]
     shards: Option<Setting<u32>>,
     /// Number of replicas of each master, at least 1.
     #[option(default_value = "1", cost = "procedure", plain)]
     replicas: Option<Setting<u32>>,
-    /// Shards that were added after the cluster was formed: one for the master on each of these hosts. They get their share
-    /// of the keys from the others, while clients go on.
+    /// Shards added after the cluster was formed: one per host, with its master on that host. The cluster is resharded
+    /// without downtime.
     #[option(
         each = "further_shards",
         default = "none",
@@ -60,11 +60,11 @@ pub struct RedisCluster {
         call = ".further_shards([hosts::NODE_2, hosts::NODE_3])"
     )]
     further_shards: Vec<Setting<HostRef>>,
-    /// Number of shards, counted from the last one, that give their keys to the others, while clients go on. Their members
+    /// Number of shards, counted from the last one, whose keys move to the other shards, without downtime. Their members
     /// can be removed from the description afterwards.
     #[option(default_value = "0", cost = "procedure", plain)]
     emptied: Option<Setting<u32>>,
-    /// Hosts for the copies of one shard, the master's host first, instead of the compiler's choice.
+    /// Hosts for the nodes of one shard, the master's host first. Overrides the compiler's placement.
     #[option(
         each = "place",
         default = "the compiler's choice",
@@ -73,24 +73,25 @@ pub struct RedisCluster {
         call = ".place(2, [hosts::NODE_3, hosts::NODE_1])"
     )]
     placements: Vec<Setting<Placement>>,
-    /// Memory for the data of one member, in bytes. The memory limit defaults to 1.5 times this value plus 64 MiB.
+    /// Memory for the data of one member (`maxmemory`). The container's memory limit defaults to
+    /// 1.5 times this value plus 64 MiB.
     #[option(default_value = "1GiB", cost = "procedure")]
     max_memory: Option<Setting<Size>>,
-    /// How a member behaves when its memory for data is full.
+    /// The eviction policy: what a member does when it reaches `max_memory`.
     #[option(default = "noeviction", cost = "procedure", plain, values(Eviction))]
     policy: Option<Setting<Eviction>>,
-    /// How often the append-only file is flushed to disk.
+    /// How often the append-only file (AOF) is flushed to disk.
     #[option(default = "everysec", cost = "procedure", plain, values(AppendSync))]
     append_sync: Option<Setting<AppendSync>>,
-    /// How long a member may fail to answer before it counts as lost. A lost master is replaced within about twice this
-    /// time.
+    /// How long a member may be unreachable before it is marked as failed (`cluster-node-timeout`). A failover takes up to
+    /// about twice this time.
     #[option(default_value = "5s", cost = "procedure")]
     node_timeout: Option<Setting<Duration>>,
     /// Client port of the first member, at most 55535. Each further member uses the next port. The bus port of a member
     /// is 10000 above its client port.
     #[option(default_value = "7001", cost = "procedure")]
     port: Option<Setting<Port>>,
-    /// Port of the first member for clients that speak TLS, if the cluster is encrypted. Each further member uses the next port.
+    /// TLS port of the first member, if the cluster is encrypted. Each further member uses the next port.
     #[option(default_value = "7501", cost = "procedure")]
     tls_port: Option<Setting<Port>>,
     /// Port of the metrics exporters. If the cluster collects metrics, one runs on each host, for all members on that
@@ -110,8 +111,8 @@ impl RedisClusterRef {
         EndpointRef::new(self, CLIENT)
     }
 
-    /// The URLs of all nodes, joined by commas: `redis://default:password@address:port,…`. They begin with `rediss://` where the
-    /// client is to speak TLS.
+    /// The URLs of all nodes, joined by commas: `redis://default:password@address:port,…`. They begin with `rediss://` if the
+    /// client uses TLS.
     pub fn urls(&self) -> Value {
         Value::new([Part::Urls {
             scheme: "redis",
@@ -126,8 +127,8 @@ impl RedisClusterRef {
 }
 
 impl RedisCluster {
-    /// Puts the copies of one shard on these hosts: its master on the first, replicas on the others. The compiler places
-    /// copies for which no host is named.
+    /// Places one shard on these hosts: its master on the first, replicas on the others. The compiler places any
+    /// remaining replicas.
     ///
     /// Default: the compiler's choice. Each call places one shard; shards count from 1.
     #[track_caller]
@@ -139,8 +140,8 @@ impl RedisCluster {
         self
     }
 
-    /// Adds a shard for the master on each of these hosts to a running cluster. Its replicas go to other hosts of the
-    /// component. The members that run keep their names, hosts and data.
+    /// Adds one shard per host to a running cluster, with its master on that host. Its replicas go to other hosts of the
+    /// component. Existing members keep their names, hosts and data.
     ///
     /// Default: none. Each call adds more shards.
     #[track_caller]
@@ -271,8 +272,8 @@ impl Component for RedisCluster {
                 .filter(|member| member.name == *master || member.copy_of.as_ref() == Some(master));
             survival.push(Survival::any(
                 Words::new(
-                    format!("a copy of shard {shard}"),
-                    format!("分片 {shard} 的任意一个副本"),
+                    format!("a node of shard {shard}"),
+                    format!("分片 {shard} 的任意一个节点"),
                 ),
                 copies.map(|member| member.name.clone()),
             ));
@@ -338,10 +339,7 @@ impl Component for RedisCluster {
             secrets: vec![SecretDeclaration::new(
                 meta,
                 "password",
-                Words::new(
-                    "clients, and members among themselves",
-                    "客户端，以及成员之间",
-                ),
+                Words::new("clients and replication", "客户端与主从复制"),
             )],
             survival,
             ..Declaration::default()

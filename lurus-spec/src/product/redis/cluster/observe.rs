@@ -22,9 +22,9 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
     let of_host = [("job", "$name"), ("host", "h")];
     let of_servers = server::rules(
         name,
-        "Redis {{ $labels.instance }} does not answer",
-        "If it was a master, a replica has taken over. Look at its log{{ with $labels.host }} on {{ . }}{{ end }}; when it is back, it follows the \
-         new master: fail back as the book describes, so that one host does not carry two masters.",
+        "Redis {{ $labels.instance }} is down",
+        "If it was a master, a replica has been promoted. Check its log{{ with $labels.host }} on {{ . }}{{ end }}; when it restarts, it replicates the \
+         new master. Then fail back as the runbook describes, so that no host runs two masters.",
     );
     of_servers
         .procedures(&[("RedisDown", "master-fails"), ("RedisClusterDown", "shard-lost"), ("RedisClusterSlotsLost", "shard-lost"), ("RedisClusterNodesMissing", "volume-lost"), ("RedisReplicaLinkDown", "replica-fails"), ("RedisMasterWithoutReplica", "replica-fails"), ("RedisMastersTogether", "fail-back")])
@@ -36,9 +36,9 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
                 "redis_cluster_state{$job} == 0",
             )
             .says(
-                "the Redis Cluster refuses commands, according to {{ $labels.instance }}",
-                "A shard has no master, or this member sees no majority of masters. `redis-cli --cluster check` says which slots are \
-                 lost; bring back a copy of that shard.",
+                "the Redis Cluster is down, according to {{ $labels.instance }}",
+                "A shard has no master, or this member sees no majority of masters. `redis-cli --cluster check` shows which slots are \
+                 not covered; start a node of that shard.",
             )
             .fires(&[("redis_cluster_state{$job,instance=\"a\"}", "0x60")], ONE)
             .silent(&[("redis_cluster_state{$job,instance=\"a\"}", "1x60")]),
@@ -51,8 +51,8 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
                 "redis_cluster_slots_ok{$job} < 16384",
             )
             .says(
-                "keys of the Redis Cluster have no master, according to {{ $labels.instance }}",
-                "Commands on them fail. `redis-cli --cluster check` says which shard it is; bring back one of its copies.",
+                "some Redis Cluster slots have no master, according to {{ $labels.instance }}",
+                "Commands on their keys fail. `redis-cli --cluster check` shows the shard; start one of its nodes.",
             )
             .fires(&[("redis_cluster_slots_ok{$job,instance=\"a\"}", "10922x60")], ONE)
             .silent(&[("redis_cluster_slots_ok{$job,instance=\"a\"}", "16384x60")]),
@@ -61,7 +61,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
             Alert::new("RedisClusterNodesMissing", Severity::Warning, Duration::minutes(5), known)
                 .says(
                     "Redis {{ $labels.instance }} does not know all members of its cluster",
-                    "A member was removed, or has never joined. Run the task that forms the cluster again to add it.",
+                    "A member was removed, or has never joined. Rerun the task that forms the cluster to add it.",
                 )
                 .fires(&[("redis_cluster_known_nodes{$job,instance=\"a\"}", &fewer)], ONE)
                 .silent(&[("redis_cluster_known_nodes{$job,instance=\"a\"}", &all)]),
@@ -76,9 +76,9 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
                 "count by (job, host) (redis_instance_info{$job,host!=\"\",role=\"master\"}) > 1",
             )
             .says(
-                "host {{ $labels.host }} carries more than one Redis master",
-                "All keys are served, but losing this host would take the masters of several shards at once. Without a \
-                 majority of masters there is no failover. When all members are back, fail back as the book describes.",
+                "host {{ $labels.host }} runs more than one Redis master",
+                "All keys are served, but a failure of this host would take down several masters at once. Without a \
+                 majority of masters there is no failover. When all members are back, fail back as the runbook describes.",
             )
             .fires(&[(&first, "1x60"), (&second, "1x60")], &of_host)
             .silent(&[(&first, "1x60"), (&follows, "1x60"), (&elsewhere, "1x60")]),
@@ -104,7 +104,7 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
                 )],
             ),
             Panel::lines(
-                "Slots that are served",
+                "Slots served",
                 Unit::Number,
                 &[("min by (job) (redis_cluster_slots_ok{$job})", "slots")],
             ),

@@ -1,4 +1,4 @@
-//! What the runbook of a Redis Cluster is filled with. Its text is in `runbook.md.hbs`.
+//! The values for the Redis Cluster runbook. Its text is in `runbook.md.hbs`.
 
 use serde_json::{Value, json};
 

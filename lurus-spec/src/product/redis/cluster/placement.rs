@@ -1,4 +1,4 @@
-//! Decides which copy of each shard runs on which host.
+//! Decides on which hosts the master and the replicas of each shard run.
 //!
 //! Input: the numbers of shards and replicas, the hosts, and what was set by hand. Output: the copies, in
 //! the order of their members' indices. This module knows neither names nor ports, and does not validate its input: an
@@ -11,7 +11,7 @@ use crate::literal::Name;
 use crate::model::{ChangeCost, HostRef, OptionCost, Setting};
 use crate::report::Origin;
 
-/// The hosts that were set by hand for the copies of one shard: `.place(2, [NODE_2, NODE_3])`.
+/// The hosts that were chosen by hand for one shard: `.place(2, [NODE_2, NODE_3])`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Placement {
     /// The shard, from 1.

@@ -375,10 +375,7 @@ fn a_replica_beside_its_master_is_told_at_its_place() {
     let redis = three().place(2, [NODES[1], NODES[1]]);
     let report = crate::check::check(&with(redis)).unwrap_err();
     let finding = report.iter().next().unwrap();
-    assert_eq!(
-        finding.title,
-        "2 copies of shard 2 of `redis` are on node-2"
-    );
+    assert_eq!(finding.title, "2 nodes of shard 2 of `redis` are on node-2");
     assert_eq!(
         finding.labels[0].text,
         "`redis-2`, master of shard 2, and its replica `redis-5` are both on node-2"

@@ -1,5 +1,5 @@
-# Makes all members speak TLS (`yes`) or plain (`no`) among themselves. The other arguments are HOST:PORT of each.
-# All change at once: two members that differ cannot connect, and take the one port of the other for the other one.
+# Switches the links between all members to TLS (`yes`) or plaintext (`no`). The other arguments are HOST:PORT of each.
+# All change at once: two members that differ cannot connect, and confuse each other's TLS and plaintext ports.
 set -eu
 tls=$1
 shift
@@ -17,7 +17,7 @@ for member; do
   turning="$turning $!"
 done
 for one in $turning; do wait "$one"; done
-# A replica remembers the port of its master, and would dial it in the wrong way when its link breaks.
+# A replica remembers the port of its master, and would reconnect with the wrong protocol.
 for member; do
   master=$(ask "$member" cluster nodes | awk '$3 ~ /myself,slave/ { print $4 }')
   [ -z "$master" ] || ask "$member" cluster replicate "$master" >/dev/null

@@ -29,8 +29,8 @@ pub(in crate::product) fn rotation(
     sentinels: bool,
 ) -> Rotation {
     let explains = Words::new(
-        "Members accept both passwords until all clients have the new one, and no login is refused. Each master that is recreated hands over to a replica first: in a test, the longest write took 2 s.",
-        "在所有客户端换用新口令之前，成员同时接受新旧两个口令，不会有登录被拒绝。每个主节点在重建之前先由从节点接替：实测最长一次写入耗时 2 秒。",
+        "Members accept both passwords until all clients have the new one, so no login fails. Each master switches over to a replica before it is recreated; writes pause for about 2 s.",
+        "在所有客户端换用新口令之前，成员同时接受新旧两个口令，不会有登录被拒绝。每个主节点在重建之前先切换到从节点，写入暂停约 2 秒。",
     );
     turned(meta, lowering, explains, sentinels)
 }
@@ -54,12 +54,12 @@ pub(in crate::product) fn turned(
             .collect(),
     };
     let both = Words::new(
-        "Let every member accept both passwords",
+        "Accept both passwords on every member",
         "让每个成员同时接受新旧口令",
     );
     let recreate = Words::new("Give the new password to the members", "让成员换用新口令");
     let only = Words::new(
-        "Let every member accept only the new password",
+        "Accept only the new password on every member",
         "让每个成员只接受新口令",
     );
     Rotation {

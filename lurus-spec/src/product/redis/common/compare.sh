@@ -1,6 +1,6 @@
 #!/bin/sh
-# Prints one line for each difference between the running servers and their description, and after a tab the command that ends it.
-# Each argument is a shard: `NAME=HOST:PORT` of its members, joined by commas, the one first that is to lead it. Those after `-` are to
+# Reports drift: one line per difference between the running servers and their description, then a tab and the command that fixes it.
+# Each argument is a shard: `NAME=HOST:PORT` of its members, joined by commas, starting with the intended master. Shards after `-` should
 # have no slots.
 {
   sed -n 's/^[a-z][a-z-]* ./wanted &/p' /etc/redis/redis.conf
@@ -27,7 +27,7 @@
     return all + 0
   }
 
-  # Where a server is, and whom it copies from, is its own affair.
+  # Addresses, ports and paths differ from member to member.
   $1 == "wanted" && !n {
     if ($2 ~ /^(port|bind|dir)$|^(cluster|replica)-announce|^cluster-(port|config)/) next
     if ($2 == "user") { described[$3] = 1; next }
@@ -50,7 +50,7 @@
     setting = ""
     next
   }
-  /^cluster_state:/ { if ($0 != "cluster_state:ok") differs(name[n] " refuses keys: " $0); next }
+  /^cluster_state:/ { if ($0 != "cluster_state:ok") differs(name[n] " rejects commands: " $0); next }
   /^[0-9a-f]+$/ && length($0) == 40 { id[n] = $0; number[$0] = n; next }
   length($1) == 40 && $2 ~ /@/ {
     # All members see the same, sooner or later.
@@ -65,8 +65,8 @@
     if ($2 in described) next
     if ($2 != "default") { differs("user " $2 " of " name[n] " is not described", at(n, "acl deluser " quoted($2))); next }
     passwords = gsub(/ #[0-9a-f]+/, "")
-    if (passwords > 1) differs(name[n] " accepts " passwords " passwords: a change of the password has not ended")
-    if (!/ on / || !/ ~\* &\* \+@all( \+[a-z|]+)*$/) differs("user default of " name[n] " has other rights: " $0, at(n, "acl setuser default on allkeys allchannels allcommands"))
+    if (passwords > 1) differs(name[n] " accepts " passwords " passwords: a password rotation is unfinished")
+    if (!/ on / || !/ ~\* &\* \+@all( \+[a-z|]+)*$/) differs("user default of " name[n] " has different permissions: " $0, at(n, "acl setuser default on allkeys allchannels allcommands"))
     next
   }
   # As `form.sh` marks a shard that joins.
@@ -83,17 +83,17 @@
       if (!failed[one]) served += size(slots[one])
       if (!(one in number) && answered == n) {
         if (slots[one] != "") differs(address[one] " is not described, but has the slots" slots[one])
-        else differs(address[one] " is not described, but the others know it", \
+        else differs(address[one] " is not described, but is still in the cluster", \
           "for m in" everybody "; do redis-cli -h \"${m%:*}\" -p \"${m##*:}\" cluster forget " one "; done")
       }
     }
-    if (served < 16384) differs(16384 - served " slots are served by nobody")
+    if (served < 16384) differs(16384 - served " slots are not served")
     for (m = 1; m <= n; m++) if (id[m] != "") {
       if (!(id[m] in address)) { differs(name[m] " does not belong to the cluster"); continue }
       lead = leader[id[m]]
-      # The first member of a shard is the one that is to lead it.
+      # The first member of a shard is its intended master.
       if (shard[m] != shard[m - 1] && lead != id[m] && shard[number[lead]] == shard[m])
-        differs(name[number[lead]] " leads its shard instead of " name[m], at(m, "cluster failover"))
+        differs(name[number[lead]] " is the master of its shard instead of " name[m], at(m, "cluster failover"))
       if (lead != id[m]) continue
       if (waits[m]) differs(name[m] " waits for its share of the slots: run the task that forms the cluster")
       else if (emptied[shard[m]] && slots[lead] != "") differs(name[m] " is to be emptied, but has the slots" slots[lead] ": run the task that forms the cluster")

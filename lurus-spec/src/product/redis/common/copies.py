@@ -1,12 +1,12 @@
-"""Copies the data of Redis: of a server, with replicas or without, or of each shard of a cluster.
+"""Backs up and restores Redis: all databases of a server, with or without replicas, or every shard of a cluster.
 
-    copies.py copy|try|restore [PATTERN]    in the folder of one copy
+    copies.py copy|try|restore [PATTERN]    in the folder of one backup
 
-With a pattern, such as `session:*`, the keys that match and are missing are restored, and nothing else changes.
+With a pattern, such as `session:*`, only missing keys that match are restored, in every database.
 
-Reads REDIS_SERVERS (HOST:PORT, joined by commas) and REDISCLI_AUTH, the password; for TLS also REDIS_AUTHORITY, a file. The file of
-a shard is of one moment, but shards are copied one after another. Keys that expire are copied too, but do not belong to the
-number at the end: by the next count some are gone.
+Reads REDIS_SERVERS (HOST:PORT, joined by commas) and REDISCLI_AUTH, the password; for TLS also REDIS_AUTHORITY, a file. Each shard's
+RDB file is a consistent snapshot, but shards are backed up in sequence. Keys with a TTL are backed up too. The number on the last
+line leaves them out, because some will have expired by the next count.
 """
 
 import binascii
@@ -25,10 +25,10 @@ import tempfile
 import time
 
 SLOTS = 16384
-EMPTY = "it has to be empty first, as the chapter `The data of … is lost or wrong` of the book describes"
-LIST = "shards.json"  # the files of the copy, and the slots of each
+EMPTY = "empty it first, as the runbook describes in `The data of … is lost or wrong`"
+LIST = "shards.json"  # the files of the backup, and the slots of each
 COMMANDS = "commands"  # a folder, while a file is restored
-BATCH = 2**20  # bytes of commands that are on their way at once
+BATCH = 2**20  # bytes of commands per pipeline
 AUTHORITY = os.environ.get("REDIS_AUTHORITY")
 
 
@@ -68,7 +68,7 @@ class Redis:
 
 
 class Refused(Exception):
-    """What a server says instead of an answer."""
+    """An error reply."""
 
 
 def read(file):
@@ -99,16 +99,16 @@ def shards():
                 role, *about = server.ask("ROLE")
                 if role == b"master" or about[2] == b"connected":
                     alone[role].append(address)
-                why = f"{address} copies a master that does not answer"
+                why = f"{address} is a replica that is not connected to its master"
                 continue
             state = server.ask("CLUSTER", "INFO").decode().split()
             if "cluster_state:ok" in state and f"cluster_slots_ok:{SLOTS}" in state:
                 return of_cluster(server.ask("CLUSTER", "SLOTS"))
-            why = f"{address} does not see a whole cluster: {' '.join(state[:3])}"
+            why = f"{address} reports an unhealthy cluster: {' '.join(state[:3])}"
         except OSError as error:
             why = f"{address}: {error}"
     if len(alone[b"master"]) > 1:
-        why = f"two servers are masters: {' and '.join(alone[b'master'])}; one of them gives up within seconds"
+        why = f"two servers are masters: {' and '.join(alone[b'master'])}; Sentinel demotes one within seconds"
     elif alone[b"master"]:
         return {f"0-{SLOTS - 1}": alone[b"master"] + alone[b"slave"]}
     sys.exit(why)
@@ -148,7 +148,7 @@ def select(servers, database):
 def told(count):
     """Says how many keys there are, and returns the number of those that do not expire."""
     lasting = count["keys"] - count["expires"]
-    print(f"{lasting} keys, and {count['expires']} that expire")
+    print(f"{lasting} keys, and {count['expires']} with a TTL")
     return lasting
 
 
@@ -157,7 +157,7 @@ def copy():
     files = {f"shard-{number}.rdb": slots for number, slots in enumerate(found, 1)}
     count = collections.Counter()
     for file, slots in files.items():
-        # A replica, if there is one: the server that is copied needs memory for what changes meanwhile.
+        # A replica, if there is one: the snapshot needs extra memory for copy-on-write.
         host, port = found[slots][-1].rsplit(":", 1)
         tls = ["--tls", "--cacert", AUTHORITY] if AUTHORITY else []
         run("redis-cli", *tls, "-h", host.strip("[]"), "-p", port, "--rdb", file)
@@ -166,7 +166,7 @@ def copy():
         about = {line.split(" ", 2)[2]: int(line.split()[1]) for line in said if line.startswith("[info]")}
         count.update(keys=about["keys read"], expires=about["expires"])
     if set(shards()) != set(found):
-        sys.exit("slots have moved while they were copied: copy again")
+        sys.exit("slots moved during the backup: run it again")
     with open(LIST, "w") as file:
         json.dump(files, file)
     return told(count)
@@ -184,13 +184,13 @@ def files():
         names = list(json.load(file))
     for name in names:
         if not os.path.exists(name):  # A server would just start empty.
-            sys.exit(f"this copy is not whole: it has no {name}")
+            sys.exit(f"this backup is incomplete: {name} is missing")
     return names
 
 
 @contextlib.contextmanager
 def served(file):
-    """A server of its own with the data of a file. Only a socket in /tmp leads to it."""
+    """A temporary server that has loaded an RDB file. It listens only on a socket in /tmp."""
     with tempfile.TemporaryDirectory() as folder:
         options = {"port": 0, "unixsocket": f"{folder}/redis", "dir": os.getcwd(), "dbfilename": file}
         options |= {"save": "", "appenddirname": COMMANDS, "aof-use-rdb-preamble": "no", "logfile": f"{folder}/log"}
@@ -205,12 +205,12 @@ def served(file):
                 except (OSError, Refused):  # It refuses while it reads the file.
                     if process.poll() == -signal.SIGKILL:
                         sys.exit(
-                            f"redis-server was killed while it read {file}: its data needs more memory than this container has. "
-                            "Raise `.data(…)` of the backups to the size of all data; if it is that already, raise their `.memory(…)`"
+                            f"redis-server was killed while loading {file}: the data needs more memory than this container has. "
+                            "Raise `.data(…)` of the backups to the size of all data; if it already is, raise their `.memory(…)`"
                         )
                     if process.poll() is not None:
                         with open(options["logfile"]) as log:
-                            sys.exit(f"redis-server does not read {file}:\n{log.read()}")
+                            sys.exit(f"redis-server cannot load {file}:\n{log.read()}")
                     time.sleep(0.1)
             yield server
         finally:
@@ -278,7 +278,7 @@ def fill(file, pattern, owners):
                         raise reply
                     there += isinstance(reply, Refused)
                     put += not isinstance(reply, Refused)
-    print(f"{file}: {put} keys are back, and {there} were there", file=sys.stderr)
+    print(f"{file}: {put} keys restored, {there} already existed", file=sys.stderr)
     return put
 
 
@@ -291,7 +291,7 @@ def write_commands(server):
             break
         time.sleep(0.1)
     if "aof_last_bgrewrite_status:ok" not in state:
-        sys.exit("redis-server could not write its commands: is the disk full?")
+        sys.exit("redis-server could not write its append-only file: is the disk full?")
 
 
 def play(owners):

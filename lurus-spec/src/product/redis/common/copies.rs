@@ -1,4 +1,4 @@
-//! How the data of Redis is copied, in a cluster or single: one file for each master.
+//! Backups of Redis and Redis Cluster: one RDB file per master.
 
 use crate::component::{Copied, Copier, Data, EndpointRef, Means, Part, Value};
 use crate::literal::Size;

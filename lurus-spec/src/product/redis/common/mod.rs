@@ -1,4 +1,4 @@
-//! What every Redis has, in a cluster or single.
+//! What Redis and Redis Cluster share.
 
 pub(super) mod changes;
 pub(super) mod copies;

@@ -1,4 +1,4 @@
-# Prints a line for each client of this server that speaks plain.
+# Prints a line for each client that is connected to this server without TLS.
 set -eu
 host=$(awk '$1 == "bind" { print $2 }' /etc/redis/redis.conf)
 port=$(sed -n 's/^port //p' /etc/redis/redis.conf)

@@ -1,5 +1,4 @@
-//! What every Redis server has, in a cluster or single: its memory limit, its workload, an exporter that queries it, and the
-//! alerts and panels about it.
+//! What every Redis server has, with or without Redis Cluster: memory limit, workload, exporter, alerts and dashboard panels.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -24,7 +23,7 @@ pub(in crate::product) const UPGRADE: Upgrade = Upgrade {
     image: "redis",
     mark: "",
     step: VersionStep::NeverBack,
-    instead: "Redis does not start on the data of a later release: keep the newer image, or bring a backup back into empty volumes",
+    instead: "Redis cannot load data written by a newer version: keep the newer image, or restore a backup into empty volumes",
 };
 
 /// User and group of the servers: the image's own user, which owns a new volume.
@@ -50,9 +49,12 @@ pub(in crate::product) fn no_room(
     };
     let (title, why) = if data.value.bytes() == 0 {
         let why = "Redis reads 0 as no limit".to_owned();
-        (format!("the data of `{name}` would have no limit"), why)
+        (
+            format!("`{name}` would have no memory limit for its data"),
+            why,
+        )
     } else if data.value < taken {
-        let why = format!("the server itself takes up to {taken} of it");
+        let why = format!("the server itself uses up to {taken} of it");
         (format!("`{name}` would have no room for keys"), why)
     } else {
         return None;
@@ -124,7 +126,7 @@ pub(in crate::product) fn less_room(
     (size(after)? < size(before)?).then_some(ChangeCost {
         cost: room.cost,
         told: Some(
-            "a member that already stores more refuses writes, or deletes keys if its policy says so; first run `redis-cli -p PORT info memory` on each member, and look at `used_memory`",
+            "a member that already stores more rejects writes or evicts keys, depending on its policy; first check `used_memory` with `redis-cli -p PORT info memory` on each member",
         ),
     })
 }
@@ -253,8 +255,8 @@ pub(in crate::product) fn rules(name: &Name, down: &str, action: &str) -> RuleGr
         .alert(Alert::down(
             "RedisExporterDown",
             Severity::Warning,
-            "metrics of Redis {{ $labels.instance }} are missing",
-            "The exporter{{ with $labels.host }} on {{ . }}{{ end }} does not answer, so a failure of this member would not be noticed. Check the log of the exporter.",
+            "Redis {{ $labels.instance }} is not monitored",
+            "The exporter{{ with $labels.host }} on {{ . }}{{ end }} is down, so a failure of this member would go unnoticed. Check the exporter's log.",
         ))
         .alert(
             Alert::new(
@@ -265,7 +267,7 @@ pub(in crate::product) fn rules(name: &Name, down: &str, action: &str) -> RuleGr
             )
             .says(
                 "Redis {{ $labels.instance }} uses more than 90% of its memory",
-                "A full member refuses writes or deletes keys, depending on its policy. Find the largest keys with `redis-cli \
+                "At the limit, it rejects writes or evicts keys, depending on its policy. Find the largest keys with `redis-cli \
                  --bigkeys`, or raise `.max_memory(…)`.",
             )
             .fires(&[(used, "95x60"), (limit, "100x60")], ONE)
@@ -280,7 +282,7 @@ pub(in crate::product) fn rules(name: &Name, down: &str, action: &str) -> RuleGr
             )
             .says(
                 "Redis {{ $labels.instance }} rejects client connections",
-                "All of its connections are in use. `redis-cli client list` shows which clients use them; look for connection pools without a limit.",
+                "It has reached `maxclients`. `redis-cli client list` shows the connected clients; look for connection pools without a limit.",
             )
             .fires(&[("redis_rejected_connections_total{$job,instance=\"a\"}", "0+1x60")], ONE)
             .silent(&[("redis_rejected_connections_total{$job,instance=\"a\"}", "5x60")]),
@@ -294,7 +296,7 @@ pub(in crate::product) fn rules(name: &Name, down: &str, action: &str) -> RuleGr
             )
             .says(
                 "Redis {{ $labels.instance }} cannot write its data to disk",
-                "A restart would lose what it has in memory. Look at the free space of its volume, and at its log.",
+                "A restart would lose the unsaved data. Check the free space on its volume, and its log.",
             )
             .fires(&[("redis_aof_last_write_status{$job,instance=\"a\"}", "0x60")], ONE)
             .silent(&[
@@ -321,9 +323,9 @@ pub(in crate::product) fn link_down() -> Alert {
         "min by (job, instance, host) (redis_master_link_up{$job}) == 0",
     )
     .says(
-        "Redis replica {{ $labels.instance }} has lost its master",
-        "It falls behind, and can no longer take over once its data is too old. Check the network between them, and \
-         the logs of both: they also show buffers that are too small.",
+        "Redis replica {{ $labels.instance }} has lost the link to its master",
+        "Replication lag is growing, and a replica with stale data cannot be promoted. Check the network between the two, and \
+         both logs: they also show whether the replication buffer overflows.",
     )
     .fires(&[(link, "0x60")], &[ONE, &[("host", "h")]].concat())
     .silent(&[(link, "1x60")])
@@ -342,7 +344,7 @@ pub(in crate::product) fn without_replica() -> Alert {
     )
     .says(
         "Redis master {{ $labels.instance }} has no replica",
-        "Losing it now loses its keys. See which member should follow it, and why it does not.",
+        "If it fails now, there is no failover. Find out which member should replicate it, and why it does not.",
     )
     .fires(&[(replicas, "0x60"), (master, "1x60")], ONE)
     .silent(&[(replicas, "0x60"), (replica, "1x60")])
@@ -406,7 +408,7 @@ pub(in crate::product) fn exporter(meta: &Meta, lowering: &Lowering<'_>) -> Opti
         ..lowering.workload(
             meta,
             &meta.derive("exporter"),
-            Words::new("metrics of Redis", "Redis 指标"),
+            Words::new("Redis exporter", "Redis 指标导出器"),
             exporter_resources(meta),
         )
     })

@@ -1,4 +1,4 @@
-//! TLS of Redis, in a cluster or single. A server has one port for each kind of client.
+//! TLS for Redis and Redis Cluster. A server has separate ports for plaintext and TLS.
 
 use serde::Serialize;
 

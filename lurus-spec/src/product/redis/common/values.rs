@@ -1,38 +1,38 @@
-//! The values of its options, under the names that Redis uses.
+//! Option values, with the names that Redis uses.
 
 use std::fmt;
 
 use crate::model::Setting;
 
-/// What a member does when its memory for data is full, under the names that Redis uses (`maxmemory-policy`).
+/// The eviction policy (`maxmemory-policy`): what a server does when it reaches `max_memory`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[lurus_macros::manual]
 pub enum Eviction {
     /// Refuses writes. Use it for data that is stored nowhere else.
     NoEviction,
-    /// Deletes the least recently used keys.
+    /// Evicts the least recently used keys.
     AllKeysLru,
-    /// Deletes the least frequently used keys.
+    /// Evicts the least frequently used keys.
     AllKeysLfu,
-    /// Deletes random keys.
+    /// Evicts random keys.
     AllKeysRandom,
-    /// Deletes the least recently used keys that have a time to live.
+    /// Evicts the least recently used keys that have a TTL.
     VolatileLru,
-    /// Deletes the least frequently used keys that have a time to live.
+    /// Evicts the least frequently used keys that have a TTL.
     VolatileLfu,
-    /// Deletes random keys that have a time to live.
+    /// Evicts random keys that have a TTL.
     VolatileRandom,
-    /// Deletes the keys with the shortest time to live.
+    /// Evicts the keys with the shortest TTL.
     VolatileTtl,
 }
 
-/// How often the append-only file is flushed to disk, under the names that Redis uses (`appendfsync`).
+/// The fsync policy (`appendfsync`): how often the append-only file (AOF) is flushed to disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[lurus_macros::manual]
 pub enum AppendSync {
     /// Once a second. A member that loses power loses about a second of writes.
     EverySecond,
-    /// Before each answer. This is slower, but no acknowledged write is lost when one member fails.
+    /// Before each reply. This is slower, but no acknowledged write is lost when one member fails.
     Always,
 }
 

@@ -1,4 +1,4 @@
-//! Rules of a single Redis.
+//! Rules for Redis without sharding.
 
 use crate::component::{Check, Rule, View};
 use crate::product::redis::common::{BUFFERS, server};
@@ -10,17 +10,17 @@ pub(in crate::product) const RULES: &[Rule] = &[ALONE, MEMORY];
 
 const ALONE: Rule = Rule {
     code: "L0211",
-    ensures: "Ensure a Redis is on one host, or on enough hosts to elect another master.",
+    ensures: "Ensure Redis runs on one host, or on enough hosts for a Sentinel quorum.",
     explain: "\
-On one host, Redis is a single server. On several hosts, one server is the master and the others copy it. When the \
-master is lost, a majority of them elects a replica in its place. Two servers cannot do this: the one that is left is \
-not a majority, and could not tell a lost master from a broken network.
+On one host, Redis is a single server. On several hosts, one server is the master and the others are replicas. When the \
+master fails, a majority of the Sentinels promotes a replica. Two servers cannot do this: the remaining one is \
+not a majority, and cannot tell a failed master from a network partition.
 
-Name three hosts, or one. A single server does not survive the loss of its host, so the cluster has to accept that: \
+Name three hosts, or one. A single server does not survive the failure of its host, so the cluster has to accept that: \
 `Loss::of(1).hosts().except(&cache)`. Add everything that needs this Redis to the exception.
 
-The master refuses writes while fewer replicas than `min_replicas` copy it, so there have to be more servers than that: one \
-more, so that writes go on while a server is down.",
+The master rejects writes while fewer than `min_replicas` replicas are connected. Run one replica more than that, \
+so that writes continue while a server is down.",
     source: "Redis manual, high availability with Sentinel: at least three sentinels, in places that fail independently",
     check: Check::Described(alone),
 };
@@ -29,14 +29,14 @@ const MEMORY: Rule = Rule {
     code: "L0512",
     ensures: "Ensure the memory limit of a Redis server is enough while it rewrites its append-only file.",
     explain: "\
-`maxmemory` counts only the data. While Redis rewrites its append-only file, every memory page that is written to \
-exists twice. If the limit is too low, the server is killed at that moment, which is when it is busiest.
+`maxmemory` counts only the data. While Redis rewrites its append-only file, copy-on-write duplicates every \
+modified memory page. If the limit is too low, the server is OOM-killed just when it is busiest.
 
 The memory limit must be at least 1.5 times `max_memory` plus 64 MiB. That is the default, so leave `.memory` out. \
 With many writes, twice `max_memory` is safer.
 
-Of `max_memory`, a server takes up to 4 MiB by itself, and 16 MiB more for its replicas, if it has any. With less, every \
-write is refused.",
+A server uses up to 4 MiB of `max_memory` itself, plus 16 MiB for the replication backlog if it has replicas. With \
+less, it rejects every write.",
     source: "Redis manual, persistence (copy-on-write) and redis.conf (maxmemory)",
     check: Check::Described(memory_is_enough),
 };
@@ -53,7 +53,7 @@ fn alone(view: &View<'_>, report: &mut Report) {
                     .error(format!("the 2 servers of `{name}` cannot elect a master"))
                     .primary(
                         on.origin.clone(),
-                        "when one is lost, the other is no majority",
+                        "if one fails, the other is not a majority",
                     )
                     .help(format!(
                         "name a third host in `.on([…])`, or only one, such as {}",
@@ -68,15 +68,15 @@ fn alone(view: &View<'_>, report: &mut Report) {
             .and_then(|replicas| on.value.len().checked_sub(replicas));
         let finding = match left {
             None | Some(0) => ALONE.error(format!("`{name}` would never accept a write")),
-            // If the cluster claims to survive a loss, `L0204` judges this, and knows the exceptions.
+            // If the cluster claims to survive a loss, `L0204` checks this, and knows the exceptions.
             Some(1) if view.cluster.survives.is_empty() => ALONE.warning(format!(
-                "`{name}` refuses writes while one of its servers is down"
+                "`{name}` rejects writes while one of its servers is down"
             )),
             Some(_) => continue,
         };
         report.push(
             finding
-                .primary(origin, format!("its master waits for {replicas} replicas"))
+                .primary(origin, format!("its master requires {replicas} replicas"))
                 .primary(on.origin.clone(), format!("{} servers", on.value.len()))
                 .help("write `.min_replicas(1)`, or leave it out"),
         );
@@ -99,7 +99,7 @@ fn memory_is_enough(view: &View<'_>, report: &mut Report) {
             )
             .primary(origin, format!("its memory limit is {limit}"))
             .note(format!(
-                "its data may take {data}; with half as much again for duplicated pages and {BUFFERS} of buffers it needs {needed}"
+                "its data may use {data}; with 50% more for copy-on-write and {BUFFERS} of buffers it needs {needed}"
             ))
             .help(format!(
                 "write `.memory(\"{needed}\")` or more, leave `.memory` out, or lower `.max_memory`"

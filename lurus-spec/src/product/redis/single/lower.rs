@@ -41,8 +41,8 @@ pub(super) fn lower(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Workload> {
         true => (
             replicas::start(redis, lowering).into(),
             Words::new(
-                "Redis with replicas, and the sentinels that elect its master",
-                "带副本的 Redis，以及选举主节点的哨兵",
+                "Redis with replicas and Sentinel",
+                "带从节点和哨兵（Sentinel）的 Redis",
             ),
         ),
         false => (

@@ -1,11 +1,11 @@
-//! Redis for programs whose client supports only one server: one URL, wherever the data is.
+//! Redis for applications that connect to a single server: one URL, wherever the data is.
 //!
 //! On one host it is a single server. It keeps an append-only file, so a restart loses at most about a second of writes. There is
 //! no failover: while its host is down, everything that needs it stops working. A cluster that claims to survive the loss of a host
 //! has to accept this.
 //!
-//! On three hosts or more, the first server is the master and the others copy it. Beside each server runs a sentinel, and a majority
-//! of them elects a replica when the master is lost. `HaProxy` leads clients to the master, so they need not know about it.
+//! On three hosts or more, the first server is the master and the others are replicas. Each server has a Sentinel, and a majority
+//! of them promotes a replica when the master fails. `HaProxy` routes clients to the master, so they need no Sentinel support.
 
 mod check;
 mod lower;
@@ -32,35 +32,36 @@ use crate::words::Words;
 
 pub(in crate::product) use check::RULES;
 
-/// Redis for programs that support only one server: pass them its URL. On one host it is a single server, which is unavailable
-/// while its host is down. On three hosts or more it has replicas, of which one takes over: put `HaProxy` in front, with
-/// `.redis(&cache, 6380)`.
+/// Redis for applications that connect to a single server: pass them its URL. On one host it is a single server, which is unavailable
+/// while its host is down. On three hosts or more it has replicas, and Sentinel fails over automatically: put
+/// `HaProxy` in front, with `.redis(&cache, 6380)`.
 #[derive(Component, Clone, Debug)]
 #[component(kind = "redis")]
 pub struct Redis {
     meta: Meta,
-    /// Memory for the data, in bytes. The memory limit defaults to 1.5 times this value plus 64 MiB. With replicas, an eighth of it,
-    /// at least 256 MiB, takes the place of the 64 MiB.
+    /// Memory for the data (`maxmemory`). The container's memory limit defaults to 1.5 times this value plus buffers: 64 MiB, or with
+    /// replicas an eighth of this value, but at least 256 MiB.
     #[option(default_value = "512MiB", cost = "recreate")]
     max_memory: Option<Setting<Size>>,
-    /// How the server behaves when its memory for data is full.
+    /// The eviction policy: what the server does when it reaches `max_memory`.
     #[option(default = "noeviction", cost = "restart", plain, values(Eviction))]
     policy: Option<Setting<Eviction>>,
-    /// How often the append-only file is flushed to disk.
+    /// How often the append-only file (AOF) is flushed to disk.
     #[option(default = "everysec", cost = "restart", plain, values(AppendSync))]
     append_sync: Option<Setting<AppendSync>>,
-    /// Number of replicas without which the master refuses writes, if there are several servers. Writes reach replicas shortly after
-    /// they are confirmed, so a master that is cut off from the others loses what it takes meanwhile: with a replica, that is at most
-    /// 10 seconds of writes. With `0`, it takes writes until it finds the others again, and all of them are lost.
+    /// Number of connected replicas that the master needs to accept writes (`min-replicas-to-write`), if there are several servers.
+    /// Replication is asynchronous, so a master in a network partition loses the writes that it accepts: at most 10 seconds of them
+    /// with `1` or more. With `0`, it accepts writes until the partition ends, and all of them are lost.
     #[option(default_value = "1", cost = "restart", plain)]
     min_replicas: Option<Setting<u32>>,
     /// Port for clients.
     #[option(default_value = "6379", cost = "recreate")]
     port: Option<Setting<Port>>,
-    /// Port for clients that speak TLS, if the server is encrypted. The port of `HaProxy` in front of it takes both kinds.
+    /// Port for TLS clients, if the server is encrypted. `HaProxy` in front of it accepts TLS and plaintext on one port.
     #[option(default_value = "6389", cost = "recreate")]
     tls_port: Option<Setting<Port>>,
-    /// Port on which the sentinels of several servers reach each other.
+    /// Sentinel port, if there are several servers. Discovery needs no password; all other commands need the user `admin` with the
+    /// Redis password.
     #[option(default_value = "26379", cost = "recreate")]
     sentinel_port: Option<Setting<Port>>,
     /// Port of the metrics exporter. It runs next to the server if the cluster collects metrics.
@@ -76,12 +77,12 @@ const SENTINEL: &str = "sentinel";
 const DATABASES: u32 = 16;
 
 impl RedisRef {
-    /// The address of the server, or of whatever leads to the master.
+    /// The address of the server, or of the proxy that routes to the master.
     pub fn address(&self) -> EndpointRef {
         EndpointRef::new(self, CLIENT)
     }
 
-    /// All servers, also those that only copy the master.
+    /// All servers, including replicas.
     pub(in crate::product) fn servers(&self) -> EndpointRef {
         EndpointRef::new(self, SERVERS)
     }
@@ -282,7 +283,7 @@ impl Component for Redis {
         let port = tls::port(lowering.site.encryption(name));
         let servers = lowering.peers(name, port).into_iter();
         let servers = servers.map(|peer| format!("{}={peer}", peer.name));
-        let what = Words::new("users and settings of Redis", "Redis 的用户与设置");
+        let what = Words::new("Redis users and settings", "Redis 的用户与设置");
         vec![changes::compared(what, name, lowering, servers)]
     }
 
@@ -300,8 +301,8 @@ impl Component for Redis {
             return vec![changes::rotation(&self.meta, lowering, true)];
         }
         let explains = Words::new(
-            "The server accepts both passwords until all clients have the new one. It is recreated once, and clients wait until it has read its append-only file again.",
-            "在所有客户端换用新口令之前，服务器同时接受新旧两个口令。它会被重建一次，客户端需等待它重新读取写入日志。",
+            "The server accepts both passwords until all clients have the new one. It is recreated once, and clients wait until it has reloaded its append-only file.",
+            "在所有客户端换用新口令之前，服务器同时接受新旧两个口令。它会被重建一次，客户端需等待它重新加载 AOF 文件。",
         );
         vec![changes::turned(&self.meta, lowering, explains, false)]
     }

@@ -1,4 +1,4 @@
-//! What the runbook of Redis is filled with. Its text is in `runbook.md.hbs`, and in `replicas.md.hbs` if the server has replicas.
+//! The values for the Redis runbook. Its text is in `runbook.md.hbs`, and in `replicas.md.hbs` if the server has replicas.
 
 use serde_json::json;
 
