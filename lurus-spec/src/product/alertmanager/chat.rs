@@ -92,22 +92,22 @@ impl Chat {
         let (suffix, english, chinese) = match self {
             Self::Slack => (
                 "hook",
-                "the whole address of an incoming webhook, from https://api.slack.com/apps: your app, Incoming Webhooks",
+                "the full URL of an incoming webhook, from https://api.slack.com/apps: your app, Incoming Webhooks",
                 "传入 Webhook 的完整地址：https://api.slack.com/apps，选择应用，Incoming Webhooks",
             ),
             Self::Teams => (
                 "hook",
-                "the whole address of a workflow, from the channel's menu in Teams: Workflows, the template that posts when a webhook request is received",
+                "the full URL of a workflow, from the channel's menu in Teams: Workflows, the template that posts when a webhook request is received",
                 "工作流的完整地址：Teams 频道菜单，Workflows，选择“收到 webhook 请求时发布”的模板",
             ),
             Self::Discord => (
                 "hook",
-                "the whole address of a webhook, from the channel's settings: Integrations, Webhooks",
+                "the full URL of a webhook, from the channel's settings: Integrations, Webhooks",
                 "Webhook 的完整地址：频道设置，整合，Webhook",
             ),
             Self::Mattermost => (
                 "hook",
-                "the whole address of an incoming webhook, from the menu of Mattermost: Integrations, Incoming Webhooks",
+                "the full URL of an incoming webhook, from the Mattermost menu: Integrations, Incoming Webhooks",
                 "传入 Webhook 的完整地址：Mattermost 菜单，集成，传入 Webhook",
             ),
             Self::Telegram { .. } => (
@@ -122,7 +122,7 @@ impl Chat {
             ),
             Self::WeCom { .. } => (
                 "secret",
-                "the Secret of the application, from the console of WeCom: App Management",
+                "the Secret of the application, from the WeCom console: App Management",
                 "应用的 Secret：企业微信管理后台，应用管理",
             ),
         };

@@ -85,7 +85,7 @@ Place the bridge on the hosts of Alertmanager, or make it a `.singleton()`.",
 const REMEMBERS: Rule = Rule {
     code: "L1135",
     ensures: "Warn if Alertmanager forgets a notification before it is due again.",
-    explain: r"Alertmanager writes down which notifications it has sent, and forgets them after `retention`. If an alert still fires then, it
+    explain: r"Alertmanager records which notifications it has sent, and forgets them after `retention`. If an alert still fires then, it
 looks like a new one and is sent again, long before `repeat_interval` is over. With a retention of 0, this happens every 5 minutes.
 
 Write a `retention` that is longer than `repeat_interval`, or leave both out.",

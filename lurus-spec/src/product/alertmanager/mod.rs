@@ -1,7 +1,7 @@
 //! Alertmanager: receives the alerts of every Prometheus server, and sends each notification once.
 //!
 //! Members tell each other which notifications they have sent. So two members send one message, and losing one member loses no
-//! message. Notifications go to receivers. Without a receiver, alerts appear only on the web page of Alertmanager.
+//! message. Notifications go to receivers. Without a receiver, alerts appear only in the Alertmanager web UI.
 
 mod chat;
 mod check;
@@ -52,13 +52,13 @@ pub struct Alertmanager {
     /// time.
     #[option(default_value = "4h", cost = "reload")]
     repeat_interval: Option<Setting<Duration>>,
-    /// How long silences that have ended and the record of sent notifications are kept. A shorter time deletes older ones.
+    /// How long expired silences and the notification log are kept. Shortening it deletes older entries.
     #[option(default_value = "5d", cost = "data-danger")]
     retention: Option<Setting<Duration>>,
-    /// Port of the web page, which also receives alerts.
+    /// Port of the web UI and the API, which receives alerts. It has no authentication.
     #[option(default_value = "9093", cost = "recreate")]
     port: Option<Setting<Port>>,
-    /// Port for traffic between members, over TCP and UDP.
+    /// Gossip port for traffic between members, over TCP and UDP.
     #[option(default_value = "9094", cost = "recreate")]
     cluster_port: Option<Setting<Port>>,
 }
@@ -144,7 +144,7 @@ impl Component for Alertmanager {
 
     fn data(&self, _site: &Site<'_>) -> Option<Data> {
         Some(Data::Expendable(Words::new(
-            "Prometheus sends alerts that still fire again; silences are lost.",
+            "Prometheus resends alerts that are still firing; silences are lost.",
             "Prometheus 会重新发送仍在触发的告警；静默规则会丢失。",
         )))
     }

@@ -25,8 +25,8 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
         .alert(Alert::down(
             "AlertmanagerDown",
             Severity::Critical,
-            "Alertmanager {{ $labels.instance }} does not answer",
-            "The other members still send notifications; without any member, none are sent. Read its log{{ with $labels.host }} on {{ . }}{{ end }}: \
+            "Alertmanager {{ $labels.instance }} is down",
+            "The other members still send notifications; without any member, none are sent. Check its log{{ with $labels.host }} on {{ . }}{{ end }}: \
              it does not start with an invalid configuration.",
         ))
         .alert(
@@ -38,7 +38,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
             )
             .says(
                 "{{ $labels.instance }} still uses its old configuration",
-                "It refused the new configuration file, so new receivers get no notifications. Its log names the line.",
+                "It rejected the new configuration file, so new receivers get no notifications. Its log names the line.",
             )
             .fires(&[(reloaded, "0x60")], &member)
             .silent(&[(reloaded, "1x60")]),
@@ -52,8 +52,8 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
             )
             .says(
                 "notifications through {{ $labels.integration }} fail",
-                "A receiver refuses notifications, or does not answer. The log of each member says why: most often an \
-                 outdated token or password. Until this is fixed, watch the alerts on the web page of Alertmanager.",
+                "A receiver rejects notifications, or is unreachable. The log of each member says why: most often an \
+                 expired token or password. Until this is fixed, watch the alerts in the Alertmanager web UI.",
             )
             .fires(
                 &[(failed, "0+1x60")],
@@ -64,7 +64,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
         .alert(
             Alert::new("AlertmanagerClusterSplit", Severity::Warning, Duration::minutes(10), &together)
                 .says(
-                    "{{ $labels.instance }} does not see all members of Alertmanager",
+                    "{{ $labels.instance }} does not see all Alertmanager members",
                     "Members that do not see each other send notifications twice. Check that all members run, and that TCP and UDP pass \
                      between their cluster ports.",
                 )
@@ -79,7 +79,7 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
         [
             Panel::last("Members", Unit::UpDown, &[("up{$job}", "{{instance}}")]),
             Panel::lines(
-                "Members that each sees",
+                "Visible cluster members",
                 Unit::Number,
                 &[("alertmanager_cluster_members{$job}", "{{instance}}")],
             ),
@@ -89,12 +89,12 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
                 &[("max by (state) (alertmanager_alerts{$job})", "{{state}}")],
             ),
             Panel::lines(
-                "Messages",
+                "Notifications",
                 Unit::PerSecond,
                 &[("job:alertmanager_notifications:rate5m{$job}", "{{integration}}")],
             ),
             Panel::lines(
-                "Messages that failed",
+                "Failed notifications",
                 Unit::PerSecond,
                 &[(
                     "sum by (integration) (rate(alertmanager_notifications_failed_total{$job}[5m]))",

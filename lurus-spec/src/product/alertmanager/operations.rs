@@ -1,4 +1,4 @@
-//! What the runbook of Alertmanager is filled with. Its text is in `runbook.md.hbs`.
+//! Data for the Alertmanager runbook (`runbook.md.hbs`).
 
 use serde_json::json;
 

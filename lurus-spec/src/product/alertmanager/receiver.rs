@@ -89,14 +89,14 @@ pub(super) enum Channel {
 
 #[lurus_macros::manual]
 impl Receiver {
-    /// Writes to a Slack channel, through an incoming webhook.
+    /// Posts to a Slack channel, through an incoming webhook.
     #[track_caller]
     #[must_use]
     pub fn slack(name: impl Into<Input<Name>>) -> Self {
         Self::chat(name.into(), Chat::Slack, &Origin::caller())
     }
 
-    /// Writes to a Microsoft Teams channel, through a workflow that posts the messages it receives. Needs Alertmanager 0.28 or
+    /// Posts to a Microsoft Teams channel, through a workflow that posts the messages it receives. Needs Alertmanager 0.28 or
     /// later.
     #[track_caller]
     #[must_use]
@@ -104,21 +104,21 @@ impl Receiver {
         Self::chat(name.into(), Chat::Teams, &Origin::caller())
     }
 
-    /// Writes to a Discord channel, through a webhook. Needs Alertmanager 0.28 or later.
+    /// Posts to a Discord channel, through a webhook. Needs Alertmanager 0.28 or later.
     #[track_caller]
     #[must_use]
     pub fn discord(name: impl Into<Input<Name>>) -> Self {
         Self::chat(name.into(), Chat::Discord, &Origin::caller())
     }
 
-    /// Writes to a Mattermost channel, through an incoming webhook. Needs Alertmanager 0.30 or later.
+    /// Posts to a Mattermost channel, through an incoming webhook. Needs Alertmanager 0.30 or later.
     #[track_caller]
     #[must_use]
     pub fn mattermost(name: impl Into<Input<Name>>) -> Self {
         Self::chat(name.into(), Chat::Mattermost, &Origin::caller())
     }
 
-    /// Writes to a Telegram chat, as a bot that is a member of it. The ID of a group is negative, as in
+    /// Posts to a Telegram chat, as a bot that is a member of it. The ID of a group is negative, as in
     /// `Receiver::telegram("oncall", -1001234567890)`.
     #[track_caller]
     #[must_use]
@@ -129,7 +129,7 @@ impl Receiver {
             receiver.refused.push(Refused {
                 option: "receiver",
                 text: chat.to_string(),
-                why: "no chat of Telegram has this number, and Alertmanager does not start with it; write one such as `-1001234567890`"
+                why: "no Telegram chat has this ID, and Alertmanager does not start with it; write one such as `-1001234567890`"
                     .to_owned(),
                 origin,
             });
@@ -137,14 +137,14 @@ impl Receiver {
         receiver
     }
 
-    /// Opens an incident in PagerDuty, and closes it when the alert ends.
+    /// Opens an incident in PagerDuty, and resolves it when the alert stops firing.
     #[track_caller]
     #[must_use]
     pub fn pagerduty(name: impl Into<Input<Name>>) -> Self {
         Self::chat(name.into(), Chat::PagerDuty, &Origin::caller())
     }
 
-    /// Writes to everyone who may use an application of a WeCom company. Takes the ID of the company and of the application:
+    /// Sends to everyone who may use an application of a WeCom company. Takes the ID of the company and of the application:
     /// `Receiver::wecom("ops", "ww0123456789abcdef", 1000002)`. Needs Alertmanager 0.31 or later: earlier releases need the
     /// secret in their configuration.
     #[track_caller]
@@ -294,11 +294,11 @@ impl Receiver {
             Channel::Webhook { url, token: true } => (
                 "token",
                 Words::new(
-                    format!("the end of the webhook address of receiver {name}"),
+                    format!("the token in the webhook URL of receiver {name}"),
                     format!("接收者 {name} 的通知地址末尾的令牌"),
                 ),
                 Words::new(
-                    format!("the part after {url} in the address of the webhook"),
+                    format!("the part after {url} in the webhook URL"),
                     format!("Webhook 地址中 {url} 之后的部分"),
                 ),
             ),

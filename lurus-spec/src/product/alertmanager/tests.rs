@@ -165,13 +165,11 @@ fn given_secrets_are_never_generated_and_say_where_they_are() {
         format!("{}: {from}", secret.name)
     });
     let given: Vec<String> = given.collect();
-    assert!(
-        given[0].starts_with("alertmanager-oncall-hook: the whole address of an incoming webhook")
-    );
+    assert!(given[0].starts_with("alertmanager-oncall-hook: the full URL of an incoming webhook"));
     assert_eq!(
         given[1..],
         [
-            "alertmanager-room-token: the part after https://chat.example.com/hooks/ in the address of the webhook",
+            "alertmanager-room-token: the part after https://chat.example.com/hooks/ in the webhook URL",
             "alertmanager-team-password: the password of c@b.de at mail.b.de",
         ]
     );
@@ -258,7 +256,7 @@ fn a_bridge_is_told_at_the_address_beside_each_member() {
 
 #[test]
 fn the_book_says_what_to_enter_and_that_alerts_without_a_receiver_are_lost() {
-    let unheard = "**nobody is told of any**";
+    let unheard = "**nobody is notified**";
     assert!(book(&with([])).contains(unheard));
     let book = |receiver| book(&with([receiver]));
     let slack = book(Receiver::slack("oncall"));

@@ -15,11 +15,11 @@ pub const RULES: &[Rule] = &[REGISTERED];
 const REGISTERED: Rule = Rule {
     code: "L0210",
     ensures: "Ensure every instance is on a host with a Consul agent, which registers it.",
-    explain: r"Consul knows only the instances that its agents register. An agent registers and checks the instances on its own host, so a lost
-host takes its agent and its instances together. If a host has neither a server nor an agent, Consul does not know its instances.
+    explain: r"Consul knows only the instances that its agents register. An agent registers and checks the instances on its own host, so when a
+host fails, its agent and its instances disappear together. If a host has neither a server nor an agent, Consul does not know its instances.
 Clients that ask Consul for such a service get other instances, or none.
 
-Name such hosts in `.agents([…])` of Consul. A host with a server already has an agent.",
+List such hosts in Consul's `.agents([…])`. A host with a server already has an agent.",
     source: "Consul 1.17, architecture: agents; anti-entropy: the agent's own services are authoritative",
     check: Check::Described(registered),
 };
@@ -65,6 +65,6 @@ fn registered(view: &View<'_>, report: &mut Report) {
                     host.name()
                 ))
             });
-        report.push(finding.help("add these hosts to `.agents([…])` of Consul"));
+        report.push(finding.help("add these hosts to Consul's `.agents([…])`"));
     }
 }

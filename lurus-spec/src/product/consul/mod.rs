@@ -7,8 +7,8 @@
 //! ACLs are not enabled. If encryption is required, the HTTP API is read-only and reveals no keys; otherwise it accepts writes from
 //! the agent's own host. No other component needs Consul, so you can leave it out by removing one line.
 //!
-//! Agents speak TLS to the servers at the same port as plain. HTTPS has a port of its own; if encryption is required, plain HTTP
-//! stays on the loopback address, for the commands of operators.
+//! TLS and plaintext RPC share a port. HTTPS has its own port; if encryption is required, plaintext HTTP listens only on the
+//! loopback address, for operators' commands.
 
 mod check;
 mod lower;
@@ -35,7 +35,9 @@ use crate::words::Words;
 
 pub use check::RULES;
 
-/// Consul servers, which keep a catalogue of all instances, and agents, which check whether each instance is ready.
+/// Consul servers, which keep the service catalogue, and agents, which run each instance's readiness check.
+///
+/// If encryption is required, the HTTP API is read-only.
 #[derive(Component, Clone, Debug)]
 #[component(kind = "consul")]
 pub struct Consul {
@@ -52,19 +54,19 @@ pub struct Consul {
     /// The name of the data centre. It is part of the DNS names that Consul answers, and of its data.
     #[option(default_value = "dc1", cost = "data-danger")]
     datacenter: Option<Setting<Name>>,
-    /// Port of the HTTP interface.
+    /// HTTP API port.
     #[option(default_value = "8500", cost = "recreate")]
     http_port: Option<Setting<Port>>,
-    /// Port of the HTTP interface with TLS, if Consul is encrypted.
+    /// HTTPS API port, if Consul is encrypted.
     #[option(default_value = "8501", cost = "recreate")]
     https_port: Option<Setting<Port>>,
     /// Port for DNS queries, such as `redis.service.consul`.
     #[option(default_value = "8600", cost = "recreate")]
     dns_port: Option<Setting<Port>>,
-    /// Port on which servers accept requests from servers and agents.
+    /// RPC port, on which servers accept requests from other servers and from agents.
     #[option(default_value = "8300", cost = "procedure")]
     server_port: Option<Setting<Port>>,
-    /// Port for gossip, TCP and UDP, by which servers and agents detect failed members.
+    /// Gossip port (TCP and UDP), which servers and agents use for failure detection.
     #[option(default_value = "8301", cost = "procedure")]
     gossip_port: Option<Setting<Port>>,
 }
@@ -91,7 +93,7 @@ fn api(state: Encryption) -> &'static str {
 }
 
 impl ConsulRef {
-    /// The HTTP interface of an agent: the one on the client's own host, or any other if that host has none.
+    /// The HTTP API of an agent: the one on the client's own host, or any other if that host has none.
     pub fn http(&self) -> EndpointRef {
         EndpointRef::new(self, HTTP)
     }
@@ -242,7 +244,7 @@ impl Component for Consul {
                 meta,
                 "gossip-key",
                 Words::new(
-                    "the encryption of gossip between Consul agents",
+                    "gossip encryption between Consul agents",
                     "Consul 各代理（agent）之间加密 gossip 通信",
                 ),
             )],
@@ -286,7 +288,7 @@ impl Component for Consul {
 
     fn data(&self, _site: &Site<'_>) -> Option<Data> {
         Some(Data::Expendable(Words::new(
-            "Agents register all instances again; what people wrote into the key-value store is lost.",
+            "Agents register all instances again; the contents of the KV store are lost.",
             "各代理会重新注册所有实例；人工写入键值存储的内容会丢失。",
         )))
     }

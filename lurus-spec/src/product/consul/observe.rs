@@ -26,7 +26,7 @@ const ONE: &[(&str, &str)] = &[("job", "$name"), ("instance", "a")];
 /// The alert for an agent that does not answer. `action` says what to do.
 fn down(name: &'static str, severity: Severity, action: &str) -> Alert {
     Alert::new(name, severity, Duration::minutes(2), "up{$job} == 0")
-        .says("Consul {{ $labels.instance }} does not answer", action)
+        .says("Consul {{ $labels.instance }} is down", action)
         .fires(&[("up{$job,instance=\"a\"}", "0x60")], ONE)
         .silent(&[("up{$job,instance=\"a\"}", "1x60")])
 }
@@ -43,7 +43,7 @@ pub(super) fn of_servers(job: &Name) -> RuleGroup {
         .alert(down(
             "ConsulServerDown",
             Severity::Critical,
-            "The catalogue still works while a majority of the servers answers. Instances on the host of this server are missing \
+            "The catalogue still works while the servers have quorum. Instances on this server's host are missing \
              from the catalogue until it is back. Check its log and its host.",
         ))
         .alert(
@@ -54,9 +54,9 @@ pub(super) fn of_servers(job: &Name) -> RuleGroup {
                 "min by (job) (consul_autopilot_healthy{$job}) == 0",
             )
             .says(
-                "a Consul server is missing or out of date",
-                "`consul operator raft list-peers` shows which server is missing. Without a majority of the servers, the catalogue \
-                 no longer changes.",
+                "a Consul server is missing or lagging",
+                "`consul operator raft list-peers` shows which server is missing. Without quorum, the catalogue \
+                 cannot be updated.",
             )
             .fires(&[(healthy, "0x60")], &[("job", "$name")])
             .silent(&[(healthy, "1x60")]),
@@ -69,8 +69,8 @@ pub(super) fn of_servers(job: &Name) -> RuleGroup {
                 "increase(consul_raft_state_candidate{$job}[10m]) > 2",
             )
             .says(
-                "Consul elects its leader again and again",
-                "Servers do not hear their leader in time: look at their CPU, disk and network.",
+                "Consul has frequent leader elections",
+                "The leader's heartbeats arrive too late: check the servers' CPU, disk and network.",
             )
             .fires(&[(candidate, "0+2x60")], ONE)
             .silent(&[(candidate, "1x60")]),
@@ -83,8 +83,8 @@ pub(super) fn of_servers(job: &Name) -> RuleGroup {
                 "consul_raft_leader_lastContact{$job,quantile=\"0.9\"} > 200",
             )
             .says(
-                "the Consul leader hears its followers late",
-                "Above 200 ms an election is near: look at the CPU, disk and network of the servers.",
+                "the Consul leader is slow to reach its followers",
+                "Above 200 ms an election is likely: check the servers' CPU, disk and network.",
             )
             .fires(
                 &[(last_contact, "450x60")],
@@ -108,12 +108,12 @@ pub(super) fn dashboard(job: &Name) -> Dashboard {
         job,
         [
             Panel::last(
-                "Every server is there and current",
+                "All servers are healthy",
                 Unit::UpDown,
                 &[("min(consul_autopilot_healthy{$job})", "servers")],
             ),
             Panel::last(
-                "Servers that may still be lost",
+                "Failure tolerance",
                 Unit::Number,
                 &[("min(consul_autopilot_failure_tolerance{$job})", "servers")],
             ),
@@ -123,12 +123,12 @@ pub(super) fn dashboard(job: &Name) -> Dashboard {
                 "rate(consul_raft_state_candidate{$job}[5m])",
             ),
             lines(
-                "Time to commit a change (90 %)",
+                "Raft commit latency (p90)",
                 Unit::Seconds,
                 "consul_raft_commitTime{$job,quantile=\"0.9\"} / 1000",
             ),
             lines(
-                "Requests between agents",
+                "RPC requests",
                 Unit::PerSecond,
                 "rate(consul_rpc_request{$job}[5m])",
             ),

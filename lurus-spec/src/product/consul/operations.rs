@@ -1,4 +1,4 @@
-//! What the runbook of Consul is filled with, whose text is in `runbook.md.hbs`; and what a change of addresses costs.
+//! Data for the Consul runbook (`runbook.md.hbs`), and the cost of changing addresses.
 
 use serde_json::json;
 
@@ -34,7 +34,7 @@ pub(super) fn remembered() -> Remembered {
             Consul::new("consul").server_port_or_default().value,
         ),
         steps: Words::new(
-            "stop the server until the others have shown it as `failed` for 30 seconds, then start it at its new address; move the next server when this one votes again; the runbook has the steps",
+            "stop the server until the others have shown it as `failed` for 30 seconds, then start it at its new address; move the next server when this one is a voter again; the runbook has the steps",
             "停止它并在其他服务器上显示为 `failed` 满 30 秒之后，它才能在新地址加入；它参与投票之后再处理下一台；步骤见运维手册",
         ),
         at_once: None,

@@ -1,4 +1,4 @@
-//! How the key for gossip changes while everything runs. Agents can have several keys at a time.
+//! Online rotation of the gossip key. Agents can hold several keys at once.
 
 use crate::component::Lowering;
 use crate::literal::Name;
@@ -23,22 +23,25 @@ pub(super) fn rotations(consul: &Consul, lowering: &Lowering<'_>) -> Vec<Rotatio
     vec![Rotation {
         secret: consul.meta.secret("gossip-key"),
         explains: Words::new(
-            "Agents accept both keys until each has started again with the new one. When the leader stops, the others elect a new one within a few seconds.",
+            "Agents accept both keys until each has restarted with the new one. When the leader stops, the others elect a new one within a few seconds.",
             "各代理在以新密钥重新启动之前同时接受两个密钥。leader 停止时，其他服务器会在几秒内选出新的 leader。",
         ),
         turns: vec![
             tell(
-                "Let every agent accept the new key",
+                "Install the new key on every agent",
                 "让每个代理接受新密钥",
                 "POST",
             ),
             tell(
-                "Let every agent use the new key",
+                "Switch every agent to the new key",
                 "让每个代理改用新密钥",
                 "PUT",
             ),
             RotationStep::Recreate {
-                says: Words::new("Start the servers with the new key", "以新密钥启动各服务器"),
+                says: Words::new(
+                    "Restart the servers with the new key",
+                    "以新密钥重启各服务器",
+                ),
                 members: servers.clone(),
             },
             RotationStep::RecreateClients,

@@ -1,4 +1,4 @@
-//! Rules of etcd. The rules for every quorum check that the number of members is odd and that they are spread over hosts.
+//! etcd rules. The general quorum rules check that the number of members is odd and that they are spread over hosts.
 
 use crate::component::{Check, Rule, View};
 use crate::literal::{Duration, Size};
@@ -17,12 +17,12 @@ pub const RULES: &[Rule] = &[TIMING, ROOM, CLIENTS];
 const TIMING: Rule = Rule {
     code: "L0602",
     ensures: "Ensure etcd waits for several heartbeats before it elects another leader.",
-    explain: r"The leader of etcd sends a heartbeat at every interval of `heartbeat`. A member that gets no heartbeat for `election_timeout`
-starts an election, and nothing can be written until it ends. With an election timeout of less than five heartbeats, or of more
+    explain: r"The etcd leader sends a heartbeat at the interval `heartbeat`. A member that gets no heartbeat for `election_timeout`
+starts an election, and writes wait until a leader is elected. With an election timeout of less than five heartbeats, or of more
 than 50 seconds, etcd does not start. With less than ten heartbeats, one slow disk or one lost packet causes an election, which
-also affects the components that keep their own leader in etcd.
+also affects the components that use etcd for leader election.
 
-Set `heartbeat` to about the round trip between the members, and `election_timeout` to ten times that: 100 ms and 1 s in
+Set `heartbeat` to about the round-trip time between the members, and `election_timeout` to ten times that: 100 ms and 1 s in
 one data centre, 250 ms and 2500 ms between busy virtual machines.",
     source: "etcd, Tuning: time parameters; server/etcdmain/config.go and server/config/config.go of v3.5.9",
     check: Check::Described(timing),
@@ -31,10 +31,10 @@ one data centre, 250 ms and 2500 ms between busy virtual machines.",
 const ROOM: Rule = Rule {
     code: "L0612",
     ensures: "Ensure etcd deletes old revisions, so that its data stays within its quota.",
-    explain: r#"etcd keeps every former value of a key until it is compacted. When the data reaches `quota`, all members refuse writes, and
-the components that elect their leader in etcd lose it. A `compaction_retention` of less than a second switches compaction off, and
-a `quota` of 0 stands for the default of etcd, not for no limit. With less than 16 MiB, the members refuse writes after a short time,
-or at once.
+    explain: r#"etcd keeps every revision of a key until it is compacted. When the data reaches `quota`, all members refuse writes, and
+components that use etcd for leader election lose their leader. A `compaction_retention` of less than a second disables compaction, and
+a `quota` of 0 means etcd's default, not unlimited. With less than 16 MiB, the members refuse writes soon,
+or immediately.
 
 Write `.compaction_retention("1h")` and `.quota("2GiB")`, or leave both out."#,
     source: "etcd, Maintenance: auto compaction, space quota; 0 disables auto compaction",
@@ -95,7 +95,7 @@ fn room(view: &View<'_>, report: &mut Report) {
                 _ => "its members refuse writes above this size",
             };
             report.push(
-                ROOM.error(format!("`{name}` has no room for data"))
+                ROOM.error(format!("`{name}` has too small a quota"))
                     .primary(set.origin.clone(), why)
                     .help("write `.quota(\"2GiB\")`, or leave it out"),
             );

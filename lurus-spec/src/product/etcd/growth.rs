@@ -1,4 +1,4 @@
-//! More and fewer members: what a comparison of two descriptions says, and whether a running cluster needs help.
+//! Adding and removing members, and the check for etcd alarms.
 //!
 //! All members have the same flags, and the image has no shell, so a member cannot find out whether the others already run: without
 //! data it forms a new cluster with those that have none either. So a rollout or an operator lets it join.
@@ -21,14 +21,14 @@ pub(super) fn resizing(members: usize) -> Resizing {
     Resizing {
         joining: Some(MemberSteps {
             steps: Words::new(
-                "do not start it with the usual command: first let it join with `etcdctl member add`, one member after the other; the runbook has the steps",
+                "do not start it with the usual command: first add it with `etcdctl member add`, one member at a time; the runbook has the steps",
                 "不要用通常的命令启动它：先用 `etcdctl member add` 让它加入，逐个成员进行；步骤见运维手册",
             ),
             most: Some((
                 MostMembers::Count(minority),
                 Words::new(
                     format!(
-                        "started with the usual command, so many new members form a second cluster without the data of the first: add at most {minority} in one change, or let each join before you apply it"
+                        "with the usual command, this many new members would form a second, empty cluster: add at most {minority} in one change, or join each one before you apply it"
                     ),
                     format!(
                         "这么多新成员用通常的命令启动时，会组成没有原有数据的第二个集群：每次变更最多增加 {minority} 个，或者在变更生效之前让它们逐个加入"
@@ -38,14 +38,14 @@ pub(super) fn resizing(members: usize) -> Resizing {
         }),
         leaving: MemberSteps {
             steps: Words::new(
-                "before it stops, take it out of the cluster with `etcdctl member remove`, one member after the other; the runbook has the steps",
+                "before it stops, remove it with `etcdctl member remove`, one member at a time; the runbook has the steps",
                 "在停止它之前，先用 `etcdctl member remove` 把它移出集群，逐个成员进行；步骤见运维手册",
             ),
             most: Some((
                 MostMembers::Count(spare),
                 Words::new(
                     format!(
-                        "the {members} others are no majority of the old members, and nothing can be written when these stop: remove at most {spare} in one change"
+                        "the remaining {members} are not a majority of the old members, so etcd loses quorum when these stop: remove at most {spare} in one change"
                     ),
                     format!(
                         "其余 {members} 个成员不足原有成员的多数，这些成员停止后将无法写入：每次变更最多移除 {spare} 个"
@@ -133,7 +133,7 @@ pub(super) fn comparisons(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Compariso
     let state = lowering.site.encryption(name);
     let endpoints = endpoints.join(&format!(",{}://", tls::scheme(state)));
     let compared = Comparison {
-        what: Words::new("alarms of etcd", "etcd 的告警"),
+        what: Words::new("etcd alarms", "etcd 的告警"),
         members: peers.into_iter().map(|peer| peer.name).collect(),
         command: etcdctl(state, endpoints, &["alarm", "list"]),
     };

@@ -1,4 +1,4 @@
-//! Members with all settings in flags, because etcd cannot reload settings.
+//! The etcd members. All settings are flags, because etcd cannot reload its configuration.
 
 use crate::component::Lowering;
 use crate::literal::Duration;
@@ -67,7 +67,7 @@ pub(super) fn lower(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Workload> {
             &etcd.meta,
             name,
             Words::new(
-                "etcd, the store in which other components elect their leader",
+                "etcd, the store that other components use for leader election",
                 "etcd，其他组件在其中选举主节点的存储",
             ),
             Resources {

@@ -1,7 +1,9 @@
-//! etcd: a small key-value store in which other components elect their leader.
+//! etcd: a small key-value store that other components use for leader election.
 //!
-//! The n-th member runs on the n-th host. Members find each other with a list that they read only while their volume is empty. So
-//! an edit of the description is not enough to replace a member: follow the runbook.
+//! The n-th member runs on the n-th host. Members read the initial member list only while their volume is empty, so editing
+//! the description is not enough to replace one: follow the runbook.
+//!
+//! If encryption is required, clients and peers authenticate with certificates from the cluster's CA.
 
 mod check;
 mod growth;
@@ -25,30 +27,30 @@ use crate::words::Words;
 
 pub use check::RULES;
 
-/// An etcd cluster: a small key-value store that stays consistent, and works while a majority of its members runs.
+/// An etcd cluster: a small, consistent key-value store that is available while it has quorum (a majority of its members).
 #[derive(Component, Clone, Debug)]
 #[component(kind = "etcd")]
 pub struct Etcd {
     meta: Meta,
-    /// Port for clients.
+    /// Client port. If encryption is required, clients need a certificate from the cluster's CA.
     #[option(default_value = "2379", cost = "procedure")]
     client_port: Option<Setting<Port>>,
-    /// Port for traffic between members.
+    /// Peer port, for plaintext traffic between members.
     #[option(default_value = "2380", cost = "procedure")]
     peer_port: Option<Setting<Port>>,
-    /// Port for encrypted traffic between members.
+    /// Peer port for TLS traffic between members.
     #[option(default_value = "2382", cost = "procedure")]
     tls_peer_port: Option<Setting<Port>>,
-    /// Port of the metrics. Keys cannot be read on this port.
+    /// Metrics port. It does not serve keys.
     #[option(default_value = "2381", cost = "recreate")]
     metrics_port: Option<Setting<Port>>,
-    /// The largest size of the database, in bytes. Above it, every write is refused until an operator frees space.
+    /// Maximum database size, in bytes. Above it, etcd rejects all writes until an operator frees space.
     #[option(default_value = "2GiB", cost = "recreate")]
     quota: Option<Setting<Size>>,
     /// How long old revisions of a key are kept, in seconds.
     #[option(default_value = "1h", cost = "recreate")]
     compaction_retention: Option<Setting<Duration>>,
-    /// Time between two heartbeats of the leader, in milliseconds. It should be about one round trip between members.
+    /// The leader's heartbeat interval, in milliseconds. It should be about the round-trip time between members.
     #[option(default_value = "100ms", cost = "recreate")]
     heartbeat: Option<Setting<Duration>>,
     /// How long a member waits for a heartbeat before it starts an election, in milliseconds. It has to be at least five
@@ -130,14 +132,14 @@ impl Component for Etcd {
                 image: "etcd",
                 mark: "",
                 step: VersionStep::NextMinor,
-                instead: "etcd members can neither skip a minor version nor go back: take a snapshot, pin each minor version in turn, \
+                instead: "etcd members cannot skip a minor version or downgrade: take a snapshot, pin each minor version in turn, \
                           and upgrade all members before you pin the next",
             },
             Upgrade {
                 image: "etcd",
                 mark: "",
                 step: VersionStep::Through([3, 5, 26]),
-                instead: "members that were removed may come back in etcd 3.6: first run v3.5.26 or a later 3.5 on all members",
+                instead: "removed members may reappear in etcd 3.6: first run v3.5.26 or a later 3.5 on all members",
             },
         ];
         UPGRADES
@@ -149,7 +151,7 @@ impl Component for Etcd {
 
     fn data(&self, _site: &Site<'_>) -> Option<Data> {
         Some(Data::Expendable(Words::new(
-            "Members of the clusters that elect their leader here write their records again.",
+            "Clusters that use it for leader election recreate their keys.",
             "在此选举 leader 的集群，其成员会重新写入各自的记录。",
         )))
     }

@@ -47,16 +47,16 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
         .alert(Alert::down(
             "EtcdMemberDown",
             Severity::Critical,
-            "etcd {{ $labels.instance }} does not answer",
-            "The other members keep working while they are a majority; one more loss may stop etcd. Read its log on {{ $labels.host }}. \
+            "etcd {{ $labels.instance }} is down",
+            "etcd works while the other members have quorum; one more failure may stop it. Check its log on {{ $labels.host }}. \
              If the member has lost its volume, replace it: see the runbook.",
         ))
         .alert(
             Alert::new("EtcdQuorumLost", Severity::Critical, Duration::minutes(1), lost)
                 .says(
-                    "etcd has lost its majority",
-                    "No leader can be elected. The primary of PostgreSQL usually stays while its members see each other, but a lost primary is \
-                     not replaced. Bring back etcd members, and first those that still have their volumes.",
+                    "etcd has lost quorum",
+                    "No leader can be elected. The PostgreSQL primary usually keeps running while it reaches its replicas, but there is \
+                     no failover. Restart the etcd members, first those that still have their volumes.",
                 )
                 .fires(fewer, &[("job", "$name")])
                 .silent(&up),
@@ -69,9 +69,9 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
                 "etcd_server_has_leader{$job} == 0",
             )
             .says(
-                "etcd {{ $labels.instance }} sees no leader",
-                "It answers neither reads nor writes. If all members see no leader, the majority is lost. If only one does, the network \
-                 between it and the others is down.",
+                "etcd {{ $labels.instance }} has no leader",
+                "It serves neither reads nor writes. If no member has a leader, quorum is lost. If only this one has none, it is \
+                 cut off from the others.",
             )
             .fires(&[("etcd_server_has_leader{$job,instance=\"a\"}", "0x60")], ONE)
             .silent(&[("etcd_server_has_leader{$job,instance=\"a\"}", "1x60")]),
@@ -84,8 +84,8 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
                 "increase(etcd_server_leader_changes_seen_total{$job}[15m]) > 3",
             )
             .says(
-                "etcd elects its leader again and again, as {{ $labels.instance }} sees it",
-                "Heartbeats arrive too late: check the disks and processors of its hosts, and the round trips between them.",
+                "etcd {{ $labels.instance }} sees frequent leader changes",
+                "Heartbeats arrive too late: check disk latency and CPU load on the etcd hosts, and the network latency between them.",
             )
             .fires(&[("etcd_server_leader_changes_seen_total{$job,instance=\"a\"}", "0+9x60")], ONE)
             .silent(&[("etcd_server_leader_changes_seen_total{$job,instance=\"a\"}", "1x60")]),
@@ -98,8 +98,8 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
                 "histogram_quantile(0.99, sum by (job, instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket{$job}[5m]))) > 0.5",
             )
             .says(
-                "the disk of etcd {{ $labels.instance }} takes over half a second to make a write safe",
-                "Elections follow when it becomes longer than the election timeout. See what else writes to that disk, and move it away.",
+                "WAL fsync on etcd {{ $labels.instance }} takes more than 500 ms",
+                "Latency above the election timeout causes leader elections. Find what else writes to that disk, and move it elsewhere.",
             )
             .fires(
                 &[
@@ -122,8 +122,8 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
                 "etcd_mvcc_db_total_size_in_bytes{$job} / etcd_server_quota_backend_bytes{$job} > 0.8",
             )
             .says(
-                "etcd {{ $labels.instance }} has used four fifths of its quota",
-                "Beyond the quota every write is refused. Compact and defragment (`etcdctl compaction`, `etcdctl defrag`, one member at a \
+                "etcd {{ $labels.instance }} has used 80% of its quota",
+                "Above the quota, all writes are rejected. Compact and defragment (`etcdctl compaction`, `etcdctl defrag`, one member at a \
                  time) as the runbook says, or raise `.quota(…)`.",
             )
             .fires(&[(&size, "90x60"), (&quota, "100x60")], ONE)
@@ -138,7 +138,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
             )
             .says(
                 "writes through etcd {{ $labels.instance }} fail",
-                "The cause is an election or a lost majority. If it is neither, check its disk and the network.",
+                "The cause is an election or lost quorum. If it is neither, check its disk and the network.",
             )
             .fires(&[("etcd_server_proposals_failed_total{$job,instance=\"a\"}", "0+20x60")], ONE)
             .silent(&[("etcd_server_proposals_failed_total{$job,instance=\"a\"}", "9x60")]),
@@ -149,8 +149,8 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
     group.alert(
         Alert::new("EtcdQuorumAtRisk", Severity::Warning, Duration::minutes(5), at_risk)
             .says(
-                "one more loss stops etcd",
-                "Only a bare majority of its members answers. Bring back the others before you restart anything else.",
+                "etcd loses quorum if one more member fails",
+                "Only a bare majority of its members is up. Recover the others before you restart anything else.",
             )
             .fires(&up, &[("job", "$name")])
             .silent(&more),
@@ -162,14 +162,14 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
         name,
         [
             Panel::last("Members", Unit::UpDown, &[("up{$job}", "{{instance}}")]),
-            Panel::last("Sees a leader", Unit::UpDown, &[("etcd_server_has_leader{$job}", "{{instance}}")]),
+            Panel::last("Has a leader", Unit::UpDown, &[("etcd_server_has_leader{$job}", "{{instance}}")]),
             Panel::lines(
-                "Elections",
+                "Leader changes",
                 Unit::Number,
                 &[("increase(etcd_server_leader_changes_seen_total{$job}[15m])", "{{instance}}")],
             ),
             Panel::lines(
-                "Time to make a write safe, 99 of 100",
+                "WAL fsync latency (p99)",
                 Unit::Seconds,
                 &[(
                     "histogram_quantile(0.99, sum by (instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket{$job}[5m])))",
@@ -177,7 +177,7 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
                 )],
             ),
             Panel::lines(
-                "Database",
+                "Database size",
                 Unit::Bytes,
                 &[("etcd_mvcc_db_total_size_in_bytes{$job}", "{{instance}}")],
             ),

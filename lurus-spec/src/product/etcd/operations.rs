@@ -1,4 +1,4 @@
-//! What the runbook of etcd is filled with, whose text is in `runbook.md.hbs`; and what a change of addresses costs.
+//! Data for the etcd runbook (`runbook.md.hbs`), and the cost of changing addresses.
 
 use std::fmt::Display;
 
@@ -77,14 +77,12 @@ pub(super) fn remembered(state: Encryption) -> Remembered {
             false => ("peer_port", usual.peer_port_or_default().value),
         },
         steps: Words::new(
-            format!(
-                "before it moves, tell the others both addresses: {tell}; the runbook has the steps"
-            ),
+            format!("before it moves, register both addresses: {tell}; the runbook has the steps"),
             format!("迁移之前，先把新旧两个地址都告诉其他成员：{tell}；步骤见运维手册"),
         ),
         at_once: Some(Words::new(
             format!(
-                "members find each other by address, and cannot form a majority after most of them have moved: before the first one \
+                "members find each other by address, and lose quorum once most of them have moved: before the first one \
                  moves, run {tell} for each; the runbook has the steps"
             ),
             format!(

@@ -76,7 +76,7 @@ fn moved(port: Option<u16>, before: &[(&str, &str)]) -> Vec<String> {
 fn a_member_moves_after_the_others_know_its_address() {
     let steps = |member: &str, before: &str, after: &str| {
         format!(
-            "{member}: procedure: before it moves, tell the others both addresses: `etcdctl member update MEMBER_ID \
+            "{member}: procedure: before it moves, register both addresses: `etcdctl member update MEMBER_ID \
              --peer-urls=http://{before},http://{after}`; the runbook has the steps"
         )
     };

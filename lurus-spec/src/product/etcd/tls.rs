@@ -1,4 +1,4 @@
-//! TLS of etcd. Clients of both kinds share a port; members have one for each kind, and keep in their data which one they use.
+//! TLS and client authentication. Plaintext and TLS clients share a port; peers have a port for each, and store which one they use.
 
 use crate::component::{Declaration, Lowering, Need};
 use crate::literal::Name;

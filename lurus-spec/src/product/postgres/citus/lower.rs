@@ -155,7 +155,7 @@ fn finish(citus: &Citus, patroni: &Patroni, lowering: &Lowering<'_>) -> Workload
             meta,
             &citus.task(),
             Words::new(
-                "finishes the database that Patroni created, and may be run again",
+                "finishes setting up the database that Patroni created; safe to rerun",
                 "补全 Patroni 创建的数据库，可重复运行",
             ),
             Resources::memory(TASK_MEMORY, meta.name.origin.clone()),

@@ -32,19 +32,19 @@ pub(super) use check::{GROUPS, ONE_DATABASE};
 
 with_elections! {
     archive_port = "8440";
-    /// Citus on Patroni: one database whose tables can be distributed over groups of servers. Each group replaces a lost primary.
+    /// Citus on Patroni: one database whose tables can be distributed over groups of servers. Each group has automatic failover.
     ///
     /// Clients connect to the coordinator's primary as to any PostgreSQL server. A table stays on the coordinator until you
     /// distribute it with `SELECT create_distributed_table(…)`.
     ///
-    /// Options hold for every group.
+    /// Options apply to every group.
     ///
-    /// Nobody can follow its changes for long, as Debezium does: a member that restarts loses the places of readers. `Patroni` keeps them.
+    /// Change data capture, as with Debezium, is not supported: a restart drops replication slots. `Patroni` keeps them.
     #[derive(Component, Clone, Debug)]
     #[component(kind = "citus")]
     pub struct Citus {
         /// Number of worker groups, which hold the rows, from 1 to 32. Rows do not move to a new group automatically: rebalance the
-        /// tables after you add one. Each option for a port sets that of the coordinator, and worker groups use the numbers after it.
+        /// tables after you add one. Each port option sets the coordinator's port; worker groups use the following ones.
         #[option(default_value = "2", cost = "procedure", plain)]
         workers: Option<Setting<u32>>,
         /// Number of replicas in each group, including the coordinator's group.

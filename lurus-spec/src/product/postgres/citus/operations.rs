@@ -1,4 +1,4 @@
-//! What the runbook of Citus is filled with. Its text is in `runbook.md.hbs`.
+//! Data for the Citus runbook (`runbook.md.hbs`).
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! Checks the access list of PostgreSQL in the plan: which connections it admits, and which it refuses.
+//! Checks `pg_hba` in the plan: which connections it admits, and which it refuses.
 
 use crate::component::{Check, Rule};
 use crate::literal::Cidr;
@@ -10,10 +10,10 @@ use crate::yaml::Node;
 
 pub(in crate::product::postgres) const ACCESS: Rule = Rule {
     code: "L0701",
-    ensures: "Ensure the access list of PostgreSQL admits its members and clients, and refuses logins without a password.",
+    ensures: "Ensure pg_hba admits the PostgreSQL members and their clients, and rejects logins without a password.",
     explain: r"PostgreSQL checks each connection against `pg_hba`, and refuses it when no line allows it. Without a line
 for the member's own host, the very first start fails, and Patroni deletes the new cluster. Without lines for other
-members, replicas cannot copy the primary. Without lines for clients, applications cannot connect. A line for all
+members, replicas cannot replicate from the primary. Without lines for clients, applications cannot connect. A line for all
 addresses, or with `trust`, admits everyone who reaches the port.
 
 The compiler computes the list from the declared connections. This rule reads the finished list from the plan and checks
@@ -33,7 +33,7 @@ fn access(plan: &Plan, report: &mut Report) {
         for mistake in mistakes(plan, workload, &list) {
             report.push(
                 ACCESS
-                    .error(format!("the access list of `{}` {mistake}", workload.name))
+                    .error(format!("the pg_hba of `{}` {mistake}", workload.name))
                     .primary(origin.clone(), "its members are placed here")
                     .help("report this bug in the compiler, together with the description"),
             );

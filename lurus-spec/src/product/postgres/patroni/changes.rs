@@ -1,4 +1,4 @@
-//! What changes while members run: how to see whether they still are as described, and how their secrets get new values.
+//! Drift detection and secret rotation for running members.
 
 use crate::component::Lowering;
 use crate::literal::Name;
@@ -29,7 +29,7 @@ pub(in crate::product) fn servers(groups: &[Name], lowering: &Lowering<'_>) -> S
         members: members.map(|member| member.name.clone()).collect(),
         mount: MOUNT,
         pause: Words::new(
-            "When the primary is recreated, another member takes over: connections to it are cut, and writes fail for 3 to 10 seconds.",
+            "When the primary is recreated, another member takes over: its connections are dropped, and writes fail for 3 to 10 seconds.",
             "重建主库时由其他成员接管：到主库的连接会断开，写入中断 3 到 10 秒。",
         ),
     }
@@ -43,7 +43,7 @@ pub(in crate::product) fn rotations(
     let servers = servers(groups, lowering);
     let secret = |suffix| patroni.meta.secret(suffix);
     let rest = Words::new(
-        "Until all members have the new one, they refuse commands from each other, and a primary that loses the store for elections cannot stay.",
+        "Until all members have the new one, they reject each other's API calls, and a primary that loses the election store is demoted.",
         "在所有成员换用新口令之前，成员之间的命令会被拒绝；此时若选主所用的存储不可达，主库无法保持身份。",
     );
     let own = [

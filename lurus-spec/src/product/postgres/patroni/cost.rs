@@ -106,7 +106,7 @@ pub(super) fn of_keys(
     let forget = format!("{} -s slots.NAME=null", told.edit);
     let forgotten = Cost::Procedure(Words::new(
         format!(
-            "stop whoever reads the slot, then run `{forget}` in one member, before `wal_level` changes"
+            "stop the slot's consumer, then run `{forget}` in one member, before `wal_level` changes"
         ),
         format!("先停止该复制槽的读取者，再在一个成员中执行 `{forget}`，然后才能更改 `wal_level`"),
     ));
@@ -201,7 +201,7 @@ impl Told {
         let restart = format!("{} --pending", self.restart);
         Cost::Steps(Steps::renewed(Words::new(
             format!(
-                "in one member after the other, replicas first, the leader last: `sh -c 'kill -HUP 1'`, then `{restart}`; a recreated container already uses the new value"
+                "on one member at a time, replicas first, the leader last: `sh -c 'kill -HUP 1'`, then `{restart}`; a recreated container already uses the new value"
             ),
             format!(
                 "逐个成员处理，先从库，最后主库：`sh -c 'kill -HUP 1'`，再执行 `{restart}`；重建的容器已经生效"

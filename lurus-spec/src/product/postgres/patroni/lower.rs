@@ -143,7 +143,7 @@ pub(in crate::product) fn members(
             joining: None,
             leaving: MemberSteps {
                 steps: Words::new(
-                    "the others have its data; if it leads, switch over before it stops",
+                    "the others have its data; if it is the primary, switch over before it stops",
                     "其他成员拥有它的数据；如果它是主库，停止之前先切换",
                 ),
                 most: None,

@@ -1,4 +1,4 @@
-//! Major versions of PostgreSQL: how the data of a running cluster get from one to the next, and back.
+//! Major version upgrades of a running PostgreSQL cluster, and their rollback.
 //!
 //! In: the tag of the image, which says that it has the programs of two versions, as `4.1.5-pg17-from16` does. Out: their packages,
 //! a program that runs each member with the version of its data, procedures, and rules. The data change when an operator says so
@@ -34,9 +34,9 @@ pub(super) const UPGRADES: &[Upgrade] = &[
         image: POSTGRES.built,
         mark: OWN,
         step: VersionStep::Beside(FROM),
-        instead: "PostgreSQL does not start on data of another major version. An image with the programs of both does, and then upgrades \
-                  the data: write the version of today's data into its tag, as in `4.1.5-pg17-from16`. No image takes data back to an \
-                  earlier version; the book of that upgrade has the way back",
+        instead: "PostgreSQL does not start on data of another major version. An image with the binaries of both does, and can upgrade \
+                  the data: add the current version to its tag, as in `4.1.5-pg17-from16`. No image downgrades \
+                  data; the runbook of that upgrade describes the rollback",
     },
 ];
 
@@ -88,11 +88,11 @@ pub(super) fn cost(patroni: &Patroni, base: &Base, site: &Site<'_>) -> Cost {
     };
     Cost::Procedure(Words::new(
         format!(
-            "the data stay with PostgreSQL {former} until you run `python3 {PROGRAM} upgrade` in the primary, after all members have the new image; the book says what happens then (\"{}\")",
+            "the data stays on PostgreSQL {former} until you run `python3 {PROGRAM} upgrade` in the primary, after all members have the new image; the runbook has the steps (\"{}\")",
             title(new, former)
         ),
         format!(
-            "在所有成员换用新镜像之后，仍使用 PostgreSQL {former} 的数据，直到在主库中执行 `python3 {PROGRAM} upgrade`，把数据升级到 {new}；详见手册"
+            "在所有成员换用新镜像之后，仍使用 PostgreSQL {former} 的数据，直到在主库中执行 `python3 {PROGRAM} upgrade`，把数据升级到 {new}；详见运维手册"
         ),
     ))
 }

@@ -54,12 +54,12 @@ pub use store::EtcdAddress;
 
 with_elections! {
     archive_port = "8432";
-    /// PostgreSQL with Patroni: replicated databases that elect a new primary when the old one is lost.
+    /// PostgreSQL with Patroni: streaming replication with automatic failover.
     #[derive(Component, Clone, Debug)]
     #[component(kind = "patroni")]
     pub struct Patroni {
-        /// The place of somebody who reads the changes of a database, such as Debezium or a server that subscribes: a logical
-        /// replication slot, which every member has. Each call adds one.
+        /// A logical replication slot for a consumer such as Debezium or a subscriber. Every member has it, so it survives a
+        /// failover. Each call adds one.
         #[option(
             each = "logical_slot",
             default = "none",
@@ -68,8 +68,8 @@ with_elections! {
             call = r#".logical_slot("debezium", "main")"#
         )]
         pub(super) logical_slots: Vec<Setting<LogicalSlot>>,
-        /// The place of somebody who copies the log of the whole server, such as Barman: a physical replication slot, which every member
-        /// has. Each call adds one.
+        /// A physical replication slot for a WAL consumer such as Barman. Every member has it, so it survives a
+        /// failover. Each call adds one.
         #[option(
             each = "physical_slot",
             default = "none",
@@ -77,8 +77,8 @@ with_elections! {
             call = r#".physical_slot("barman")"#
         )]
         pub(super) physical_slots: Vec<Setting<SlotName>>,
-        /// A database. The primary creates it within seconds, also in a cluster that runs. One that is no longer described
-        /// stays, and one with another name starts empty.
+        /// A database. The primary creates it within seconds, even in a running cluster. Removing it from the description
+        /// does not drop it, and a renamed one starts empty.
         #[option(
             each = "database",
             default = "none",
@@ -103,7 +103,7 @@ impl Patroni {
         self.meta.derive("exporter")
     }
 
-    /// Keeps the place of somebody who reads the changes of a database: `.logical_slot("debezium", "orders")`.
+    /// Adds a logical replication slot for a database: `.logical_slot("debezium", "orders")`.
     #[track_caller]
     #[must_use]
     pub fn logical_slot(
@@ -144,8 +144,8 @@ impl Patroni {
     fn store(&self, site: &Site<'_>) -> String {
         match &self.etcd {
             Some(set) if !self.elects_by_platform(site) => set.value.name().to_string(),
-            None if !self.etcd_outside.is_empty() => "the etcd outside of the cluster".to_owned(),
-            Some(_) | None => "the store of the platform".to_owned(),
+            None if !self.etcd_outside.is_empty() => "the external etcd".to_owned(),
+            Some(_) | None => "the platform's election store".to_owned(),
         }
     }
 

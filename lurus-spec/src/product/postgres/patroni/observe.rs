@@ -50,8 +50,8 @@ pub(in crate::product) fn rules(name: &Name, synchronous: bool, store: &str) -> 
         .alert(Alert::down(
             "PatroniDown",
             Severity::Critical,
-            "Patroni {{ $labels.instance }} does not answer",
-            "PostgreSQL may still run there without it. If it was the primary, another member has taken over or is about to. Look at its \
+            "Patroni {{ $labels.instance }} is down",
+            "PostgreSQL may still run there without it. If it was the primary, another member has taken over or is about to. Check its \
              log{{ with $labels.host }} on {{ . }}{{ end }}.",
         ))
         .alert(
@@ -63,7 +63,7 @@ pub(in crate::product) fn rules(name: &Name, synchronous: bool, store: &str) -> 
             )
             .says(
                 "PostgreSQL {{ $labels.scope }} has no primary",
-                format!("No write succeeds. See whether {store} has its majority, and what `patronictl list` says of the members."),
+                format!("All writes fail. Check whether {store} has quorum, and run `patronictl list`."),
             )
             .fires(&[(&primary, "0x60"), (&standby, "0x60")], SCOPE)
             .silent(&[(&primary, "1x60"), (&standby, "0x60")]),
@@ -76,7 +76,7 @@ pub(in crate::product) fn rules(name: &Name, synchronous: bool, store: &str) -> 
                 "sum by (job, scope) (patroni_primary{$job}) > 1",
             )
             .says(
-                "two members of PostgreSQL {{ $labels.scope }} say that they are the primary",
+                "PostgreSQL {{ $labels.scope }} has two primaries (split brain)",
                 format!("One of them is isolated. `patronictl list` on a member that reaches {store} names the right one; stop the other."),
             )
             .fires(&[(&primary, "1x60"), (&other, "1x60")], SCOPE)
@@ -91,8 +91,8 @@ pub(in crate::product) fn rules(name: &Name, synchronous: bool, store: &str) -> 
                 "patroni_postgres_running{$job} == 0",
             )
             .says(
-                "PostgreSQL does not run on {{ $labels.instance }}",
-                "Patroni is still copying it from the primary, or cannot start it: its log says which. To copy the data of a damaged member again, \
+                "PostgreSQL is not running on {{ $labels.instance }}",
+                "Patroni is still cloning the primary, or cannot start PostgreSQL: its log says which. To reinitialize a damaged member, \
                  use `patronictl reinit`.",
             )
             .fires(&[(&one("patroni_postgres_running"), "0x60")], MEMBER)
@@ -106,9 +106,9 @@ pub(in crate::product) fn rules(name: &Name, synchronous: bool, store: &str) -> 
                 "patroni_replica{$job} == 1 and on (job, instance) patroni_postgres_streaming{$job} == 0",
             )
             .says(
-                "replica {{ $labels.instance }} does not follow the primary",
-                "It falls behind, and the primary keeps the missing changes only up to a limit. Look at its log: if changes that it needs are \
-                 gone, copy its data again with `patronictl reinit`.",
+                "replica {{ $labels.instance }} is not streaming from the primary",
+                "It falls behind, and the primary retains only a limited amount of WAL. Check its log: if WAL that it needs has been \
+                 removed, reinitialize it with `patronictl reinit`.",
             )
             .fires(&[(&replica, "1x60"), (&streaming, "0x60")], MEMBER)
             .silent(&[(&replica, "1x60"), (&streaming, "1x60")]),
@@ -122,8 +122,8 @@ pub(in crate::product) fn rules(name: &Name, synchronous: bool, store: &str) -> 
                  (patroni_xlog_replayed_location{$job} and patroni_replica{$job} == 1) > 67108864",
             )
             .says(
-                "replica {{ $labels.instance }} is more than 64 MiB behind",
-                "Reads from it are old, and it is not elected. Look at its disk and at long queries on it.",
+                "replication lag of {{ $labels.instance }} is above 64 MiB",
+                "Reads from it are stale, and it cannot be promoted. Check its disk, and look for long-running queries.",
             )
             .fires(
                 &[(&written, "200000000x60"), (&replayed, "100000000x60"), (&replica, "1x60")],
@@ -140,7 +140,7 @@ pub(in crate::product) fn rules(name: &Name, synchronous: bool, store: &str) -> 
             )
             .says(
                 format!("Patroni {{{{ $labels.instance }}}} has not reached {store} for a minute"),
-                format!("Usually the primary stays while all members reach each other. No other member can take over, and a demoted primary returns only with {store}. Check {store} and the network to it."),
+                format!("The primary usually keeps running while it reaches all members. There is no failover, and a demoted primary returns only with {store}. Check {store} and the network to it."),
             )
             .fires(&[(&one("patroni_dcs_last_seen"), "0x60")], MEMBER)
             .silent(&[(&one("patroni_dcs_last_seen"), "0+60x60")]),
@@ -154,7 +154,7 @@ pub(in crate::product) fn rules(name: &Name, synchronous: bool, store: &str) -> 
             )
             .says(
                 format!("PostgreSQL {{{{ $labels.scope }}}} runs without {store}"),
-                format!("Losing one member now stops writes, since they must all agree. Bring back {store}; restart nothing else."),
+                format!("Failsafe mode is active: writes stop if any member fails. Recover {store}; restart nothing else."),
             )
             .fires(&[(&one("patroni_failsafe_mode_is_active"), "1x60")], SCOPE)
             .silent(&[(&one("patroni_failsafe_mode_is_active"), "0x60")]),
@@ -181,8 +181,8 @@ pub(in crate::product) fn rules(name: &Name, synchronous: bool, store: &str) -> 
                 "patroni_pending_restart{$job} == 1",
             )
             .says(
-                "{{ $labels.instance }} has settings that only a restart takes",
-                "`patronictl restart` does it, replicas first.",
+                "{{ $labels.instance }} has settings that need a restart",
+                "Run `patronictl restart`, replicas first.",
             )
             .fires(&[(&one("patroni_pending_restart"), "1x60")], MEMBER)
             .silent(&[(&one("patroni_pending_restart"), "0x60")]),
@@ -213,8 +213,8 @@ pub(in crate::product) fn rules(name: &Name, synchronous: bool, store: &str) -> 
             "sum by (job, scope) (patroni_sync_standby{$job}) < 1",
         )
         .says(
-            "no second member of PostgreSQL {{ $labels.scope }} confirms writes",
-            "Losing the primary now loses what was written last. See which replica is gone or behind.",
+            "PostgreSQL {{ $labels.scope }} has no synchronous standby",
+            "If the primary fails now, the latest commits are lost. Find the replica that is down or lagging.",
         )
         .fires(&[(&one("patroni_sync_standby"), "0x60")], SCOPE)
         .silent(&[(&one("patroni_sync_standby"), "1x60")]),
@@ -229,7 +229,7 @@ pub(in crate::product) fn panels() -> [Panel; 4] {
             &[("patroni_primary{$job} == 1", "{{instance}}")],
         ),
         Panel::last(
-            "Replicas that follow",
+            "Streaming replicas",
             Unit::UpDown,
             &[(
                 "patroni_postgres_streaming{$job} and on (job, instance) patroni_replica{$job} == 1",
@@ -237,7 +237,7 @@ pub(in crate::product) fn panels() -> [Panel; 4] {
             )],
         ),
         line(
-            "How far replicas are behind",
+            "Replication lag",
             Unit::Bytes,
             "max by (job, scope) (patroni_xlog_location{$job}) - on (job, scope) group_right () \
              (patroni_xlog_replayed_location{$job} and patroni_replica{$job} == 1)",

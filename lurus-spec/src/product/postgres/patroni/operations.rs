@@ -1,5 +1,4 @@
-//! What the runbook of PostgreSQL under Patroni is filled with. Its text is in `runbook.md.hbs`; that of an upgrade to another major
-//! version is in `major`.
+//! Data for the Patroni runbook (`runbook.md.hbs`). The procedures for a major version upgrade are in `major`.
 
 use serde_json::{Value, json};
 

@@ -11,9 +11,9 @@ macro_rules! with_elections {
                 /// instead, unless etcd is kept.
                 #[option(default = "none", cost = "procedure", manual, call = ".etcd(&etcd)")]
                 pub(super) etcd: Option<Setting<EtcdRef>>,
-                /// A member of an etcd cluster that exists already and is not described here, in place of `.etcd(…)`. Each call adds
-                /// one. It is reached without TLS and without a login. Each target has its own folder there, so a trial on a single
-                /// engine never meets the members on the hosts.
+                /// A member of an existing, external etcd cluster, instead of `.etcd(…)`. Each call adds one. Patroni connects
+                /// without TLS or authentication. Each target has its own key prefix there, so a local cluster never joins the
+                /// members on the hosts.
                 #[option(
                     each = "etcd_at",
                     default = "none",
@@ -21,26 +21,26 @@ macro_rules! with_elections {
                     call = r#".etcd_at("10.0.5.21:2379")"#
                 )]
                 pub(super) etcd_outside: Vec<Setting<EtcdAddress>>,
-                /// How long the primary's lock lasts when the primary does not renew it, in whole seconds, at least 20. A shorter
-                /// time replaces a lost primary sooner.
+                /// Time until the leader lock expires if the primary does not renew it, in whole seconds, at least 20. A shorter
+                /// time makes failover faster.
                 #[option(default_value = "30s", cost = "procedure")]
                 pub(super) ttl: Option<Setting<Duration>>,
-                /// Time between two checks of the cluster by each member, in whole seconds, at least 1.
+                /// Interval of each member's HA loop, in whole seconds, at least 1.
                 #[option(default_value = "10s", cost = "procedure")]
                 pub(super) loop_wait: Option<Setting<Duration>>,
-                /// How long a member tries to reach the store and the database before it gives up, in whole seconds, at least 3.
+                /// How long a member retries the election store (DCS) and PostgreSQL before it gives up, in whole seconds, at least 3.
                 #[option(default_value = "10s", cost = "procedure")]
                 pub(super) retry_timeout: Option<Setting<Duration>>,
-                /// Whether a commit is confirmed only after a second member has it, so that losing the primary loses no data.
+                /// Synchronous replication: a commit is acknowledged only after a standby has it, so that a failover loses no data.
                 #[option(default_value = "true", cost = "procedure", plain)]
                 pub(super) synchronous: Option<Setting<bool>>,
-                /// Whether writes stop when no second member can confirm them. Otherwise they continue without confirmation.
+                /// Whether writes block when there is no synchronous standby. Otherwise replication becomes asynchronous.
                 #[option(default_value = "false", cost = "procedure", plain)]
                 pub(super) synchronous_strict: Option<Setting<bool>>,
-                /// Port on which a member reports its role and accepts commands from other members.
+                /// Port of Patroni's REST API, which reports a member's role and accepts commands from other members.
                 #[option(default_value = "8008", cost = "recreate")]
                 pub(super) rest_port: Option<Setting<Port>>,
-                /// Memory for the cache of each member, in bytes.
+                /// PostgreSQL's `shared_buffers` on each member, in bytes.
                 #[option(default = "a quarter of its memory", cost = "procedure")]
                 pub(super) shared_buffers: Option<Setting<Size>>,
                 $($own)*

@@ -19,19 +19,19 @@ const OWN: [(&str, &str, &str, &str); 4] = [
     (
         "replication-password",
         "PATRONI_REPLICATION_PASSWORD",
-        "members that copy from another",
+        "streaming replication between members",
         "成员之间的流复制",
     ),
     (
         "rewind-password",
         "PATRONI_REWIND_PASSWORD",
-        "a lost primary that rejoins",
+        "pg_rewind, when an old primary rejoins",
         "旧主库重新加入时使用（pg_rewind）",
     ),
     (
         "rest-password",
         "PATRONI_RESTAPI_PASSWORD",
-        "commands to members",
+        "Patroni's REST API",
         "向成员下达命令（REST 接口）",
     ),
 ];

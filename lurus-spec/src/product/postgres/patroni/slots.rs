@@ -1,7 +1,7 @@
-//! Places in the log for those who read its changes: Debezium, a server that subscribes, or Barman, which copies all of it.
+//! Replication slots for outside consumers, such as Debezium, a subscriber or Barman.
 //!
 //! In: slots that an author names. Out: settings of Patroni, which drops every other slot when a member restarts, and gives these to
-//! each member, so that a reader goes on after a failover.
+//! each member, so that a consumer resumes after a failover.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -64,18 +64,18 @@ pub(super) fn settings(patroni: &Patroni) -> Node {
 
 pub(in crate::product::postgres) const SLOTS: Rule = Rule {
     code: "L1413",
-    ensures: "Ensure whoever reads the changes of PostgreSQL finds its place after a restart and a failover.",
-    explain: r#"Debezium and servers that subscribe read the log of PostgreSQL from a place that a logical replication slot keeps. Patroni
-drops each slot that it does not know when a member restarts, and a new primary does not have those of the former one. The reader then
+    ensures: "Ensure replication slots survive a restart and a failover.",
+    explain: r#"Debezium and subscribers read the WAL from a position that a logical replication slot stores. Patroni
+drops each slot that it does not know when a member restarts, and a new primary does not have the old primary's slots. The consumer then
 misses the changes in between. Describe its slot, and Patroni keeps it on every member:
 
     Patroni::new("pg").database("orders").logical_slot("debezium", "orders")
 
-This also sets `wal_level`, without which the log does not have what such a reader needs. The slot is there before its reader: a subscription
-takes it with `WITH (create_slot = false, slot_name = 'debezium')`. The place of Barman, which copies the log of the whole server, is
-`.physical_slot("barman")`, and needs no `wal_level`.
+This also sets `wal_level`, which logical decoding needs. The slot exists before its consumer, so a subscription
+uses it with `WITH (create_slot = false, slot_name = 'debezium')`. For Barman, which streams all WAL, write
+`.physical_slot("barman")`; it needs no `wal_level`.
 
-If nobody reads the changes by a slot, `wal_level = logical` only makes the log larger: remove it."#,
+Without a logical slot, `wal_level = logical` only produces more WAL: remove it."#,
     source: "Patroni 4.1, dynamic configuration: slots; seen: a slot that is not described is dropped when its member restarts",
     check: Check::Described(slots),
 };
@@ -94,20 +94,20 @@ fn slots(view: &View<'_>, report: &mut Report) {
                 report.push(
                     SLOTS
                         .warning(format!(
-                            "readers of the changes of `{component}` lose their place when a member restarts"
+                            "logical replication slots of `{component}` are dropped when a member restarts"
                         ))
-                        .primary(origin.clone(), "for readers of changes, but no slot is described")
+                        .primary(origin.clone(), "enables logical decoding, but no slot is described")
                         .help(format!(
-                            "write `.logical_slot(\"NAME\", \"{database}\")` for each reader, in place of this line"
+                            "write `.logical_slot(\"NAME\", \"{database}\")` for each consumer, instead of this line"
                         )),
                 );
             }
             (Some((origin, false)), Some(slot)) => report.push(
                 SLOTS
                     .error(format!(
-                        "the log of `{component}` lacks what its readers need"
+                        "the `wal_level` of `{component}` is too low for logical decoding"
                     ))
-                    .primary(origin.clone(), "leaves it out")
+                    .primary(origin.clone(), "set here")
                     .secondary(slot.origin.clone(), "needs it")
                     .help("remove `wal_level`: it follows from the slot"),
             ),
@@ -121,7 +121,7 @@ fn slots(view: &View<'_>, report: &mut Report) {
                 report.push(
                     SLOTS
                         .error(format!("`{component}` has no database `{database}`"))
-                        .primary(origin.clone(), "its changes are read here")
+                        .primary(origin.clone(), "this slot needs it")
                         .help(did_you_mean(database.as_str(), known, otherwise)),
                 );
             }
@@ -138,7 +138,7 @@ fn slots(view: &View<'_>, report: &mut Report) {
             let title = format!("slot `{name}` of `{component}` is described twice");
             let places = [first, origin].map(|origin| (origin, "here".to_owned()));
             let finding = at_each(SLOTS.error(title), places);
-            report.push(finding.help("give each reader a slot of its own"));
+            report.push(finding.help("give each consumer its own slot"));
         }
     }
 }

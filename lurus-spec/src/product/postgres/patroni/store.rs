@@ -1,10 +1,10 @@
-//! The addresses of an etcd that exists already, in which members elect their primary.
+//! The addresses of an external etcd that members use for leader election.
 
 use crate::component::{Call, Whereabouts};
 use crate::literal::{LiteralError, Name, Port, literal};
 
 literal! {
-    /// The address of a member of etcd: a name or an IP address, and the port for clients.
+    /// The address of an etcd member: a host name or an IP address, and the client port.
     ///
     /// Good: `10.0.5.21:2379`, `etcd-1.example.com:2379`. Bad: `10.0.5.21`, `https://etcd-1.example.com:2379`.
     ///
@@ -14,8 +14,8 @@ literal! {
 
 fn check_address(text: &str) -> Result<(), LiteralError> {
     read(text).map(drop).ok_or_else(|| {
-        let why = "write a name or an address, and the port for clients, as in `10.0.5.21:2379`";
-        LiteralError::not_a("the address of a member of etcd", text, why)
+        let why = "write a name or an address, and the client port, as in `10.0.5.21:2379`";
+        LiteralError::not_a("the address of an etcd member", text, why)
     })
 }
 

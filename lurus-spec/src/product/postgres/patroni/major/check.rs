@@ -8,34 +8,33 @@ use crate::report::Report;
 
 pub(in crate::product::postgres) const TAGGED: Rule = Rule {
     code: "L1415",
-    ensures: "Ensure the tag of the image of Patroni names the major version of PostgreSQL that is in it.",
+    ensures: "Ensure the Patroni image's tag names the PostgreSQL major version that it contains.",
     explain: r"The image that the inventory calls `patroni` is built on the one that it calls `postgres`. A host that has an image with
-this tag does not build it again. So if the tag stays and the image below it changes, some members would run one version of
-PostgreSQL and some another, and those with the new one would not start on the data that are there.
+this tag does not build it again. So if the tag stays and the base image changes, some members would run one version of
+PostgreSQL and some another, and those with the new one would not start on the existing data.
 
 Write the major version into the tag, as in `4.1.5-pg17`. A tag without it is accepted for PostgreSQL 15 and 16, as in earlier
 releases of Lurus.
 
-To upgrade a running cluster, write today's version behind it: `4.1.5-pg17-from16`. Then the image has the programs of both.",
-    source: "the recipe of the image; PostgreSQL, Upgrading a PostgreSQL Cluster",
+To upgrade a running cluster, append its current version: `4.1.5-pg17-from16`. The image then has the binaries of both.",
+    source: "the image's Dockerfile; PostgreSQL, Upgrading a PostgreSQL Cluster",
     check: Check::Described(tagged),
 };
 
 pub(in crate::product::postgres) const FORMER: Rule = Rule {
     code: "L1416",
-    ensures: "Ensure an image of Patroni upgrades the data from an earlier major version of PostgreSQL.",
-    explain: r"`-from16` in the tag of the image says which version the data have today. The image then has the programs of this version too,
-and its data become those of the new one when you say so. PostgreSQL cannot take data back to an earlier version, and it needs no
-upgrade to the same one.
+    ensures: "Ensure a Patroni image upgrades from an earlier PostgreSQL major version.",
+    explain: r"`-from16` in the image tag names the current version of the data. The image then has that version's binaries too, and
+runs `pg_upgrade` when you tell it to. PostgreSQL cannot downgrade data, and the same version needs no upgrade.
 
-After an upgrade, its own image has the way back: `python3 /etc/patroni/major.py back`. Keep the tag as it is until then.",
+To roll back an upgrade, use the same image: `python3 /etc/patroni/major.py back`. Keep the tag as it is until then.",
     source: "PostgreSQL, pg_upgrade: it does not write data of an earlier version",
     check: Check::Described(former),
 };
 
 pub(in crate::product::postgres) const SPOKEN: Rule = Rule {
     code: "L1417",
-    ensures: "Ensure the programs around PostgreSQL know its major version.",
+    ensures: "Ensure Patroni and the exporter support the PostgreSQL major version.",
     explain: r"A new major version renames settings and views. An older Patroni leaves out settings that it does not know, and does not
 recognise new processes of the server. An older exporter asks for columns that are no longer there, so metrics are missing and
 alerts stay silent.
@@ -121,7 +120,7 @@ fn tagged(view: &View<'_>, report: &mut Report) {
                 format!("the image of `{name}` has PostgreSQL {major}, and its tag says {named}"),
                 format!("says PostgreSQL {named}"),
                 format!(
-                    "write `{OWN}{major}{FROM}{named}` in place of `{OWN}{named}`: members then go on with their data, and upgrade them when you say so"
+                    "write `{OWN}{major}{FROM}{named}` in place of `{OWN}{named}`: members then keep running the old version until you start the upgrade"
                 ),
             ),
             Some(named) if named > major => (
@@ -130,10 +129,8 @@ fn tagged(view: &View<'_>, report: &mut Report) {
                 format!("write an image with PostgreSQL {named}, or `{OWN}{major}`"),
             ),
             None if major > 16 => (
-                format!(
-                    "the tag of the image of `{name}` does not say that it has PostgreSQL {major}"
-                ),
-                "names no version of PostgreSQL".to_owned(),
+                format!("the image tag of `{name}` does not name PostgreSQL {major}"),
+                "names no PostgreSQL version".to_owned(),
                 format!("write `{OWN}{major}` into the tag, as in `4.1.5{OWN}{major}`"),
             ),
             Some(_) | None => continue,
@@ -165,16 +162,16 @@ fn former(view: &View<'_>, report: &mut Report) {
         }
         let help = match former > major {
             true => format!(
-                "keep PostgreSQL {former}; after an upgrade, its own image has the way back"
+                "keep PostgreSQL {former}; to roll back an upgrade, use the image of that upgrade"
             ),
             false => format!(
-                "write the version that the data have today after `{FROM}`, or remove `{FROM}{former}`"
+                "write the current version of the data after `{FROM}`, or remove `{FROM}{former}`"
             ),
         };
         report.push(
             FORMER
                 .error(format!(
-                    "the data of `{name}` cannot go from PostgreSQL {former} to {major}"
+                    "the data of `{name}` cannot be upgraded from PostgreSQL {former} to {major}"
                 ))
                 .primary(image.origin.clone(), "this tag asks for it")
                 .help(help),
@@ -208,7 +205,7 @@ fn spoken(view: &View<'_>, report: &mut Report) {
             let written = &pin.written;
             report.push(
                 SPOKEN
-                    .error(format!("{written} does not know PostgreSQL {major}"))
+                    .error(format!("{written} does not support PostgreSQL {major}"))
                     .primary(
                         pin.origin.clone(),
                         format!("is older than {}", speaker.written),
