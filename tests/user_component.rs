@@ -415,7 +415,7 @@ fn it_serves_tls_and_its_clients_follow() {
     let servers = Value::from(EndpointRef::new(&cache, "client"));
     let [.., legacy] = [
         ("worker", servers.clone()),
-        ("keeper", servers.authority()),
+        ("keeper", servers.ca_file()),
         ("legacy", servers),
     ]
     .map(|(name, value)| {

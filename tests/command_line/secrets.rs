@@ -7,6 +7,8 @@ use crate::place::{CONFIG, End, Place};
 
 pub(crate) const STORE: &str = "minimal/.env";
 const LOCAL: &str = "minimal/local/.env";
+const OWN: &str = "minimal/local/secrets/.env";
+const K3S: &str = "minimal/k3s/.env";
 const HOST: &str = "minimal/hosts/node-2/.env";
 
 #[test]
@@ -23,10 +25,13 @@ fn secrets_are_made_once() {
         );
         assert!(!end.said.contains(value), "{name} was printed");
     }
-    for path in [STORE, LOCAL, HOST] {
+    for path in [STORE, OWN, LOCAL, HOST] {
         assert_eq!(place.mode(path), 0o600, "{path}");
     }
-    assert_eq!(place.values(LOCAL), values);
+    assert_eq!(place.values(LOCAL), place.values(OWN));
+    for (name, value) in place.values(LOCAL) {
+        assert_ne!(values.get(&name), Some(&value), "{name}");
+    }
     let store = place.read(STORE);
     place.run("secrets minimal", 0).says(" 0 created, ");
     assert_eq!(place.read(STORE), store);
@@ -98,7 +103,7 @@ fn a_value_of_ones_own_is_kept_and_reaches_the_copies() {
     let line = format!("NATS_APP_PASSWORD={own}\n");
     let text = place.read(STORE);
     assert!(text.starts_with(&format!("# mine\n{line}")));
-    for path in [STORE, LOCAL] {
+    for path in [STORE, K3S] {
         assert_eq!(place.values(path)["NATS_APP_PASSWORD"], own);
         assert_eq!(place.mode(path), 0o600);
     }
@@ -111,7 +116,10 @@ fn a_value_of_ones_own_is_kept_and_reaches_the_copies() {
         .says(" 1 created, ");
     let mut after = place.values(STORE);
     assert_ne!(after["NATS_APP_PASSWORD"], own);
-    assert_eq!(place.values(LOCAL), after);
+    assert_eq!(
+        place.values(K3S)["NATS_APP_PASSWORD"],
+        after["NATS_APP_PASSWORD"]
+    );
     after.insert("NATS_APP_PASSWORD".into(), own.into());
     assert_eq!(after, before);
     assert_eq!(place.mode(STORE), 0o600);
@@ -135,7 +143,7 @@ fn a_password_that_data_stores_is_not_changed_unasked() {
         .says("run `cargo xtask secrets minimal --allow-danger`; ")
         .hides(&old)
         .hides(new);
-    assert_eq!(place.values(LOCAL)[NAME], old);
+    assert_eq!(place.values(HOST)[NAME], old);
     place.write(STORE, &before);
     place.run("secrets minimal", 0);
 
@@ -154,7 +162,7 @@ fn a_password_that_data_stores_is_not_changed_unasked() {
 
     place.write(STORE, &changed);
     place.run("secrets minimal --allow-danger", 0);
-    assert_eq!(place.values(LOCAL)[NAME], new);
+    assert_eq!(place.values(HOST)[NAME], new);
     place.run("secrets minimal", 0);
 }
 
@@ -237,7 +245,7 @@ fn runs_at_once_make_one_value() {
     for mut child in children {
         assert!(child.wait().unwrap().success());
     }
-    assert_eq!(place.values(LOCAL), place.values(STORE));
+    assert_eq!(place.values(LOCAL), place.values(OWN));
     let names = place.read(STORE);
     assert_eq!(names.matches("NATS_APP_PASSWORD=").count(), 1);
 }
@@ -273,19 +281,46 @@ fn a_secret_changes_on_kubernetes_in_the_order_of_its_steps() {
         End::of(&mut rotate, code)
     };
     rotate(&KUBECTL.replace("Replicas\": 3", "Replicas\": 2"), 1)
-        .says("2 of 3 members of nats are ready");
+        .says("2 of 3 nats members are ready");
     rotate(&KUBECTL.replace("exit 0", "exit 1"), 1)
         .says("Kubernetes does not have the current secrets");
     assert_eq!(place.values(STORE)[NAME], old);
 
-    rotate(KUBECTL, 0).says("changed: NATS_ROUTE_PASSWORD\n");
+    rotate(KUBECTL, 0)
+        .says("minimal on k3s")
+        .says("changed: NATS_ROUTE_PASSWORD\n");
     let new = place.values(STORE)[NAME].clone();
     assert_eq!(place.values("minimal/k3s/.env")[NAME], new);
-    assert_eq!(place.values(LOCAL)[NAME], old);
+    assert_eq!(place.values(HOST)[NAME], old);
     let members = ["nats-1", "nats-2", "nats-3"];
     let told =
         members.map(|member| format!("exec -i {member} -- sh /etc/nats/route.sh: {new} {old}\n"));
     let begun = members.map(|member| format!("delete --timeout=10m pod {member}\n"));
     let log = fs::read_to_string(tools.join("kubectl.log")).unwrap();
     assert_eq!(log, told.concat() + "apply -f -\n" + &begun.concat());
+}
+
+#[test]
+fn local_alone_needs_no_production_secrets() {
+    let place = Place::fresh();
+    place.run("secrets minimal --on local", 0);
+    assert!(place.values(LOCAL).len() > 3);
+    assert!(!place.path(STORE).exists() && !place.path(HOST).exists());
+}
+
+#[test]
+fn rotate_and_fetch_have_their_own_help() {
+    let place = Place::empty();
+    place
+        .run("secrets rotate --help", 0)
+        .says("--ca")
+        .hides("authority")
+        .hides("--allow-danger");
+    place
+        .run("secrets fetch --help", 0)
+        .says("--ignore-unreachable")
+        .hides("--certificates");
+    place
+        .run("secrets rotate", 2)
+        .says("`cargo xtask secrets rotate CLUSTER`");
 }

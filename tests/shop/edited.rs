@@ -33,7 +33,7 @@ fn with_drivers(mut shop: Cluster, nats: &Image) -> [Cluster; 2] {
     let dsn = Patroni::new("pg").reference().primary().dsn("app");
     shop.add(
         idle("reports")
-            .env("NODE_EXTRA_CA_CERTS", dsn.authority())
+            .env("NODE_EXTRA_CA_CERTS", dsn.ca_file())
             .env("DATABASE_URL", dsn.without_ca_file()),
     );
 
@@ -54,7 +54,7 @@ fn with_drivers(mut shop: Cluster, nats: &Image) -> [Cluster; 2] {
     let url = queue.add(Nats::new("nats").on(nodes)).url();
     queue.add(
         idle("worker")
-            .env("NATS_CA_FILE", url.authority())
+            .env("NATS_CA_FILE", url.ca_file())
             .env("NATS_URL", url),
     );
     [shop, queue]

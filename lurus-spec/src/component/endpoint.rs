@@ -242,11 +242,18 @@ impl EndpointRef {
         Value::from(self).optional()
     }
 
-    /// The path of the file with the authority that verifies the endpoint:
-    /// `.env("REDIS_CA_FILE", redis.addresses().authority())`. See [`Value::authority`].
+    /// The path of the CA certificate that verifies the endpoint:
+    /// `.env("REDIS_CA_FILE", redis.addresses().ca_file())`. See [`Value::ca_file`].
+    #[must_use]
+    pub fn ca_file(self) -> Value {
+        Value::from(self).ca_file()
+    }
+
+    /// Renamed to `ca_file`.
+    #[deprecated = "use `ca_file`"]
     #[must_use]
     pub fn authority(self) -> Value {
-        Value::from(self).authority()
+        self.ca_file()
     }
 }
 

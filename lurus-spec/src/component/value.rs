@@ -169,11 +169,18 @@ impl Value {
         self
     }
 
-    /// The path of the file with the authority that verifies the store in this value, for clients whose URL cannot carry it:
-    /// `.env("REDIS_CA_FILE", cache.url().authority())`. It is empty while the reader speaks plain.
+    /// The path of the CA certificate that verifies the store in this value, for clients whose URL cannot carry it:
+    /// `.env("REDIS_CA_FILE", cache.url().ca_file())`. It is empty while the reader connects in plaintext.
+    #[must_use]
+    pub fn ca_file(&self) -> Self {
+        Self::new(self.endpoints().next().cloned().map(Part::Authority))
+    }
+
+    /// Renamed to [`Value::ca_file`].
+    #[deprecated = "use `ca_file`"]
     #[must_use]
     pub fn authority(&self) -> Self {
-        Self::new(self.endpoints().next().cloned().map(Part::Authority))
+        self.ca_file()
     }
 
     /// The connection string without the path of the CA file, for drivers such as postgres.js 3 that send `sslrootcert` to the

@@ -117,7 +117,7 @@ pub use scrape::{About, Scrape};
 pub use text::{
     Piece, PortName, Spelling, Symbol, Text, Whose, has_token_characters, holes_of_tree,
 };
-pub use tls::{Encrypted, Lookup, Order, Serves, Tls};
+pub use tls::{Encrypted, Handshake, Lookup, Order, Serves, Tls};
 pub use unsupported::{Said, Unsupported};
 pub use workload::{
     Ask, Build, ConfigDir, ConfigFile, CpuFeatures, Health, HostDir, HostPath, Kind, LOG_FILE,

@@ -29,6 +29,19 @@ pub struct Serves {
     pub advertises: bool,
     /// The ports that speak nothing but TLS.
     pub ports: Vec<PortName>,
+    /// Other ports that serve the certificate. After a renewal, these are verified as well as [`Serves::ports`].
+    pub other_ports: Vec<(PortName, Handshake)>,
+}
+
+/// How a client starts TLS on a port.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Handshake {
+    /// As soon as it has connected.
+    Direct,
+    /// After the server has sent one line of plaintext.
+    AfterGreeting,
+    /// By a request in this protocol, as `openssl s_client -starttls` names it.
+    StartTls(&'static str),
 }
 
 impl Tls {
@@ -58,11 +71,22 @@ impl Tls {
             fronts: Vec::new(),
             names: Vec::new(),
             ports: Vec::new(),
+            other_ports: Vec::new(),
+            advertises: false,
         };
         Self {
             trust,
             serves: Some(certificate),
         }
+    }
+
+    /// Adds a port to [`Serves::other_ports`]. It changes nothing for a client.
+    #[must_use]
+    pub fn also_on(mut self, port: impl Into<PortName>, handshake: Handshake) -> Self {
+        if let Some(serves) = &mut self.serves {
+            serves.other_ports.push((port.into(), handshake));
+        }
+        self
     }
 }
 

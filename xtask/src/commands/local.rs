@@ -1,4 +1,4 @@
-//! `up` and `down`: start and stop a generated cluster on the local engine.
+//! `up` and `down`: start and stop a generated cluster on the local Docker.
 
 mod rolling;
 mod states;
@@ -15,7 +15,7 @@ use lurus_spec::targets::local::Local;
 
 use crate::commands::rollout::carry_out::carry_out;
 use crate::commands::rollout::encryption::{self, Pass};
-use crate::commands::secrets;
+use crate::commands::secrets::{self, Absent, Scope};
 use crate::description::{self, Description, Warnings, clusters};
 use crate::engine::{LocalProject, containers, last_health, last_lines};
 use crate::neighbours;
@@ -27,27 +27,29 @@ use crate::workspace::Workspace;
 /// How many seconds a cluster may take to start, unless somebody says otherwise.
 const TIMEOUT: u64 = 180;
 
-/// Start a cluster on the local Docker engine, and wait until all services are ready
+/// Start a cluster on the local Docker, and wait until all services are ready
 #[derive(Args)]
 #[command(after_help = "\
 Examples:
-  cargo xtask up minimal
-  cargo xtask up minimal --timeout 600
+  cargo xtask up shop
+  cargo xtask up shop --timeout 600
 
-Creates missing secrets. Secrets that others issue, such as the password of a mail server, have
-to be entered first: if one is missing, the command names it and starts nothing. Services that
-already run and have not changed are left alone. Those that have changed are recreated: members
-of one group one after the other, and the leading one last, so that clients keep working.")]
+The local cluster has its own passwords and CA: `up` creates them, and needs no production secret.
+Enter third-party secrets, such as a mail server's password, in generated/shop/local/secrets/.env.
+If one is missing, the command names it and starts nothing.
+
+Running services that have not changed are left alone. Changed ones are recreated by a rolling
+restart, primary last, so that clients keep working.")]
 pub(crate) struct Up {
     /// The cluster's name
     cluster: String,
     /// How long to wait after all containers are started
     #[arg(long, value_name = "SECONDS", default_value_t = TIMEOUT)]
     timeout: u64,
-    /// Rebuild images that are built here, after a change of their recipe
+    /// Rebuild locally built images, after their Dockerfile has changed
     #[arg(long)]
     build: bool,
-    /// Recreate everything that has changed together, which is faster and interrupts clients
+    /// Recreate all changed services at once: faster, but it interrupts clients
     #[arg(long)]
     at_once: bool,
 }
@@ -64,12 +66,12 @@ impl Up {
     }
 }
 
-/// Stop a cluster on the local Docker engine
+/// Stop a cluster on the local Docker
 #[derive(Args)]
 #[command(after_help = "\
 Examples:
-  cargo xtask down minimal
-  cargo xtask down minimal --volumes    also delete its data")]
+  cargo xtask down shop
+  cargo xtask down shop --volumes    also delete its data")]
 pub(crate) struct Down {
     /// The cluster's name
     cluster: String,
@@ -81,11 +83,12 @@ pub(crate) struct Down {
 pub(crate) fn up(workspace: &Workspace, arguments: &Up) -> Result<Verdict, Failure> {
     let cluster = &arguments.cluster;
     let description = description::compiled(workspace, Some(cluster), Warnings::Hidden)?;
+    On::Local.announce(cluster);
     description.must_be_fresh(workspace)?;
     let project = LocalProject::open(workspace, cluster)?;
     let mut values = BTreeMap::new();
     for compiled in &description.compiled {
-        let kept = secrets::keep_local(workspace, compiled)?;
+        let kept = secrets::keep(workspace, compiled, Scope::Local, Absent::Named)?;
         if let Some(missing) = kept.missing(workspace) {
             return Err(Failure::Machine(format!(
                 "{missing}; if you only want to try the cluster, enter any text"
@@ -166,7 +169,7 @@ fn start(
         if waiting.is_empty() {
             progress.end();
             return print(&format!(
-                "{GOOD}up:{GOOD:#} {cluster}, {} ready after {:.0} s; `cargo xtask status {cluster}` compares them with their files\n",
+                "{GOOD}up:{GOOD:#} {cluster}, {} ready after {:.0} s; `cargo xtask status {cluster}` reports drift\n",
                 count(all, "service"),
                 start.elapsed().as_secs_f64()
             ));
@@ -186,6 +189,7 @@ fn start(
 
 pub(crate) fn down(workspace: &Workspace, arguments: &Down) -> Result<Verdict, Failure> {
     clusters(workspace, Some(&arguments.cluster))?;
+    On::Local.announce(&arguments.cluster);
     let project = LocalProject::open(workspace, &arguments.cluster)?;
     states::remember(workspace, &project, arguments)?;
     let volumes = arguments.volumes.then_some("--volumes");

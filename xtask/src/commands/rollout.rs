@@ -44,7 +44,7 @@ use self::steps::Places;
 use self::there::There;
 use super::images::Kept;
 use super::local;
-use super::secrets::{self, Absent};
+use super::secrets::{self, Absent, Scope};
 use crate::commit::uncommitted;
 use crate::description::{self, Description, Warnings};
 use crate::outcome::{Failure, Verdict};
@@ -143,7 +143,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             )));
         };
         arguments.on.announce(cluster);
-        let begun = secrets::unfinished(workspace, compiled)?;
+        let begun = secrets::unfinished(workspace, compiled, Scope::Deployed)?;
         if let Some((name, command)) = begun.into_iter().next() {
             return Err(Failure::Machine(format!(
                 "the rotation of {name} is unfinished: first resume it with `{command}`"
@@ -168,7 +168,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         if !arguments.unlock {
             rollout.must_have_secrets(arguments.on)?;
             secrets::must_be_deployed(workspace, compiled)?;
-            let kept = secrets::keep(workspace, compiled, Absent::Named)?;
+            let kept = secrets::keep(workspace, compiled, Scope::Deployed, Absent::Named)?;
             if let Some(missing) = kept.missing(workspace) {
                 return Err(Failure::Machine(missing));
             }

@@ -1,11 +1,12 @@
-//! `secrets`: creates the secrets that a cluster declares, in git-ignored files where compose finds them, and changes them while
+//! `secrets`: creates the secrets that a cluster declares, in git-ignored files where Compose finds them, and rotates them while
 //! the cluster runs.
 //!
-//! `generated/<cluster>/.env` is the store; without `rotate`, values in it are never changed. Each compose project has a copy
+//! A cluster has two stores, one for each [`Scope`]; only `rotate` and `fetch` change a value in them. Each Compose project has a copy
 //! next to it, with the secrets that it uses. Values are never printed.
 //!
-//! Secrets that others issue, such as the password of a mail server, are entered by people and never generated.
+//! Third-party secrets, such as the password of a mail server, are entered by people and never generated.
 
+mod arguments;
 mod backup;
 mod certificate;
 mod copies;
@@ -16,6 +17,9 @@ mod hosts;
 mod keep;
 pub(crate) mod provided;
 mod rotate;
+mod scope;
+mod separate;
+pub(crate) mod served;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -24,12 +28,12 @@ mod value;
 
 use std::collections::BTreeMap;
 
-use clap::Args;
 use lurus_spec::Compiled;
 use lurus_spec::literal::Name;
 use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::local::Local;
 
+use self::arguments::Request;
 use self::hosts::Unreachable;
 use self::keep::{Edited, update};
 use self::rotate::rotate;
@@ -37,97 +41,29 @@ use self::tls::Phase;
 use crate::description::{self, Warnings, clusters};
 use crate::outcome::{Failure, Verdict};
 use crate::target::On;
-use crate::terminal::{ERROR, GOOD, eprint, print};
+use crate::terminal::{ERROR, GOOD, WARNING, eprint, print};
 use crate::workspace::Workspace;
 
-pub(crate) use self::keep::{keep, keep_local, must_be_deployed};
-
-/// Create the missing secrets of a cluster, fetch them from its hosts, or change them while it runs
-#[derive(Args)]
-#[command(after_help = "\
-Examples:
-  cargo xtask secrets minimal                          create the missing secrets
-  cargo xtask secrets fetch minimal                    copy them from the hosts into this clone
-  cargo xtask secrets rotate minimal                   change all secrets that Lurus generated
-  cargo xtask secrets rotate minimal REDIS_PASSWORD    change one
-  cargo xtask secrets rotate minimal --on hosts        on the cluster's hosts, by ssh
-  cargo xtask secrets rotate minimal --on k3s          on Kubernetes, by kubectl
-  cargo xtask secrets rotate minimal --certificates    renew the certificates of all members
-  cargo xtask secrets rotate minimal --authority       replace their authority
-
-The values are kept in generated/minimal/.env, which git ignores. Each host gets a copy with the
-secrets that it needs, in generated/minimal/hosts/<host>/.env. The copy with all secrets is
-generated/minimal/local/.env. All these files have mode 0600.
-
-Before a clone creates its first secrets or its CA, it asks the hosts whose keys ssh knows. If the
-cluster runs there, nothing is created: run `fetch`. It copies the passwords, the certificates and
-their keys, and keeps what it replaces in generated/minimal/provided/backup.d/. The key of the CA
-is on no host, so it is not fetched.
-
-`rotate` makes new values and gives them to the members that need them, in an order that keeps
-clients connected wherever the program can do that. First it prints each step and what clients
-notice, and then it asks. It begins only if all members that need the secrets run as described.
-The old value stays in generated/minimal/.env until the last step has ended. If the command is
-interrupted, run it again: it goes on. If a host was lost for good in between, first take it out
-of the description, and run `gen`.
-
-To choose a value yourself, write NAME=value into generated/minimal/.env. If the cluster runs
-already, then run `rotate` with that name. The value needs 16 or more of these characters:
-  A-Z a-z 0-9 . _ ~ -
-Where no URL contains it, + / = are allowed too, as `openssl rand -base64 32` prints them.
-
-Secrets that others issue, such as the password of a mail server or the webhook of a chat, are
-never generated: the command lists the missing ones and where to get them, and the exit code
-is 1. Write each value after the `=` of its line, unchanged and without quotes. All characters
-are allowed.
-
-For TLS between members, each target has an authority in generated/minimal/provided/tls.d/. It
-lasts ten years, and the certificate of a member two. docs/certificates.md says how to use your own.
-
-You provide certificates for users: put tls.crt and tls.key into generated/minimal/provided/<name>/,
-and run the command again to copy them to the hosts' folders. If they are missing, development
-gets a self-signed certificate, in generated/minimal/local/provided/<name>/.")]
-pub(crate) struct Arguments {
-    /// The cluster's name; or `fetch` and the cluster's name; or `rotate`, the cluster's name, and the secrets to change [default: all]
-    #[arg(required = true, value_name = "CLUSTER")]
-    words: Vec<String>,
-    /// Also copy edited values of secrets that a running cluster has to change step by step; first read what the command says
-    /// without this option
-    #[arg(long)]
-    allow_danger: bool,
-    /// Go on without the hosts that do not answer
-    #[arg(long)]
-    ignore_unreachable: bool,
-    /// With `rotate`: give every member a new key and certificate for TLS between members, and change no other secret
-    #[arg(long, conflicts_with = "authority")]
-    certificates: bool,
-    /// With `rotate`: replace the authority of these certificates, and all of them with it
-    #[arg(long)]
-    authority: bool,
-    /// With `rotate`: where the cluster runs [default: local]
-    #[arg(long, value_name = "TARGET", value_enum)]
-    on: Option<On>,
-    /// With `rotate`: do not ask before it begins
-    #[arg(long)]
-    yes: bool,
-}
+pub(crate) use self::arguments::Arguments;
+pub(crate) use self::keep::{keep, must_be_deployed};
+pub(crate) use self::scope::Scope;
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
-    let Arguments {
+    let Request {
         words,
         allow_danger,
         ignore_unreachable,
         certificates,
-        authority,
+        ca,
         on,
         yes,
-    } = arguments;
+    } = &arguments.request();
     let tls = certificates.then_some(Phase::Renew);
-    let tls = tls.or(authority.then_some(Phase::TrustBoth));
+    let tls = tls.or(ca.then_some(Phase::TrustBoth));
     if let Some(first) = tls.filter(|_| !matches!(&words[..], [word, _] if word == "rotate")) {
         return Err(Failure::Usage(format!(
-            "run `cargo xtask secrets rotate CLUSTER --{}`, without names of secrets",
-            first.replaces()
+            "run `cargo xtask secrets rotate CLUSTER {}`, without names of secrets",
+            first.option()
         )));
     }
     let unreachable = match ignore_unreachable {
@@ -140,15 +76,15 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             let is_verb = matches!(cluster.as_str(), "rotate" | "fetch");
             if is_verb && clusters(workspace, Some(cluster)).is_err() {
                 return Err(Failure::Usage(format!(
-                    "say which cluster: `cargo xtask secrets {cluster} CLUSTER`"
+                    "name the cluster: `cargo xtask secrets {cluster} CLUSTER`"
                 )));
             }
-            if *yes || on.is_some() {
+            if *yes {
                 return Err(Failure::Usage(format!(
-                    "`--on` and `--yes` are for `cargo xtask secrets rotate {cluster}`"
+                    "`--yes` is for `cargo xtask secrets rotate {cluster}`"
                 )));
             }
-            create(workspace, cluster, *allow_danger, unreachable)
+            create(workspace, cluster, *on, *allow_danger, unreachable)
         }
         [word, cluster, names @ ..] if word == "fetch" => {
             if *yes || *allow_danger || on.is_some_and(|on| on != On::Hosts) || !names.is_empty() {
@@ -164,7 +100,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         [word, cluster, names @ ..] if word == "rotate" => {
             if *ignore_unreachable {
                 return Err(Failure::Usage(
-                    "`rotate` needs every host that a secret concerns: leave out `--ignore-unreachable`".to_owned(),
+                    "`rotate` needs every host that uses the secret: leave out `--ignore-unreachable`".to_owned(),
                 ));
             }
             if *allow_danger {
@@ -189,16 +125,17 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             let names = names.iter().filter(|name| *name != "rotate");
             let names: String = names.map(|name| format!(" {name}")).collect();
             Err(Failure::Usage(format!(
-                "to change secrets, run `cargo xtask secrets rotate {cluster}{names}`"
+                "to rotate secrets, run `cargo xtask secrets rotate {cluster}{names}`"
             )))
         }
-        [] => Err(Failure::Usage("say which cluster".to_owned())),
+        [] => Err(Failure::Usage("name the cluster".to_owned())),
     }
 }
 
 fn create(
     workspace: &Workspace,
     cluster: &str,
+    on: Option<On>,
     allow_danger: bool,
     unreachable: Unreachable,
 ) -> Result<Verdict, Failure> {
@@ -209,27 +146,49 @@ fn create(
     };
     let mut verdict = Verdict::Fine;
     for compiled in &description.compiled {
-        guard::must_not_run(workspace, compiled, unreachable, &hosts::ask(compiled))?;
-        let kept = update(workspace, compiled, Absent::Named, edited)?;
-        let mut text = format!(
-            "{GOOD}{}:{GOOD:#} {} created, {} already there\n",
-            workspace.shown(&kept.store),
-            kept.made,
-            kept.values.len() - kept.made
-        );
-        for copy in &kept.copies {
-            text += &format!("  copied to {}\n", workspace.shown(copy));
+        let scopes = match on.map(On::name) {
+            None => Scope::all(compiled),
+            Some(target) if compiled.plans.contains_key(target) => vec![Scope::of(target)],
+            Some(target) => {
+                return Err(Failure::Usage(format!(
+                    "{cluster} is not described for {target}"
+                )));
+            }
+        };
+        if scopes.contains(&Scope::Deployed) {
+            guard::must_not_run(workspace, compiled, unreachable, &hosts::ask(compiled))?;
         }
-        print(&text)?;
-        if let Some(missing) = kept.missing(workspace) {
-            eprint(&format!("{ERROR}error:{ERROR:#} {missing}\n"));
-            verdict = Verdict::Findings;
-        }
-        for (what, command) in tls::unfinished(workspace, compiled)? {
-            eprint(&format!(
-                "{ERROR}error:{ERROR:#} the change of {what} has begun and not ended: run `{command}`, which goes on with it\n"
-            ));
-            verdict = Verdict::Findings;
+        for &scope in &scopes {
+            let kept = update(workspace, compiled, scope, Absent::Named, edited)?;
+            let mut text = format!(
+                "{GOOD}{}:{GOOD:#} {} created, {} already there\n",
+                workspace.shown(&kept.store),
+                kept.made,
+                kept.values.len() - kept.made
+            );
+            for copy in &kept.copies {
+                text += &format!("  copied to {}\n", workspace.shown(copy));
+            }
+            print(&text)?;
+            match kept.missing(workspace) {
+                // A deployment does not depend on the values for `local`.
+                Some(missing) if scope == Scope::Local && scopes.len() > 1 => {
+                    eprint(&format!(
+                        "{WARNING}warning:{WARNING:#} only for `cargo xtask up`: {missing}\n"
+                    ));
+                }
+                Some(missing) => {
+                    eprint(&format!("{ERROR}error:{ERROR:#} {missing}\n"));
+                    verdict = Verdict::Findings;
+                }
+                None => {}
+            }
+            for (what, command) in tls::unfinished(workspace, compiled, scope)? {
+                eprint(&format!(
+                    "{ERROR}error:{ERROR:#} the rotation of {what} is unfinished: run `{command}` to resume\n"
+                ));
+                verdict = Verdict::Findings;
+            }
         }
     }
     Ok(verdict)
@@ -241,7 +200,7 @@ fn compiled(workspace: &Workspace, cluster: &str) -> Result<description::Descrip
     description.inspect_err(|failure| {
         if *failure == Failure::Refused {
             eprint(&format!(
-                "the secrets of {cluster} are unchanged: they follow from its description, so mend that first\n"
+                "the secrets of {cluster} are unchanged: they follow from its description, so fix that first\n"
             ));
         }
     })
@@ -271,12 +230,15 @@ fn fetch_command(cluster: &Name) -> String {
 pub(crate) fn unfinished(
     workspace: &Workspace,
     compiled: &Compiled,
+    scope: Scope,
 ) -> Result<BTreeMap<String, String>, Failure> {
     let path = workspace.generated.join(compiled.name.as_str());
-    let text = file::read(&path.join(".env"))?.unwrap_or_default();
+    let text = file::read(&scope.store(&path))?.unwrap_or_default();
     let olds = store::olds(&text).into_iter();
     let olds = olds.map(|(name, old)| (name, old.command));
-    Ok(olds.chain(tls::unfinished(workspace, compiled)?).collect())
+    Ok(olds
+        .chain(tls::unfinished(workspace, compiled, scope)?)
+        .collect())
 }
 
 /// How to handle a secret that others issue, as long as its value is not entered.

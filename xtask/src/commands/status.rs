@@ -171,7 +171,7 @@ fn compared(
             let members = members.sum();
             (members, compare(plan, arguments.on, &places, &ask))
         };
-        let mut findings = unfinished(workspace, compiled)?;
+        let mut findings = unfinished(workspace, compiled, arguments.on)?;
         findings.extend(found);
         let ending = secrets::tls::ending(workspace, arguments.on.target(), plan)?;
         findings.extend(ending.map(|(says, command)| Finding {
@@ -192,8 +192,9 @@ fn compared(
 }
 
 /// The changes of secrets that were interrupted. Whoever copies files instead gives the new values to everybody at once.
-fn unfinished(workspace: &Workspace, compiled: &Compiled) -> Result<Vec<Finding>, Failure> {
-    let begun = secrets::unfinished(workspace, compiled)?.into_iter();
+fn unfinished(workspace: &Workspace, compiled: &Compiled, on: On) -> Result<Vec<Finding>, Failure> {
+    let begun =
+        secrets::unfinished(workspace, compiled, secrets::Scope::of(on.name()))?.into_iter();
     let findings = begun.map(|(name, command)| Finding {
         kind: Kind::Unfinished,
         says: format!("the rotation of {name} is unfinished; resume it before anything else"),

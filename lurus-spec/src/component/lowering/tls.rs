@@ -56,6 +56,7 @@ impl Lowering<'_> {
             names: Vec::new(),
             advertises: false,
             ports: declaration.group(group)?.tls_ports.clone(),
+            other_ports: Vec::new(),
         };
         Some(Tls {
             trust,

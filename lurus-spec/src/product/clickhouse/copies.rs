@@ -46,7 +46,7 @@ pub(super) fn data(clickhouse: &ClickHouse, site: &Site<'_>) -> Data {
     if site.encryption(&clickhouse.meta.name.value).is_used() {
         copier
             .env
-            .push((checked("CLICKHOUSE_AUTHORITY"), server.authority()));
+            .push((checked("CLICKHOUSE_AUTHORITY"), server.ca_file()));
     }
     Data::Copied(Copied {
         size: clickhouse.disk_or_default().value,

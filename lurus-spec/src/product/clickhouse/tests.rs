@@ -167,7 +167,7 @@ fn clients_move_to_tls_while_both_kinds_of_ports_are_open() {
         let web = Service::new("web", ImageRef::new("app"))
             .on([NODES[0]])
             .port("http", 18100);
-        cluster.add(web.env("LOGS_CA", dsn.authority()).env("LOGS", dsn));
+        cluster.add(web.env("LOGS_CA", dsn.ca_file()).env("LOGS", dsn));
         let read = |path: &str| file(&cluster, &format!("local/{path}"));
         let (config, told) = (
             read("config/logs-1/clickhouse/config.xml"),

@@ -3,7 +3,8 @@
 use crate::component::Lowering;
 use crate::literal::Duration;
 use crate::plan::{
-    ClientAccess, Cost, Health, Resources, Stop, Symbol, Text, Tls, Volume, Workload, checked,
+    ClientAccess, Cost, Handshake, Health, Resources, Stop, Symbol, Text, Tls, Volume, Workload,
+    checked,
 };
 use crate::product::etcd::operations::{etcdctl, remembered};
 use crate::product::etcd::{CLIENT, Etcd, MEMORY, METRICS, growth, tls};
@@ -33,7 +34,12 @@ pub(super) fn lower(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Workload> {
             .map(|(name, path, _)| (checked(name), path.into()))
             .collect(),
         // etcd reads its certificate for each connection, and the authority only when it starts.
-        tls: lowering.certified(name, Cost::Nothing, Cost::Restart),
+        tls: lowering
+            .certified(name, Cost::Nothing, Cost::Restart)
+            .map(|tls| {
+                tls.also_on(CLIENT, Handshake::Direct)
+                    .also_on(super::PEER_TLS, Handshake::Direct)
+            }),
         // Runs as root: the image has no other user, and root owns a new volume. Without capabilities, root has no special
         // rights.
         command: command(etcd, lowering, NEW, members),

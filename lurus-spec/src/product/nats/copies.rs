@@ -16,7 +16,7 @@ pub(super) fn data(nats: &Nats, state: Encryption) -> Data {
     let servers = nats.reference().servers();
     let authority = state
         .is_used()
-        .then(|| (checked("NATS_AUTHORITY"), servers.clone().authority()));
+        .then(|| (checked("NATS_AUTHORITY"), servers.clone().ca_file()));
     let mut copier = Copier {
         file: "copies.py",
         text: include_str!("copies.py").to_owned(),

@@ -9,8 +9,8 @@ use crate::component::{Lowering, TASK_MEMORY};
 use crate::literal::{Duration, EnvName, Size};
 use crate::model::Encryption;
 use crate::plan::{
-    Body, ClientAccess, ConfigDir, ConfigFile, Cost, Health, Kind, MemberSteps, Membership, Order,
-    Resizing, Resources, Stop, Symbol, Text, Volume, Workload, checked,
+    Body, ClientAccess, ConfigDir, ConfigFile, Cost, Handshake, Health, Kind, MemberSteps,
+    Membership, Order, Resizing, Resources, Stop, Symbol, Text, Volume, Workload, checked,
 };
 use crate::product::nats::{CLIENT, MONITOR, Nats, ROUTE, Retention, Stream, tls};
 use crate::product::probe;
@@ -204,7 +204,7 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
             if let Some(serves) = &mut tls.serves {
                 serves.advertises = true;
             }
-            tls
+            tls.also_on(CLIENT, Handshake::AfterGreeting)
         }),
         volumes: vec![Volume {
             name: "data",

@@ -8,8 +8,8 @@ use crate::component::{Endpoint, EndpointRef, Lowering, Reached, Transport};
 use crate::literal::{Duration, EnvName, Size};
 use crate::model::Encryption;
 use crate::plan::{
-    Body, ClientAccess, ConfigDir, ConfigFile, Cost, Encrypted, Health, HostDir, HostPath, Order,
-    Resources, Stop, Symbol, Text, Workload, checked,
+    Body, ClientAccess, ConfigDir, ConfigFile, Cost, Encrypted, Handshake, Health, HostDir,
+    HostPath, Order, Resources, Stop, Symbol, Text, Workload, checked,
 };
 use crate::product::pgbouncer::pools::{Pools, Server};
 use crate::product::pgbouncer::{LOOKUP_ROLE, METRICS, PgBouncer, READ_SUFFIX, SQL, STATS_USER};
@@ -231,7 +231,9 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
                 file("start.sh", start, Cost::Restart),
             ],
         }],
-        tls: lowering.certified(name, Cost::signal("HUP"), Cost::signal("HUP")),
+        tls: lowering
+            .certified(name, Cost::signal("HUP"), Cost::signal("HUP"))
+            .map(|tls| tls.also_on(SQL, Handshake::StartTls("postgres"))),
         host_paths: folder
             .map(|folder| HostPath {
                 path: HostDir::At(folder.clone()),

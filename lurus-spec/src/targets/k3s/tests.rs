@@ -476,6 +476,7 @@ fn the_pods_of_a_group_share_a_secret_with_the_names_of_all() {
             fronts: Vec::new(),
             names: Vec::new(),
             ports: vec![web.members[0].ports[0].name.clone()],
+            other_ports: Vec::new(),
         };
         let (trust, serves) = (Cost::Nothing, Some(serves));
         web.tls = Some(Tls { trust, serves });

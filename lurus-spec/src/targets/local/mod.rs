@@ -71,7 +71,7 @@ impl Target for Local {
         let workloads = plan.workloads.iter();
         let stacks: BTreeSet<&str> = workloads.map(|workload| workload.stack.as_str()).collect();
         let alone: Vec<String> = stacks.into_iter().map(alone).collect();
-        let secrets = format!("cargo xtask secrets {}", plan.folder);
+        let secrets = format!("cargo xtask secrets {} --on local", plan.folder);
         vec![
             BookStep::new("Create the missing secrets:", "生成缺少的密钥：", secrets),
             BookStep::new("Start everything:", "启动全部服务：", up(WHOLE)),

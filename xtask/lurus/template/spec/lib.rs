@@ -47,7 +47,7 @@ fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Cluster 
             .file("/www/index.html", "It runs.\n")
             .env("DATABASE_URL", pg.primary().dsn("app"))
             .env("REDIS_URL", cache.url().optional())
-            .env("REDIS_CA_FILE", cache.url().authority())
+            .env("REDIS_CA_FILE", cache.url().ca_file())
             .readiness(Check::http("/")),
     );
     cluster.add(

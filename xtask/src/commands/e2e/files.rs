@@ -15,7 +15,7 @@ use lurus_spec::{Compiled, compile};
 use crate::Spec;
 use crate::change::Change;
 use crate::commands::rollout;
-use crate::commands::secrets::{Absent, keep, provided};
+use crate::commands::secrets::{self, Absent, keep, provided};
 use crate::description;
 use crate::outcome::Failure;
 use crate::sync::{Mode, Scope, sync};
@@ -96,7 +96,8 @@ impl Files {
                     certify(&store, &provided::names(&provided.content))?;
                 }
             }
-            keep(&self.0, compiled, Absent::MadeUp).map(drop)
+            let mut scopes = secrets::Scope::all(compiled).into_iter();
+            scopes.try_for_each(|scope| keep(&self.0, compiled, scope, Absent::MadeUp).map(drop))
         };
         filled().map_err(Refusal)
     }

@@ -8,7 +8,7 @@ use lurus_spec::targets::local::Local;
 
 use super::*;
 use crate::Spec;
-use crate::commands::secrets::{Absent, keep};
+use crate::commands::secrets::{self, Absent, keep};
 use crate::fixture::{cluster, clusters};
 
 const SHOP: fn() -> Vec<Cluster> = || vec![cluster("shop")];
@@ -94,7 +94,12 @@ fn a_renamed_cluster_finds_its_passwords() {
     // Git created the new folder, and left the ignored files in the old one.
     place.put("shop/.env", &format!("{name}={value}\n"));
     // Certificates are created after that, by a program that is not built for this test.
-    let _ = keep(&workspace, compiled, Absent::Named);
+    let _ = keep(
+        &workspace,
+        compiled,
+        secrets::Scope::Deployed,
+        Absent::Named,
+    );
     let store = place.read("store/.env").unwrap();
     assert!(store.contains(&format!("{name}={value}\n")), "{store}");
 }

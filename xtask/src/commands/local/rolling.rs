@@ -1,6 +1,6 @@
-//! Applies a change to a cluster that runs on the local engine, as the book does it on hosts: one member of a group after the other.
+//! Applies a change to a cluster that runs on the local Docker, by a rolling restart as on hosts.
 //!
-//! Input: the plan, and what the engine says of its containers. Output: recreated members. Members that nothing replaces are left to
+//! Input: the plan, and what Docker says of its containers. Output: recreated members. Members that nothing replaces are left to
 //! the start of the whole cluster, and so is everything that does not run yet. This module must not depend on any product.
 
 use std::thread;
@@ -44,7 +44,7 @@ pub(super) fn replace(
         };
         members.sort_by_cached_key(|member| leads(member));
         let names: Vec<&str> = members.iter().map(|member| member.name.as_str()).collect();
-        eprint(&format!("one after the other: {}\n", names.join(", ")));
+        eprint(&format!("rolling restart: {}\n", names.join(", ")));
         for (at, name) in (1..).zip(&names) {
             if !project.up_alone(name)?.success() {
                 return Err(stopped(plan, name, "cannot be recreated"));

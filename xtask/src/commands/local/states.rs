@@ -1,4 +1,4 @@
-//! How far the cluster on the local engine is encrypted. Its data remembers that while it is stopped, so `down` keeps a note.
+//! How far the cluster on the local Docker is encrypted. Its data remembers that while it is stopped, so `down` keeps a note.
 
 use std::collections::BTreeMap;
 

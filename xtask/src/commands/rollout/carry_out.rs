@@ -22,7 +22,10 @@ use crate::remote::{each, last_line};
 use crate::terminal::{ERROR, eprint};
 
 /// Functions that lines call.
-pub(in crate::commands) const FUNCTIONS: &str = include_str!("shown.sh");
+pub(in crate::commands) const FUNCTIONS: &str = concat!(
+    include_str!("shown.sh"),
+    include_str!("../secrets/served.sh")
+);
 
 /// How lines run.
 pub(in crate::commands) struct Shell<'a> {

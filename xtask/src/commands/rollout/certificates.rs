@@ -2,11 +2,18 @@
 //!
 //! In: the digests of those that the members of a host have read. Out: what it costs to give them today's.
 
-use camino::Utf8Path;
-use lurus_spec::file_tree::digest;
-use lurus_spec::plan::{Content, Cost, Member, Tls, Workload};
+use std::collections::BTreeMap;
 
+use camino::{Utf8Path, Utf8PathBuf};
+use lurus_spec::file_tree::digest;
+use lurus_spec::plan::{Content, Cost, Member, Plan, Tls, Workload};
+use lurus_spec::targets::holders;
+use lurus_spec::targets::hosts::Hosts;
+
+use super::steps::Places;
 use super::there::There;
+use crate::commands::secrets::served;
+use crate::target::On;
 
 /// Whether a host has a provided file, and this machine another one in the folder of that host.
 fn differs(folder: &Utf8Path, there: &There, path: &str) -> bool {
@@ -30,6 +37,27 @@ pub(super) fn renewals(
     let changed =
         all.filter(|(name, _)| differs(folder, there, &format!("{name}/{}", Content::CHAIN)));
     changed.map(|(_, cost)| cost.clone()).collect()
+}
+
+/// By host, the lines that verify that running members serve their renewed certificates. `folder` gives the generated folder of a host.
+pub(super) fn verifications(
+    plan: &Plan,
+    hosts: &Places<'_>,
+    folder: impl Fn(&str) -> Utf8PathBuf,
+) -> BTreeMap<String, Vec<String>> {
+    let mut all: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for holder in &holders(&Hosts, plan) {
+        for member in holder.members {
+            let (host, name) = (member.host.as_str(), member.name.as_str());
+            let path = format!("{}/{name}/{}", Tls::FOLDER, Content::CHAIN);
+            let there = hosts.get(host);
+            if there.is_some_and(|there| there.runs(name) && differs(&folder(host), there, &path)) {
+                let lines = served::lines(On::Hosts, plan, holder, member);
+                all.entry(host.to_owned()).or_default().extend(lines);
+            }
+        }
+    }
+    all
 }
 
 /// Whether members of a host trust another authority than this machine has. Its certificates would cut them off from the others.

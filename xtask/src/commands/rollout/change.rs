@@ -158,6 +158,7 @@ impl Rollout<'_> {
         resumed.extend(self.started_before(hosts, &stale, &mut deeds));
         let notes = self.repair_systems(hosts, &mut deeds, anyway)?;
         let known = Known {
+            verifications: certificates::verifications(self.plan, hosts, |host| self.folder(host)),
             leaders,
             resumed,
             blank,

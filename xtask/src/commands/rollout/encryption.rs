@@ -17,7 +17,7 @@ use lurus_spec::targets::encryption::{States, ordered};
 use lurus_spec::targets::hosts::quoted;
 
 use super::stage::{Stage, Step};
-use crate::commands::secrets::{self, Absent};
+use crate::commands::secrets::{self, Absent, Scope};
 use crate::description::{self, Description, Warnings};
 use crate::outcome::Failure;
 use crate::sync::{Mode, sync};
@@ -195,11 +195,14 @@ impl Pass {
         let secrets: Vec<String> = secrets
             .map(|own| format!("{}=", own.name.env_name()))
             .collect();
-        let all = fs::read_to_string(own.join(".env"))?;
+        let scope = Scope::of(on.name());
+        let (store, copied) = (scope.store(&own), scope.store(&copy));
+        let all = fs::read_to_string(&store)?;
         let needed = all.split_inclusive('\n');
         let needed = needed.filter(|line| secrets.iter().any(|name| line.starts_with(name)));
-        fs::copy(own.join(".env"), copy.join(".env"))?;
-        fs::write(copy.join(".env"), needed.collect::<String>())?;
+        fs::create_dir_all(copied.with_file_name(""))?;
+        fs::copy(store, &copied)?;
+        fs::write(copied, needed.collect::<String>())?;
         fs::create_dir_all(own.join("provided"))?;
         let of_k3s = ["token", "kubeconfig"];
         let of_k3s = of_k3s.map(|name| (workspace.generated.with_file_name(name), root.join(name)));
@@ -209,12 +212,7 @@ impl Pass {
                 symlink(original, link)?;
             }
         }
-        match on {
-            On::Local => secrets::keep_local(&between, &description.compiled[0])?,
-            On::Hosts | On::K3s => {
-                secrets::keep(&between, &description.compiled[0], Absent::Named)?
-            }
-        };
+        secrets::keep(&between, &description.compiled[0], scope, Absent::Named)?;
         Ok(Between {
             workspace: between,
             description,

@@ -49,6 +49,8 @@ pub(super) struct Known<'t> {
     pub(super) notes: BTreeMap<String, Vec<String>>,
     /// How many seconds an instance may take to pass its readiness check.
     pub(super) patience: u64,
+    /// By host, the lines that verify renewed certificates.
+    pub(super) verifications: BTreeMap<String, Vec<String>>,
 }
 
 /// The hosts, by name.
@@ -512,6 +514,15 @@ impl<'p> Builder<'p, '_> {
             let started = self.started.get(*host).into_iter().flatten();
             let started: Vec<&str> = started.map(String::as_str).collect();
             lines.extend(ready(self.plan, host, &started, ANY, 0));
+            // Before `done`, so that the next rollout repeats a renewal that failed.
+            lines.extend(
+                self.known
+                    .verifications
+                    .get(*host)
+                    .into_iter()
+                    .flatten()
+                    .cloned(),
+            );
             lines.push(Hosts::roll(self.plan, host, "done"));
             Step {
                 says: format!("{host} has the new files"),

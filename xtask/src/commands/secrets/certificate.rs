@@ -38,6 +38,10 @@ pub(super) struct Certificate {
     pub(super) issuer: String,
     /// Whether it may sign others.
     pub(super) is_authority: bool,
+    /// Whether it limits the names that it may sign for.
+    pub(super) is_constrained: bool,
+    /// Whether each of its IP entries is a DNS entry too.
+    pub(super) has_addresses_as_names: bool,
     pub(super) begins: Time,
     pub(super) ends: Time,
     /// The names and addresses that it is for. Clients no longer read a name that is only in its subject.
@@ -158,6 +162,12 @@ impl Certificate {
         let mut lines = said.lines();
         let names = lines.find(|line| line.contains("X509v3 Subject Alternative Name:"));
         let names = names.and_then(|_| lines.next()).unwrap_or_default();
+        let entries: Vec<&str> = names.split(',').map(str::trim).collect();
+        let mut addresses = entries
+            .iter()
+            .filter_map(|entry| entry.strip_prefix("IP Address:"));
+        let has_addresses_as_names =
+            addresses.all(|address| entries.contains(&format!("DNS:{address}").as_str()));
         let names = names.split(',').filter_map(|name| {
             let (kind, name) = name.trim().split_once(':')?;
             // No client asks a server for a name of another kind.
@@ -167,6 +177,8 @@ impl Certificate {
             Some(Self {
                 pem: pem.to_owned(),
                 is_authority: said.contains("CA:TRUE"),
+                is_constrained: said.contains("X509v3 Name Constraints"),
+                has_addresses_as_names,
                 subject: after("subject=")?,
                 issuer: after("issuer=")?,
                 begins: time("notBefore=")?,
@@ -187,16 +199,18 @@ impl Certificate {
         let days = (self.ends.seconds - now).div_euclid(DAY);
         if self.begins.seconds > now {
             Some(format!(
-                "it is not good before {first}: clients refuse it until then"
+                "it is not valid before {first}: clients reject it until then"
             ))
         } else if days < 0 {
-            Some(format!("it ended on {last}: clients refuse it"))
+            Some(format!(
+                "the certificate expired on {last}: clients reject it"
+            ))
         } else if days < SOON {
             let within = match days {
                 0 => "a day".to_owned(),
                 days => format!("{} days", days + 1),
             };
-            Some(format!("it ends on {last}, within {within}: renew it"))
+            Some(format!("it expires on {last}, within {within}: renew it"))
         } else {
             None
         }
@@ -320,8 +334,8 @@ fn blocks(file: File<'_>, kind: &str) -> Result<Vec<Block>, String> {
     // An ASN.1 sequence longer than 127 bytes: every DER file of this size begins with these bytes.
     if bytes.starts_with(b"\x30\x82") || bytes.starts_with(b"\x30\x81") {
         return Err(format!(
-            "{name} is in DER, and servers read PEM: `openssl {kind} -inform der -in {name} -out pem`, and take that file \
-             (of a .pfx, `openssl pkcs12 -in {name} -nodes` prints both)"
+            "{name} is in DER, and servers read PEM: run `openssl {kind} -inform der -in {name} -out converted.pem`, and use that file \
+             (for a .pfx, `openssl pkcs12 -in {name} -nodes` prints both)"
         ));
     }
     let blocks = read(&String::from_utf8_lossy(bytes));
@@ -341,7 +355,7 @@ fn private(file: File<'_>) -> Result<Block, String> {
     let key = key.ok_or_else(|| format!("{name} has no private key in it"))?;
     if key.tag.starts_with("ENCRYPTED") || key.text.contains("\nDEK-Info:") {
         return Err(format!(
-            "{name} has a password, which a server cannot enter when it starts: `openssl pkey -in {name} -out open`, and take that file"
+            "{name} is encrypted with a passphrase, which a server cannot enter when it starts: run `openssl pkey -in {name} -out decrypted.key`, and use that file"
         ));
     }
     Ok(key)
@@ -361,12 +375,12 @@ pub(super) fn covers(own: &str, name: &str) -> bool {
 fn unsigned(certificates: &[Certificate], name: &str) -> Option<String> {
     let mut last = certificates.first()?;
     if last.issuer == last.subject {
-        return Some("it signs itself: only clients that were given it trust it".to_owned());
+        return Some("it is self-signed: only clients that have a copy of it trust it".to_owned());
     }
     for next in &certificates[1..] {
         if next.subject != last.issuer {
             return Some(format!(
-                "in {name}, {} stands where the certificate of {} has to: put each before the one that signed it",
+                "in {name}, {} comes where the certificate of {} belongs: put each certificate before its issuer",
                 next.subject, last.issuer
             ));
         }
@@ -374,7 +388,7 @@ fn unsigned(certificates: &[Certificate], name: &str) -> Option<String> {
     }
     (certificates.len() == 1).then(|| {
         format!(
-            "{name} lacks the certificate of {}, which signed it: clients that do not know it refuse the server; authorities give \
+            "{name} lacks the certificate of {}, its issuer: clients that do not know it reject the server; CAs provide \
              a file with both, often called fullchain.pem",
             last.issuer
         )

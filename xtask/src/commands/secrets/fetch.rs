@@ -19,7 +19,7 @@ use super::hosts::{self, Ask, Unreachable};
 use super::keep::{copy, target_of};
 use super::provided::{self, FOLDER};
 use super::tls::{self, Fetched, Store};
-use super::{copies, fetch_command, guard, store, unfinished};
+use super::{Scope, copies, fetch_command, guard, store, unfinished};
 use crate::outcome::Failure;
 use crate::remote::each;
 use crate::sync::Lock;
@@ -78,9 +78,9 @@ pub(super) fn fetch(
             "{cluster} is not described for hosts: copy its secrets from the machine that has them"
         )));
     };
-    if let Some((what, command)) = unfinished(workspace, compiled)?.pop_first() {
+    if let Some((what, command)) = unfinished(workspace, compiled, Scope::Deployed)?.pop_first() {
         return Err(Failure::Machine(format!(
-            "nothing was fetched, because the change of {what} is unfinished in this clone: first run `{command}`"
+            "nothing was fetched, because the rotation of {what} is unfinished in this clone: first run `{command}`"
         )));
     }
     let hosts = hosts::names(plan);
@@ -218,7 +218,7 @@ fn must_be_complete<'h>(
             )));
         }
         eprint(&format!(
-            "{WARNING}warning:{WARNING:#} {host} is left out, with the certificates of its members: fetch again when it answers\n"
+            "{WARNING}warning:{WARNING:#} {host} was skipped, and so were its members' certificates: fetch again when it answers\n"
         ));
     }
     Ok(())
@@ -269,7 +269,7 @@ fn write(
     }
     if let Some(kept) = backup.folder() {
         let kept = workspace.shown(kept);
-        said += &format!("  what this clone had instead is in {kept}\n");
+        said += &format!("  the files that were replaced are in {kept}\n");
     }
     print(&said)?;
     provided::provide(workspace, compiled, &folder, is_for_hosts)?;
@@ -288,7 +288,7 @@ fn write_secrets(
     backup: &Backup,
 ) -> Result<BTreeMap<String, String>, Failure> {
     let path = folder.join(".env");
-    let text = read(&path)?.unwrap_or_else(|| store::header(cluster));
+    let text = read(&path)?.unwrap_or_else(|| store::header(cluster, Scope::Deployed));
     let (found, problems) = store::parse(&text);
     if !problems.is_empty() {
         return Err(Failure::Machine(format!(

@@ -20,7 +20,7 @@ use crate::workspace::Workspace;
 /// What this machine would have to create for the hosts of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(in crate::commands) struct Lacks {
-    /// The variables of generated secrets without a value. Values in a store that `up` created do not count.
+    /// The variables of generated secrets without a value. Values in a store that `up` of 0.2.0 created do not count.
     pub(in crate::commands) secrets: BTreeSet<String>,
     /// Whether members need certificates, and there is no CA. A CA without its key is not missing.
     pub(in crate::commands) ca: bool,
@@ -115,7 +115,7 @@ pub(super) fn must_not_run(
     let (cluster, fetch) = (&compiled.name, fetch_command(&compiled.name));
     if !running.is_empty() {
         return Err(Failure::Machine(format!(
-            "nothing was created, because {cluster} is already on {}, with secrets that this clone lacks: run `{fetch}`, which copies them from the hosts",
+            "nothing was created, because {cluster} is already on {}, with secrets that this clone lacks: run `{fetch}`, which copies them from the hosts; `cargo xtask up {cluster}` needs none of them",
             running.join(", ")
         )));
     }

@@ -1,7 +1,7 @@
 //! Keeps the store and its copies complete: creates missing secrets, and copies them to where compose finds them.
 //!
 //! The copies show which values were deployed. A secret that products change step by step is not simply copied when its value
-//! was edited: [`rotate`](mod@super::rotate) carries the new value out.
+//! was edited: [`rotate`](mod@super::rotate) deploys the new value.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -11,12 +11,12 @@ use fs_err as fs;
 use lurus_spec::Compiled;
 use lurus_spec::plan::{Piece, Platform as _, Secret};
 use lurus_spec::targets::hosts::Hosts;
-use lurus_spec::targets::local::Local;
 
 use super::file::{parent, put, read};
-use super::store::{Found, complete, ended, marked_local, olds, parse, unmarked};
+use super::separate::{separate, still_shared};
+use super::store::{Found, complete, ended, header, olds, parse, unmarked};
 use super::value::{judge, warn_of_quotes};
-use super::{Absent, copies, fetch_command, provided, stepwise_change, tls};
+use super::{Absent, Scope, copies, fetch_command, provided, stepwise_change, tls};
 use crate::outcome::Failure;
 use crate::sync::Lock;
 use crate::terminal::{WARNING, count, eprint};
@@ -48,66 +48,63 @@ impl Kept {
             .map(|(name, from)| format!("\n  {name:width$}  {from}"))
             .collect();
         Some(format!(
-            "{} missing that others issue and Lurus cannot generate:{lines}\nwrite each value into {} after `NAME=`, unchanged and without quotes, and run the command again",
-            count(missing.len(), "secret"),
+            "{} missing, which Lurus cannot generate:{lines}\nwrite each value into {} after `NAME=`, unchanged and without quotes, and run the command again",
+            count(missing.len(), "third-party secret"),
             workspace.shown(store)
         ))
     }
 }
 
-/// Fails with what to type if a running cluster may not have the values in the store yet.
+/// Fails with what to type if a deployed cluster may not have the values in the store yet.
 pub(crate) fn must_be_deployed(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
-    let folder = workspace.generated.join(compiled.name.as_str());
-    let (found, _) = parse(&read(&folder.join(".env"))?.unwrap_or_default());
+    let (scope, folder) = (
+        Scope::Deployed,
+        workspace.generated.join(compiled.name.as_str()),
+    );
+    let (found, _) = parse(&read(&scope.store(&folder))?.unwrap_or_default());
     let values = found
         .into_iter()
         .map(|(name, (value, _))| (name, value))
         .collect();
-    let others = others(compiled, &folder, &values)?;
+    let others = others(compiled, scope, &folder, &values)?;
     let carried = carried_out(compiled, &folder, &values)?;
     let stepwise = stepwise(compiled).difference(&carried).cloned().collect();
-    refuse(workspace, compiled, &folder, &stepwise, &others)
+    refuse(workspace, compiled, scope, &stepwise, &others)
 }
 
 /// What becomes of edited values of secrets that products change step by step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Edited {
-    /// If any copy has another value, nothing is written.
+    /// If a copy has another value, and no target has the edited one yet, nothing is written.
     Refused,
-    /// If the copy of the local engine has another value, and no target has the edited one yet, nothing is written. Copies keep theirs.
-    RefusedHere,
-    /// The same, and nothing is written for other targets.
-    OnlyHere,
+    /// Copies keep their values.
+    Held,
     /// They are copied.
     Copied,
 }
 
-/// Creates the missing secrets in the store of a cluster, and updates the copies. The text of an error never contains a value.
+/// Creates the missing secrets in one store of a cluster, and updates its copies. It touches no target of the other store. The text of an
+/// error never contains a value.
 ///
-/// Writes nothing if a secret of the local engine was edited that has to be changed step by step.
+/// For `local`, writes nothing if a secret was edited that needs a rotation. For other targets, [`must_be_deployed`] checks that.
 pub(crate) fn keep(
     workspace: &Workspace,
     compiled: &Compiled,
+    scope: Scope,
     absent: Absent,
 ) -> Result<Kept, Failure> {
-    update(workspace, compiled, absent, Edited::RefusedHere)
-}
-
-/// The same for the local engine alone. It asks no host, so it gives other targets neither copies nor a CA, and marks a store that it
-/// creates as one that no host was asked about.
-pub(crate) fn keep_local(workspace: &Workspace, compiled: &Compiled) -> Result<Kept, Failure> {
-    let mut kept = update(workspace, compiled, Absent::Named, Edited::OnlyHere)?;
-    // The engine may keep other values than the hosts, and its logs are masked with these.
-    let others = others(compiled, parent(&kept.store), &kept.values)?.into_iter();
-    let own = others.filter(|(inside, _)| inside == Local.name());
-    kept.values.extend(own.flat_map(|(_, values)| values));
-    Ok(kept)
+    let edited = match scope {
+        Scope::Deployed => Edited::Held,
+        Scope::Local => Edited::Refused,
+    };
+    update(workspace, compiled, scope, absent, edited)
 }
 
 /// Does the work of [`keep`].
 pub(super) fn update(
     workspace: &Workspace,
     compiled: &Compiled,
+    scope: Scope,
     absent: Absent,
     edited: Edited,
 ) -> Result<Kept, Failure> {
@@ -115,15 +112,22 @@ pub(super) fn update(
     // Two runs at once would create two values for one secret, and `gen` replaces the whole folder.
     let lock = Lock::exclusive(&workspace.generated)?;
     fs::create_dir_all(&folder)?;
-    let path = folder.join(".env");
+    let path = scope.store(&folder);
     // If the rename came with another person's commit, the values here are still in the folder with the old name.
     if compiled.known_as() != compiled.name.as_str() && !path.exists() {
         lock.bring_along(compiled.known_as(), compiled.name.as_str())?;
     }
+    separate(compiled, &folder)?;
     let before = read(&path)?;
     let shown = workspace.shown(&path);
-    let secrets = declared(compiled);
-    let (found, mut problems) = parse(before.as_deref().unwrap_or_default());
+    let secrets = declared(compiled, scope);
+    let (mut found, mut problems) = parse(before.as_deref().unwrap_or_default());
+    // What only targets of the other store declare is no leftover.
+    let all = compiled.plans.values().flat_map(|plan| &plan.secrets);
+    let all: BTreeSet<String> = all
+        .map(|secret| secret.name.env_name().to_string())
+        .collect();
+    found.retain(|name, _| secrets.contains_key(name) || !all.contains(name));
     if problems.is_empty() {
         problems = judge(&found, &secrets, &in_urls(compiled));
     }
@@ -135,7 +139,7 @@ pub(super) fn update(
     let olds = olds(before.as_deref().unwrap_or_default());
     if let Some((name, old)) = olds.first_key_value().filter(|_| edited != Edited::Copied) {
         return Err(Failure::Machine(format!(
-            "the change of {name} has begun and not ended: run `{}`, which goes on with it",
+            "the rotation of {name} is unfinished: run `{}` to resume",
             old.command
         )));
     }
@@ -147,13 +151,9 @@ pub(super) fn update(
         ));
     }
     warn_of_quotes(&found, &secrets, shown);
-    let is_new = before.is_none();
-    let (after, made) = complete(before, &compiled.name, &found, &secrets, absent)?;
-    let after = match edited {
-        Edited::OnlyHere if is_new => marked_local(&after),
-        Edited::OnlyHere => after,
-        Edited::Refused | Edited::RefusedHere | Edited::Copied => unmarked(&after),
-    };
+    let text = before.unwrap_or_else(|| header(&compiled.name, scope));
+    let (after, made) = complete(text, &found, &secrets, absent)?;
+    let after = unmarked(&after);
     // Whoever copies everything has given up the changes that had begun.
     let after = olds
         .keys()
@@ -164,19 +164,20 @@ pub(super) fn update(
         .filter(|(name, value)| secrets.contains_key(name) && !value.is_empty())
         .chain(made.clone())
         .collect();
-    if edited != Edited::Copied {
-        let mut other = others(compiled, &folder, &values)?;
-        let carried = carried_out(compiled, &folder, &values)?;
-        for (_, other) in &mut other {
-            other.retain(|name, _| !carried.contains(name) || !stepwise.contains(name));
-        }
-        if edited == Edited::Refused {
-            warn_of_former(compiled, &folder, &values, &carried, &stepwise)?;
-        } else {
-            other.retain(|(inside, _)| inside == Local.name());
-        }
-        refuse(workspace, compiled, &folder, &stepwise, &other)?;
+    if edited == Edited::Refused {
+        let carried = match scope {
+            Scope::Deployed => carried_out(compiled, &folder, &values)?,
+            Scope::Local => BTreeSet::new(),
+        };
+        let others = others(compiled, scope, &folder, &values)?;
+        let (carried, pending) = stepwise
+            .iter()
+            .cloned()
+            .partition(|name| carried.contains(name));
+        warn_of_former(compiled, &others, &carried);
+        refuse(workspace, compiled, scope, &pending, &others)?;
     }
+    fs::create_dir_all(parent(&path))?;
     put(&path, &after)?;
     let missing = secrets.iter().filter_map(|(name, secret)| {
         let from = secret.given.as_ref()?.to_string();
@@ -184,11 +185,18 @@ pub(super) fn update(
     });
     let missing = missing.collect();
     let is_held = |name: &str| edited != Edited::Copied && stepwise.contains(name);
-    let is_wanted = |inside: &str| edited != Edited::OnlyHere || inside == Local.name();
+    let is_wanted = |inside: &str| scope.has(inside);
     let mut copies = copy(compiled, &folder, &values, is_wanted, is_held)?;
     copies.extend(provided::provide(workspace, compiled, &folder, is_wanted)?);
     copies.extend(tls::provide_for(workspace, compiled, is_wanted)?);
-    warn_of_leftovers(workspace, compiled, &folder)?;
+    match scope {
+        Scope::Deployed => warn_of_leftovers(workspace, compiled, &folder)?,
+        Scope::Local => {
+            if let Some(why) = still_shared(workspace, compiled, &folder, &values) {
+                eprint(&format!("{WARNING}warning:{WARNING:#} {why}\n"));
+            }
+        }
+    }
     Ok(Kept {
         values,
         missing,
@@ -240,7 +248,7 @@ pub(super) fn copy(
     is_held: impl Fn(&str) -> bool,
 ) -> Result<Vec<Utf8PathBuf>, Failure> {
     let mut known: BTreeMap<String, BTreeMap<String, String>> = BTreeMap::new();
-    for (inside, others) in others(compiled, folder, values)? {
+    for (inside, others) in differing(compiled, folder, values, &is_wanted)? {
         let known = known.entry(target_of(&inside).to_owned());
         let held = others.into_iter().filter(|(name, _)| is_held(name));
         known.or_insert_with(|| values.clone()).extend(held);
@@ -252,8 +260,12 @@ pub(super) fn copy(
         }
         let copy = folder.join(&inside).join(".env");
         let (before, _) = parse(&read(&copy)?.unwrap_or_default());
+        let store = match Scope::of(&inside) {
+            Scope::Deployed => "the .env of the cluster's folder",
+            Scope::Local => "secrets/.env",
+        };
         let text = format!(
-            "# Made by `cargo xtask secrets {}` from the .env of the cluster's folder; do not edit.\n{}",
+            "# Made by `cargo xtask secrets {}` from {store}; do not edit.\n{}",
             compiled.name,
             wanted.text_after(&before, &known[target_of(&inside)], &is_held)
         );
@@ -273,14 +285,26 @@ pub(super) fn target_of(inside: &str) -> &str {
 /// The folder of a copy, and values in it, by the names of their secrets.
 type Differing = (String, BTreeMap<String, String>);
 
-/// The secrets of which copies have other values.
+/// The secrets of which the copies of a store have other values.
 pub(super) fn others(
     compiled: &Compiled,
+    scope: Scope,
     folder: &Utf8Path,
     values: &BTreeMap<String, String>,
 ) -> Result<Vec<Differing>, Failure> {
+    differing(compiled, folder, values, |inside| scope.has(inside))
+}
+
+/// The same for the copies in the wanted folders.
+fn differing(
+    compiled: &Compiled,
+    folder: &Utf8Path,
+    values: &BTreeMap<String, String>,
+    is_wanted: impl Fn(&str) -> bool,
+) -> Result<Vec<Differing>, Failure> {
     let mut others = Vec::new();
-    for (inside, wanted) in copies::wanted(compiled) {
+    let all = copies::wanted(compiled).into_iter();
+    for (inside, wanted) in all.filter(|(inside, _)| is_wanted(inside)) {
         let (before, _) = parse(&read(&folder.join(&inside).join(".env"))?.unwrap_or_default());
         others.push((inside, wanted.others(&before, values)));
     }
@@ -288,6 +312,7 @@ pub(super) fn others(
 }
 
 /// The secrets whose values some copy has already: they were changed step by step on one target, and the others keep theirs.
+/// The copy of `local` counts too, because a rotation there changed this store until 0.2.0.
 fn carried_out(
     compiled: &Compiled,
     folder: &Utf8Path,
@@ -310,19 +335,14 @@ fn carried_out(
 }
 
 /// Warns about targets that still have the former value of a secret that was changed on another one.
-fn warn_of_former(
-    compiled: &Compiled,
-    folder: &Utf8Path,
-    values: &BTreeMap<String, String>,
-    carried: &BTreeSet<String>,
-    stepwise: &BTreeSet<String>,
-) -> Result<(), Failure> {
-    let mut former: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for (inside, other) in others(compiled, folder, values)? {
-        let target = target_of(&inside).to_owned();
-        let names = other.into_keys();
-        let names = names.filter(|name| carried.contains(name) && stepwise.contains(name));
-        former.entry(target).or_default().extend(names);
+fn warn_of_former(compiled: &Compiled, others: &[Differing], carried: &BTreeSet<String>) {
+    let mut former: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+    for (inside, other) in others {
+        let names = other.keys().filter(|name| carried.contains(*name));
+        former
+            .entry(target_of(inside))
+            .or_default()
+            .extend(names.cloned());
     }
     for (target, names) in former.iter().filter(|(_, names)| !names.is_empty()) {
         let names: Vec<&str> = names.iter().map(String::as_str).collect();
@@ -330,17 +350,16 @@ fn warn_of_former(
         let command = stepwise_change(cluster.as_str(), &names, target);
         let names = names.join(", ");
         eprint(&format!(
-            "{WARNING}warning:{WARNING:#} `{target}` keeps the former value of {names}; if {cluster} runs there, run `{command}`\n"
+            "{WARNING}warning:{WARNING:#} `{target}` still has the old value of {names}; if {cluster} runs there, run `{command}`\n"
         ));
     }
-    Ok(())
 }
 
 /// Fails if one of these copies has another value of a secret that products change step by step.
 fn refuse(
     workspace: &Workspace,
     compiled: &Compiled,
-    folder: &Utf8Path,
+    scope: Scope,
     stepwise: &BTreeSet<String>,
     others: &[Differing],
 ) -> Result<(), Failure> {
@@ -355,22 +374,31 @@ fn refuse(
         return Ok(());
     }
     let cluster = &compiled.name;
+    let folder = workspace.generated.join(cluster.as_str());
     let lines = changed.iter().map(|(name, inside)| {
         let copy = folder.join(inside).join(".env");
         format!("\n  {name}: another value is in {}", workspace.shown(&copy))
     });
     let lines: String = lines.collect();
-    let names: Vec<&str> = changed.into_keys().collect();
-    let names = names.join(" ");
-    let store = folder.join(".env");
+    let names: Vec<&str> = changed.keys().copied().collect();
+    let targets: BTreeSet<&str> = changed.values().map(|inside| target_of(inside)).collect();
+    let rotate = targets
+        .iter()
+        .map(|target| format!("`{}`", stepwise_change(cluster.as_str(), &names, target)));
+    let rotate = rotate.collect::<Vec<_>>().join(" or ");
+    let store = scope.store(&folder);
     let store = workspace.shown(&store);
-    let fetch = compiled.plans.contains_key(Hosts.name()).then(|| {
+    let fetch = targets.contains(Hosts.name()).then(|| {
         let fetch = fetch_command(cluster);
-        format!("\nif {cluster} runs on its hosts, `{fetch}` takes the values that it runs with, and keeps a backup of the others")
+        format!("\nif {cluster} runs on its hosts, `{fetch}` gets the values that it runs with, and keeps a backup of the others")
     });
     let fetch = fetch.unwrap_or_default();
+    let only = match scope {
+        Scope::Deployed => "",
+        Scope::Local => " --on local",
+    };
     Err(Failure::Machine(format!(
-        "{store} and its copies disagree about secrets that a running cluster cannot change all at once:{lines}{fetch}\nif {store} has the values that {cluster} runs with, as when it came from a colleague, or if there is no data yet, run `cargo xtask secrets {cluster} --allow-danger`; that only updates the copies in this clone\nif you edited the values to change them, run `cargo xtask secrets rotate {cluster} {names}`; add `--on hosts` or `--on k3s` if it runs there\nif you edited or deleted them by mistake, put those of the copies back into {store} and run the command again"
+        "{store} and its copies disagree about secrets that a running cluster cannot change all at once:{lines}{fetch}\nif {store} has the values that {cluster} runs with, as when it came from a colleague, or if there is no data yet, run `cargo xtask secrets {cluster} --allow-danger{only}`; that only updates the copies in this clone\nif you edited the values to rotate them, run {rotate}\nif you edited or deleted them by mistake, put the values from the copies back into {store} and run the command again"
     )))
 }
 
@@ -385,9 +413,9 @@ fn stepwise(compiled: &Compiled) -> BTreeSet<String> {
     all.map(|name| name.env_name().to_string()).collect()
 }
 
-/// The secrets of a cluster, by the name of their variable.
-pub(super) fn declared(compiled: &Compiled) -> BTreeMap<String, &Secret> {
-    let all = compiled.plans.values().flat_map(|plan| &plan.secrets);
+/// The secrets of one store, by the name of their variable.
+pub(super) fn declared(compiled: &Compiled, scope: Scope) -> BTreeMap<String, &Secret> {
+    let all = scope.plans(compiled).flat_map(|plan| &plan.secrets);
     all.map(|secret| (secret.name.env_name().to_string(), secret))
         .collect()
 }

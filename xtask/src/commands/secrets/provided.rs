@@ -66,7 +66,7 @@ pub(crate) fn provide(
         let on_hosts = places.iter().any(|place| place != Local.name());
         if on_hosts && !given {
             eprint(&format!(
-                "{WARNING}warning:{WARNING:#} no {} for the hosts: put {} into {}, and run the command again; if the hosts have it already, run `{}`\n",
+                "{WARNING}warning:{WARNING:#} there is no certificate `{}` for the hosts: put {} into {}, and run the command again; if the hosts have it already, run `{}`\n",
                 name,
                 content.files().join(" and "),
                 workspace.shown(&store),

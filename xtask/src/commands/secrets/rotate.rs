@@ -1,9 +1,9 @@
 //! `secrets rotate`: gives secrets of a running cluster new values. A member that needs several of them is recreated only once.
 //!
-//! [`change`] chooses the secrets, [`steps`] says what is done to whom, and [`engine`] with which lines. What carries them out is that of
-//! `rollout`. The store has the new and the old value from before the first step until after the last one. So an interrupted run can
-//! be repeated: each step may be done again, and with the two values exchanged, the same steps lead back. A secret reaches the copies
-//! of the target when its turn comes, and the other targets keep the old value.
+//! [`change`] chooses the secrets, [`steps`] says what is done to whom, and [`engine`] with which commands; they run as those of
+//! `rollout` do. The store has the new and the old value from before the first step until after the last one. So an interrupted run can
+//! be repeated: each step may be done again, and with the two values exchanged, the same steps roll it back. A secret reaches the copies
+//! of the target when its turn comes, and other targets of the same store keep the old value.
 
 mod certificates;
 mod change;
@@ -28,10 +28,11 @@ use self::order::turns;
 use self::steps::Step;
 use super::file::{parent, put, read};
 use super::keep::{copy, declared, in_urls, others, target_of};
+use super::separate::separate;
 use super::store::{Old, begun, ended, olds, parse};
 use super::tls::Phase;
 use super::value::judge;
-use super::{fetch_command, stepwise_change};
+use super::{Scope, fetch_command, stepwise_change};
 use crate::commands::rollout::carry_out::{FUNCTIONS, Secrets, Shell};
 use crate::commands::rollout::stage::{self as rollout, Stage};
 use crate::engine::LocalProject;
@@ -44,7 +45,7 @@ use crate::workspace::Workspace;
 
 impl On {
     /// What to type if members are not as described before a change begins.
-    fn mends(self, cluster: &str) -> String {
+    fn advice(self, cluster: &str) -> String {
         match self {
             On::Local => format!(
                 "`cargo xtask status {cluster}` says what to type; if the cluster runs on its hosts, add `--on hosts`"
@@ -65,6 +66,7 @@ pub(super) fn rotate(
     is_sure: bool,
 ) -> Result<Verdict, Failure> {
     let description = super::compiled(workspace, cluster)?;
+    on.announce(cluster);
     description.must_be_fresh(workspace)?;
     // The lines of the book name the folder, from the root of the repository.
     let root = workspace.generated.parent();
@@ -138,22 +140,32 @@ impl Rotation<'_> {
         let (plan, on) = (self.engine.plan, self.engine.on);
         self.engine.must_have_moved()?;
         let cluster = plan.folder.as_str();
+        let lock = Lock::exclusive(&self.workspace.generated)?;
+        separate(self.engine.compiled, &self.folder())?;
+        drop(lock);
         let text = self.text()?;
         let values = self.values(&text)?;
         let olds = olds(&text);
         self.end_undeclared(&olds)?;
         if let Some((name, old)) = olds.iter().find(|(_, old)| old.target() != on.name()) {
             return Err(Failure::Machine(format!(
-                "the change of {name} has begun elsewhere and not ended: first run `{}`",
+                "the rotation of {name} is unfinished on another target: first run `{}`",
                 old.command
             )));
         }
         let written = self.written(&values)?;
         let go_on = stepwise_change(cluster, &[], on.name());
         self.must_have_two_values(&olds, &written, &go_on)?;
-        let changes = changes(plan, names, &values, &olds, &written)?;
+        let changes = changes(
+            plan,
+            self.workspace.shown(&self.store()),
+            names,
+            &values,
+            &olds,
+            &written,
+        )?;
         if changes.is_empty() {
-            return print("there is no secret to change\n");
+            return print("there is no secret to rotate\n");
         }
         let steps = changes.iter().flat_map(|change| {
             // Members may be down because of the secret: others have issued a new one, or the last try ended here.
@@ -166,11 +178,11 @@ impl Rotation<'_> {
         let problems = self.engine.problems(&self.folder(), &steps, has_begun);
         if !problems.is_empty() {
             let then = match has_begun {
-                true => format!("mend that, and run `{go_on}`, which goes on"),
-                false => on.mends(cluster),
+                true => format!("fix that, and run `{go_on}` to resume"),
+                false => on.advice(cluster),
             };
             return Err(Failure::Machine(format!(
-                "nothing was changed, because every member that a secret concerns must run as described:\n  {}\n{then}",
+                "nothing was changed, because every member that uses these secrets must be healthy and have no drift:\n  {}\n{then}",
                 problems.join("\n  ")
             )));
         }
@@ -183,9 +195,9 @@ impl Rotation<'_> {
         );
         // After a change has ended, the same command begins a new one. The text says so.
         let question = match (has_begun, names) {
-            (true, _) => format!("go on with the change of {what}?"),
-            (false, []) => format!("no change is unfinished; begin a new change of {what}?"),
-            (false, _) => format!("change {what}?"),
+            (true, _) => format!("resume the rotation of {what}?"),
+            (false, []) => format!("no rotation is unfinished; start a new rotation of {what}?"),
+            (false, _) => format!("rotate {what}?"),
         };
         if !agree(&question)? {
             return Err(Failure::Machine(
@@ -196,7 +208,7 @@ impl Rotation<'_> {
             .map_err(|failure| {
                 then(failure, "no member was changed: run the same command again")
             })?;
-        eprint(&format!("if this is interrupted, `{go_on}` goes on\n"));
+        eprint(&format!("if this is interrupted, `{go_on}` resumes it\n"));
         self.carry_out(&changes, has_begun, &go_on)?;
         let names: Vec<&str> = changes.iter().map(|change| change.name.as_str()).collect();
         self.tell_of_others(&names)
@@ -250,9 +262,9 @@ impl Rotation<'_> {
         };
         let copies = self.folder().join(self.engine.on.name());
         Err(Failure::Machine(format!(
-            "{name} was edited during its change, and members have two other values: copy its value from the .env files in {} into {}, and run `{go_on}`",
+            "{name} was edited during its rotation, and members have two other values: copy its value from the .env files in {} into {}, and run `{go_on}`",
             self.workspace.shown(&copies),
-            self.workspace.shown(&self.folder().join(".env"))
+            self.workspace.shown(&self.store())
         )))
     }
 
@@ -263,7 +275,7 @@ impl Rotation<'_> {
         match folder.file().try_lock() {
             Ok(()) => Ok(folder),
             Err(TryLockError::WouldBlock) => Err(Failure::Machine(
-                "another run changes secrets at this moment: wait until it has ended".to_owned(),
+                "another rotation is running: wait until it has finished".to_owned(),
             )),
             Err(TryLockError::Error(error)) => Err(error.into()),
         }
@@ -288,26 +300,33 @@ impl Rotation<'_> {
             }))
         })?;
         Err(Failure::Machine(format!(
-            "the change of {} was interrupted, and no component there declares it any more: nothing is left to change, and the old value stays in the store as a comment; to change other secrets, run the command again",
+            "the rotation of {} was interrupted, and no component there declares it any more: nothing is left to do, and the old value stays in the secrets file as a comment; to rotate other secrets, run the command again",
             gone.join(" and ")
         )))
     }
 
     /// The text of the store.
     fn text(&self) -> Result<String, Failure> {
-        let path = self.folder().join(".env");
+        let path = self.store();
         read(&path)?.ok_or_else(|| {
             let then = match self.engine.on {
                 On::Hosts => format!("run `{}`", fetch_command(&self.engine.compiled.name)),
-                On::Local | On::K3s => {
-                    "it is on the machine from which the cluster was started".to_owned()
-                }
+                On::Local => format!("`cargo xtask up {}` creates it", self.engine.compiled.name),
+                On::K3s => "it is on the machine from which the cluster was started".to_owned(),
             };
             Failure::Machine(format!(
                 "there is no {}: {then}",
                 self.workspace.shown(&path)
             ))
         })
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::of(self.engine.on.name())
+    }
+
+    fn store(&self) -> Utf8PathBuf {
+        self.scope().store(&self.folder())
     }
 
     fn folder(&self) -> Utf8PathBuf {
@@ -319,7 +338,7 @@ impl Rotation<'_> {
     fn edit(&self, change: impl FnOnce(String) -> Result<String, Failure>) -> Result<(), Failure> {
         let _lock = Lock::exclusive(&self.workspace.generated)?;
         let text = change(self.text()?)?;
-        put(&self.folder().join(".env"), &text).map(drop)
+        put(&self.store(), &text).map(drop)
     }
 
     /// The values in the store.
@@ -327,10 +346,14 @@ impl Rotation<'_> {
         let compiled = self.engine.compiled;
         let (found, mut problems) = parse(text);
         if problems.is_empty() {
-            problems = judge(&found, &declared(compiled), &in_urls(compiled));
+            problems = judge(
+                &found,
+                &declared(compiled, self.scope()),
+                &in_urls(compiled),
+            );
         }
         if !problems.is_empty() {
-            let path = self.folder().join(".env");
+            let path = self.store();
             return Err(Failure::Machine(format!(
                 "{} cannot be used:\n  {}",
                 self.workspace.shown(&path),
@@ -346,7 +369,7 @@ impl Rotation<'_> {
         &self,
         values: &BTreeMap<String, String>,
     ) -> Result<BTreeMap<String, String>, Failure> {
-        let others = others(self.engine.compiled, &self.folder(), values)?;
+        let others = others(self.engine.compiled, self.scope(), &self.folder(), values)?;
         let here = others
             .into_iter()
             .filter(|(folder, _)| self.is_here(folder));
@@ -399,10 +422,10 @@ impl Rotation<'_> {
                 self.engine.shell.carry_out(start, &number, &stage, secrets)
             });
             carried_out.map_err(|failure| {
-                let store = self.folder().join(".env");
+                let store = self.store();
                 let is = if own.len() == 1 { "is" } else { "are" };
                 let next = format!(
-                    "{names} {is} between two values: mend the cause, and run `{go_on}`, which goes on\nto go back instead, first exchange the two values of {names} in {}",
+                    "{names} {is} only partly rotated: fix the cause, and run `{go_on}` to resume\nto roll back instead, first swap the old and the new value of {names} in {}",
                     self.workspace.shown(&store)
                 );
                 then(failure, &next)
@@ -484,7 +507,7 @@ impl Rotation<'_> {
     /// Names the other targets whose files have the old values: the cluster may run there too.
     fn tell_of_others(&self, names: &[&str]) -> Result<(), Failure> {
         let values = self.values(&self.text()?)?;
-        let others = others(self.engine.compiled, &self.folder(), &values)?;
+        let others = others(self.engine.compiled, self.scope(), &self.folder(), &values)?;
         let mut former: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
         for (folder, others) in &others {
             let kept = names.iter().filter(|name| others.contains_key(**name));
@@ -496,7 +519,7 @@ impl Rotation<'_> {
         }
         let cluster = &self.engine.plan.folder;
         let mut text =
-            format!("other files keep the old values, because {cluster} may run there too:\n");
+            format!("other targets keep the old values, because {cluster} may run there too:\n");
         for (target, names) in former {
             let names: Vec<&str> = names.into_iter().collect();
             let command = stepwise_change(cluster.as_str(), &names, target);

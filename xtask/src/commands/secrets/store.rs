@@ -8,7 +8,7 @@ use lurus_spec::targets::local::Local;
 use lurus_spec::words::Words;
 
 use super::value::random;
-use super::{Absent, ON};
+use super::{Absent, ON, Scope};
 use crate::outcome::Failure;
 
 /// Values with their line numbers, by name.
@@ -45,18 +45,23 @@ pub(super) fn parse(text: &str) -> (Found, Vec<String>) {
 }
 
 /// The first lines of a new store.
-pub(super) fn header(cluster: &Name) -> String {
+pub(super) fn header(cluster: &Name, scope: Scope) -> String {
+    let what = match scope {
+        Scope::Deployed => format!(
+            "The secrets of cluster {cluster}. Git ignores this file: keep a copy in a safe place."
+        ),
+        Scope::Local => format!(
+            "The secrets of cluster {cluster} on this machine's Docker. Git ignores this file. Do not enter production values."
+        ),
+    };
     format!(
-        "# The secrets of cluster {cluster}. Git ignores this file: keep a copy in a safe place.\n# `cargo xtask secrets {cluster}` adds missing secrets and never changes a value.\n"
+        "# {what}\n# `cargo xtask secrets {cluster}` adds missing secrets and never changes a value.\n"
     )
 }
 
-/// The comment in a store whose values were made without asking whether the cluster runs elsewhere.
-const LOCAL: &str = "# Made by `cargo xtask up` for this machine; hosts may have other values.";
-
-pub(super) fn marked_local(text: &str) -> String {
-    format!("{LOCAL}\n{text}")
-}
+/// The comment with which `up` of 0.2.0 marked a store that it created, without asking whether the cluster runs elsewhere.
+pub(super) const LOCAL: &str =
+    "# Made by `cargo xtask up` for this machine; hosts may have other values.";
 
 pub(super) fn is_local(text: &str) -> bool {
     text.lines().any(|line| line == LOCAL)
@@ -89,13 +94,11 @@ pub(super) fn values(found: Found) -> BTreeMap<String, String> {
 /// The text of the store with a new line for each secret that does not have one, and the generated values. The new line of a
 /// secret that others issue is empty, so that a person can enter the value.
 pub(super) fn complete(
-    before: Option<String>,
-    cluster: &Name,
+    mut text: String,
     found: &Found,
     secrets: &BTreeMap<String, &Secret>,
     absent: Absent,
 ) -> Result<(String, BTreeMap<String, String>), Failure> {
-    let mut text = before.unwrap_or_else(|| header(cluster));
     if !text.is_empty() && !text.ends_with('\n') {
         text.push('\n');
     }
@@ -225,7 +228,7 @@ pub(super) mod tests {
         let (own, given) = (secret("own", None), secret("hook", Some("its console")));
         let secrets = BTreeMap::from([("HOOK".to_owned(), &given), ("OWN".to_owned(), &own)]);
         let complete = |found: &Found, absent: Absent| {
-            complete(None, &"shop".parse().unwrap(), found, &secrets, absent).unwrap()
+            complete(String::new(), found, &secrets, absent).unwrap()
         };
         let (text, made) = complete(&Found::new(), Absent::Named);
         assert_eq!(made.keys().collect::<Vec<_>>(), ["OWN"]);

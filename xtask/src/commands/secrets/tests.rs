@@ -27,7 +27,14 @@ fn deployed(first: Place) -> (Place, Servers) {
 
 fn create_in(place: &Place) -> Result<usize, Failure> {
     let (workspace, compiled) = (&place.workspace, &place.compiled);
-    update(workspace, compiled, Absent::Named, Edited::Refused).map(|kept| kept.made)
+    update(
+        workspace,
+        compiled,
+        Scope::Deployed,
+        Absent::Named,
+        Edited::Refused,
+    )
+    .map(|kept| kept.made)
 }
 
 fn guard(place: &Place, servers: &Servers, unreachable: Unreachable) -> Result<(), Failure> {
@@ -59,7 +66,7 @@ fn assert_same(first: &Place, second: &Place) {
     second.sh("hosts", &diff);
     assert_eq!(lacks(workspace, compiled).unwrap(), Lacks::default());
     must_be_deployed(workspace, compiled).unwrap();
-    keep(workspace, compiled, Absent::Named).unwrap();
+    keep(workspace, compiled, Scope::Deployed, Absent::Named).unwrap();
     second.sh("hosts", &diff);
 }
 
@@ -130,8 +137,17 @@ fn after_a_fetch_a_rollout_has_nothing_to_do() {
 #[test]
 fn up_neither_hides_a_running_cluster_nor_loses_its_own_values() {
     let ((first, servers), second) = (running(), Place::new());
-    let up = || keep_local(&second.workspace, &second.compiled).unwrap();
+    let up = || {
+        keep(
+            &second.workspace,
+            &second.compiled,
+            Scope::Local,
+            Absent::Named,
+        )
+        .unwrap()
+    };
     let own = up().values[PASSWORD].clone();
+    assert!(!second.path(".env").exists());
     assert!(!second.path("hosts").exists() && !second.path(CURRENT).exists());
     let lacks = lacks(&second.workspace, &second.compiled).unwrap();
     assert!(lacks.ca && lacks.secrets.contains(PASSWORD));

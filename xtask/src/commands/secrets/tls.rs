@@ -1,7 +1,7 @@
 //! Certificates for TLS between members: keeps the [`Store`] of each target complete, and copies to each member what it needs.
 //!
-//! Each target has an authority of its own, so that a key for development is worth nothing in production, and so that replacing
-//! one authority does not concern the others. The key of an authority is never copied.
+//! Each target has its own CA, so that a key for development is worth nothing in production, and so that replacing
+//! one CA does not affect the others. The key of a CA is never copied.
 
 mod authority;
 mod fetched;
@@ -20,6 +20,7 @@ use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::{TARGETS, Target};
 
 use self::authority::{Authority, CERTIFICATE};
+use super::Scope;
 use super::certificate::now;
 use super::provided::{FOLDER, make_private, put_readable};
 use crate::outcome::Failure;
@@ -41,6 +42,9 @@ pub(super) fn provide_for(
         wanted.extend(store.holders.iter().map(|holder| store.copy_of(holder)));
         if !store.holders.is_empty() {
             written.extend(store.provide(now())?);
+            if let Some(why) = store.laxity(now())? {
+                eprint(&format!("{WARNING}warning:{WARNING:#} {why}\n"));
+            }
             if let Some((why, what)) = store.ending(now())? {
                 let advice = store.advice(what);
                 eprint(&format!("{WARNING}warning:{WARNING:#} {why}: {advice}\n"));
@@ -82,9 +86,12 @@ fn stores<'a>(workspace: &'a Workspace, compiled: &'a Compiled) -> impl Iterator
 pub(super) fn unfinished(
     workspace: &Workspace,
     compiled: &Compiled,
+    scope: Scope,
 ) -> Result<BTreeMap<String, String>, Failure> {
     let mut all = BTreeMap::new();
-    for store in stores(workspace, compiled).filter(|store| !store.holders.is_empty()) {
+    for store in stores(workspace, compiled)
+        .filter(|store| scope.has(store.target) && !store.holders.is_empty())
+    {
         if let Some((phase, _)) = store.progress()? {
             let what = format!("TLS on {}", store.target);
             all.insert(what, store.rotate(phase.replaces()));

@@ -1,4 +1,4 @@
-//! The values of secrets: makes new ones, and judges those that people write.
+//! The values of secrets: generates new ones, and validates those that people write.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +23,7 @@ pub(super) fn random() -> Result<String, Failure> {
     while value.len() < MADE {
         let mut bytes = [0; 64];
         getrandom::fill(&mut bytes).map_err(|error| {
-            Failure::Machine(format!("the system gives no random bytes: {error}"))
+            Failure::Machine(format!("cannot get random bytes from the system: {error}"))
         })?;
         // Bytes from 248 on are skipped, so that every character is equally likely.
         let fair = bytes.iter().filter(|byte| **byte < 248);

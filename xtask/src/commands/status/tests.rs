@@ -270,7 +270,13 @@ impl Site {
             fs_err::write(path, &file.text).unwrap();
         }
         let workspace = Workspace::new(crate::Spec::default(), Some(generated)).unwrap();
-        secrets::keep(&workspace, &compiled, secrets::Absent::Named).unwrap();
+        secrets::keep(
+            &workspace,
+            &compiled,
+            secrets::Scope::Deployed,
+            secrets::Absent::Named,
+        )
+        .unwrap();
         let servers = Servers::deployed(&workspace.generated.join("shop"));
         servers.sh(&format!(
             "cd {THERE}; touch settings.txt; find . -type f | cut -c 3- > ../shop.state/brought"

@@ -3,7 +3,7 @@
 use crate::component::{Lowering, Transport};
 use crate::literal::Name;
 use crate::model::Encryption;
-use crate::plan::{Body, ConfigFile, Cost, Encrypted, Order, Text, Tls, Workload};
+use crate::plan::{Body, ConfigFile, Cost, Encrypted, Handshake, Order, Text, Tls, Workload};
 
 /// The script that copies the certificate, and then runs a command.
 const SCRIPT: &str = "tls.sh";
@@ -50,7 +50,9 @@ pub(in crate::product) fn served(mut servers: Workload, lowering: &Lowering<'_>)
         .files
         .push(ConfigFile::new(SCRIPT, body, Cost::Nothing));
     let renewal = Cost::Reload(format!("sh {script} sh -c 'kill -HUP 1'"));
-    servers.tls = lowering.certified(&servers.name, renewal, Cost::signal("HUP"));
+    servers.tls = lowering
+        .certified(&servers.name, renewal, Cost::signal("HUP"))
+        .map(|tls| tls.also_on(super::SQL, Handshake::StartTls("postgres")));
     if let Some(serves) = servers.tls.as_mut().and_then(|tls| tls.serves.as_mut()) {
         // HAProxy cannot compare addresses with a certificate, so its checks ask for this name.
         serves.names.push(servers.name.to_string());

@@ -9,7 +9,7 @@ use crate::plan::checked;
 pub(in crate::product) fn data(size: Size, servers: EndpointRef, state: Encryption) -> Data {
     let authority = state
         .is_used()
-        .then(|| (checked("REDIS_AUTHORITY"), servers.clone().authority()));
+        .then(|| (checked("REDIS_AUTHORITY"), servers.clone().ca_file()));
     let mut copier = Copier {
         file: "copies.py",
         text: include_str!("copies.py").to_owned(),

@@ -24,6 +24,7 @@ fn known<'t>(leaders: &[&str], images: &'t Kept) -> Known<'t> {
         without: &[],
         notes: BTreeMap::new(),
         patience: 7,
+        verifications: BTreeMap::new(),
     }
 }
 

@@ -131,7 +131,7 @@ fn a_chain_has_to_be_whole_and_in_order() {
     let one = given(&["a.example.com"]);
     let warned = |chain: &str| looked(chain, &one.key, &[], 0).warnings.concat();
     assert!(warned(&one.own).contains("lacks the certificate of CN=Authority"));
-    assert!(warned(&format!("{}{}", one.own, one.own)).contains("stands where"));
+    assert!(warned(&format!("{}{}", one.own, one.own)).contains("comes where"));
     refused(
         format!("{}{}", one.authority, one.own),
         &one.key,
@@ -150,8 +150,8 @@ fn the_end_is_told_before_it_comes() {
     assert_eq!(warned(LASTS - 31), "");
     let soon = warned(LASTS - 14);
     assert!(soon.contains(", within 14 days: renew it"), "{soon}");
-    assert!(warned(LASTS + 1).contains("it ended on "));
-    assert!(warned(-2).contains("it is not good before "));
+    assert!(warned(LASTS + 1).contains("certificate expired on "));
+    assert!(warned(-2).contains("it is not valid before "));
 }
 
 #[test]
@@ -187,8 +187,8 @@ fn files_as_people_save_them_are_told_apart() {
     refused(
         &chain,
         key.replace("PRIVATE", "ENCRYPTED PRIVATE"),
-        "has a password",
+        "encrypted with a passphrase",
     );
     let old = "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\nAAAA\n-----END RSA PRIVATE KEY-----\n";
-    refused(&chain, old, "has a password");
+    refused(&chain, old, "encrypted with a passphrase");
 }

@@ -4,6 +4,9 @@ use released::inventory::{images, minimal};
 use super::*;
 use crate::Spec;
 
+const HOST: &str = "hosts/node-1/.env";
+const OWN: &str = "local/secrets/.env";
+
 /// An application with a database that somebody else runs, and with NATS.
 fn described() -> Vec<Cluster> {
     let mut cluster = Cluster::new("shop", minimal::inventory())
@@ -44,7 +47,32 @@ impl Place {
     }
 
     fn update(&self, edited: Edited) -> Result<Kept, Failure> {
-        update(&self.workspace, &self.compiled, Absent::Named, edited)
+        update(
+            &self.workspace,
+            &self.compiled,
+            Scope::Deployed,
+            Absent::Named,
+            edited,
+        )
+    }
+
+    fn up(&self) -> Result<Kept, Failure> {
+        keep(&self.workspace, &self.compiled, Scope::Local, Absent::Named)
+    }
+
+    /// What `up` says about values that `local` shares.
+    fn warning(&self) -> Option<String> {
+        let values = self.up().unwrap().values;
+        still_shared(&self.workspace, &self.compiled, &self.path(""), &values)
+    }
+
+    /// Writes the files as 0.2.0 did, with one store for all targets, and returns its values.
+    fn as_released(&self) -> BTreeMap<String, String> {
+        self.update(Edited::Refused).unwrap();
+        self.edit("PG_APP_PASSWORD", "it's 50% $off");
+        let values = self.update(Edited::Refused).unwrap().values;
+        copy(&self.compiled, &self.path(""), &values, |_| true, |_| false).unwrap();
+        values
     }
 
     fn path(&self, path: &str) -> Utf8PathBuf {
@@ -76,7 +104,7 @@ fn a_given_password_reaches_its_clients_only() {
     assert!(!kept.values.contains_key("PG_APP_PASSWORD"));
     let missing = kept.missing(&place.workspace).unwrap();
     assert!(missing.contains("PG_APP_PASSWORD  the password of role app at pg.example.com"));
-    assert!(!place.read("local/.env").contains("PG_APP"));
+    assert!(!place.read(HOST).contains("PG_APP"));
 
     place.edit("PG_APP_PASSWORD", "it's 50% $off");
     let store = place.read(".env");
@@ -87,6 +115,9 @@ fn a_given_password_reaches_its_clients_only() {
     // It connects with a URL, so it does not need the unescaped password.
     assert!(host.contains("\nPG_APP_PASSWORD_IN_URL='it%27s%2050%25%20%24off'\n"));
     assert!(!host.contains("PG_APP_PASSWORD="));
+    fs::create_dir_all(place.path("local/secrets")).unwrap();
+    fs::write(place.path(OWN), "PG_APP_PASSWORD=it's 50% $off\n").unwrap();
+    place.up().unwrap();
     let local = place.read("local/.env");
     assert!(local.contains("\nPG_APP_PASSWORD=\"it's 50% \\$off\"\n"));
 }
@@ -98,20 +129,22 @@ fn an_edited_password_of_a_running_cluster_leads_to_its_steps() {
     place.update(Edited::Refused).unwrap();
     let old = place.value(".env", NAME);
     place.edit(NAME, "a-password-of-my-own");
-    for edited in [Edited::Refused, Edited::RefusedHere] {
-        let Err(Failure::Machine(why)) = place.update(edited) else {
+    place.update(Edited::Held).unwrap();
+    let deployed = must_be_deployed(&place.workspace, &place.compiled);
+    for result in [place.update(Edited::Refused).map(drop), deployed] {
+        let Err(Failure::Machine(why)) = result else {
             panic!("a running cluster would get the password all at once");
         };
-        let command = format!("`cargo xtask secrets rotate shop {NAME}`");
+        let command = format!("`cargo xtask secrets rotate shop {NAME} --on hosts`");
         assert!(why.contains(&command), "{why}");
         // The store may as well have the true value, and the copies an invented one.
         assert!(why.contains("`cargo xtask secrets fetch shop`"), "{why}");
         assert!(why.contains("came from a colleague"), "{why}");
         assert!(!why.contains("of-my-own") && !why.contains(&old), "{why}");
-        assert_eq!(place.value("local/.env", NAME), old);
+        assert_eq!(place.value(HOST, NAME), old);
     }
     place.update(Edited::Copied).unwrap();
-    assert_eq!(place.value("local/.env", NAME), "a-password-of-my-own");
+    assert_eq!(place.value(HOST, NAME), "a-password-of-my-own");
 }
 
 /// Nothing but its service reads it.
@@ -124,27 +157,80 @@ fn an_edited_secret_without_steps_is_copied() {
         "q1Zl3/3vYhTn+0Wm8V0T0kz4xqk2mB7e5m0yqJrXv2E=",
     );
     place.update(Edited::Refused).unwrap();
-    let local = place.read("local/.env");
-    assert!(local.contains("WEB_SESSION='q1Zl3/3vYhTn+0Wm8V0T0kz4xqk2mB7e5m0yqJrXv2E='\n"));
+    let host = place.read(HOST);
+    assert!(host.contains("WEB_SESSION='q1Zl3/3vYhTn+0Wm8V0T0kz4xqk2mB7e5m0yqJrXv2E='\n"));
 }
 
-/// The cluster may run on its hosts with the old value.
 #[test]
-fn other_targets_keep_their_value_when_the_local_engine_starts() {
-    const NAME: &str = "NATS_APP_PASSWORD";
+fn local_has_its_own_values_and_leaves_production_alone() {
     let place = Place::new();
+    let kept = place.up().unwrap();
+    assert!(kept.missing(&place.workspace).unwrap().contains(OWN));
+    assert!(!place.path(".env").exists() && !place.path("hosts").exists());
     place.update(Edited::Refused).unwrap();
-    let old = place.value("hosts/node-1/.env", NAME);
-    place.edit(NAME, "a-password-of-my-own");
-    let local = place
-        .read("local/.env")
-        .replace(&old, "a-password-of-my-own");
-    fs::write(place.path("local/.env"), local).unwrap();
-    place.update(Edited::RefusedHere).unwrap();
-    assert_eq!(place.value("hosts/node-1/.env", NAME), old);
-    // It was changed here step by step, so the hosts may get it in the same way.
-    place.update(Edited::Refused).unwrap();
-    assert_eq!(place.value("hosts/node-1/.env", NAME), old);
+    place.edit("PG_APP_PASSWORD", "that of production");
+    let production = place.update(Edited::Refused).unwrap().values;
+    let store = place.read(".env");
+    assert_eq!(place.up().unwrap().values, kept.values);
+    assert_eq!(place.read(".env"), store);
+    for (name, value) in production {
+        assert!(!place.read("local/.env").contains(&value), "{name}");
+    }
+    assert_eq!(place.warning(), None);
+
+    let edited = place
+        .read(OWN)
+        .replace(&kept.values["NATS_APP_PASSWORD"], "a-password-of-my-own");
+    fs::write(place.path(OWN), edited).unwrap();
+    let Err(Failure::Machine(why)) = place.up() else {
+        panic!("a running cluster would get the password all at once");
+    };
+    assert!(
+        why.contains("rotate shop NATS_APP_PASSWORD`") && !why.contains("fetch"),
+        "{why}"
+    );
+}
+
+#[test]
+fn an_existing_local_cluster_keeps_its_values_and_loses_what_it_does_not_declare() {
+    let mut place = Place::new();
+    let values = place.as_released();
+    let plan = place.compiled.plans.get_mut("local").unwrap();
+    plan.secrets
+        .retain(|secret| secret.name.env_name().as_str() != "WEB_SESSION");
+    plan.workloads
+        .retain(|workload| workload.name.as_str() != "web");
+    let store = place.read(".env");
+    let kept = place.up().unwrap();
+    assert_eq!((kept.made, kept.missing(&place.workspace)), (0, None));
+    assert!(
+        kept.values
+            .iter()
+            .all(|(name, value)| values[name] == *value)
+    );
+    for path in [OWN, "local/.env"] {
+        assert!(!place.read(path).contains(&values["WEB_SESSION"]));
+    }
+    assert_eq!(place.read(".env"), store);
+    assert!(place.warning().unwrap().contains("rotate shop --on local`"));
+
+    // The other way that the warning names.
+    for path in [OWN, "local/.env"] {
+        fs::remove_file(place.path(path)).unwrap();
+    }
+    assert_eq!(place.warning(), None);
+}
+
+#[test]
+fn values_that_only_up_has_used_do_not_become_those_of_production() {
+    let place = Place::new();
+    let values = place.as_released();
+    fs::remove_dir_all(place.path("hosts")).unwrap();
+    let marked = format!("{}\n{}", super::super::store::LOCAL, place.read(".env"));
+    fs::write(place.path(".env"), marked).unwrap();
+    let production = place.update(Edited::Refused).unwrap().values;
+    assert_ne!(production["NATS_APP_PASSWORD"], values["NATS_APP_PASSWORD"]);
+    assert_eq!(place.up().unwrap().values, values);
 }
 
 #[test]
@@ -158,14 +244,14 @@ fn a_renamed_secret_gets_no_new_value_unasked() {
     };
     write("\nWEB_SESSION=", "\nWEB_FORMER=");
     let store = place.read(".env");
-    for edited in [Edited::Refused, Edited::RefusedHere, Edited::Copied] {
+    for edited in [Edited::Refused, Edited::Held, Edited::Copied] {
         let Err(Failure::Machine(why)) = place.update(edited) else {
             panic!("what was encrypted with the old value is lost");
         };
         let keep = "write `WEB_SESSION=` in place of `WEB_FORMER=`\n";
         assert!(why.contains(keep) && !why.contains(&old), "{why}");
         assert_eq!(place.read(".env"), store);
-        assert_eq!(place.value("local/.env", "WEB_SESSION"), old);
+        assert_eq!(place.value(HOST, "WEB_SESSION"), old);
     }
     write("\nWEB_FORMER=", "\n#WEB_FORMER=");
     assert_eq!(place.update(Edited::Refused).unwrap().made, 1);
@@ -181,7 +267,6 @@ fn what_is_left_over_of_others_stops_nothing() {
     let text = text.replace("\nNATS_APP_PASSWORD=", "\nNATS_FORMER=");
     let text = text.replace("\nWEB_SESSION=", "\nSHOP_SESSION=");
     fs::write(place.path(".env"), text).unwrap();
-    fs::remove_dir_all(place.path("local")).unwrap();
     fs::remove_dir_all(place.path("hosts")).unwrap();
     assert_eq!(place.update(Edited::Refused).unwrap().made, 2);
 }

@@ -1,9 +1,9 @@
-//! `secrets rotate --certificates` and `--authority`: gives members new files for TLS, and lets their programs read them.
+//! `secrets rotate --certificates` and `--ca`: gives members new files for TLS, and lets their programs read them.
 //!
-//! In each [`Phase`], all members get their files first. Then those read them that can do so while they run, and then the others start
-//! anew, one at a time. The store knows who is through, so an interrupted run goes on where it ended.
+//! In each [`Phase`], all members get their files first. Then those that can reload them do, the others get a rolling restart,
+//! and every TLS port is verified. The store knows which members are done, so an interrupted run resumes where it stopped.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use lurus_spec::literal::Name;
@@ -13,6 +13,7 @@ use lurus_spec::targets::hosts::{Hosts, quoted};
 use lurus_spec::targets::k3s::K3s;
 
 use super::super::certificate::{Time, now};
+use super::super::served;
 use super::super::tls::{Phase, Store};
 use super::steps::Step;
 use super::{Rotation, then};
@@ -24,7 +25,7 @@ use crate::outcome::Failure;
 use crate::remote::each;
 use crate::sync::Lock;
 use crate::target::On;
-use crate::terminal::{GOOD, HEADING, WIDTH, eprint, print, wrap};
+use crate::terminal::{GOOD, HEADING, WARNING, WIDTH, eprint, print, wrap};
 
 /// A program may act on a signal only in its next round. The next phase relies on it.
 const NOTICED: Duration = Duration::from_secs(12);
@@ -68,12 +69,7 @@ impl Rotation<'_> {
     ) -> Result<(), Failure> {
         let (plan, on) = (self.engine.plan, self.engine.on);
         let store = &Store::of(self.workspace, on.target(), plan);
-        let what = format!(
-            "the {} of {} on {}",
-            first.replaces(),
-            plan.folder,
-            on.name()
-        );
+        let what = format!("the {} of {} on {}", first.noun(), plan.folder, on.name());
         let begun = store.must_allow(first)?;
         self.engine.must_have_moved()?;
         let end = store.first_end(now())?;
@@ -100,7 +96,7 @@ impl Rotation<'_> {
                 .collect::<String>(),
         )?;
         let question = match run.has_begun {
-            true => format!("go on replacing {what}?"),
+            true => format!("resume replacing {what}?"),
             false => format!("replace {what}?"),
         };
         if !agree(&question)? {
@@ -111,8 +107,8 @@ impl Rotation<'_> {
             let prepared = run.locked(|| store.prepare(first, now()));
             prepared.map_err(|failure| then(failure, "no member was changed"))?;
         }
-        eprint(&format!("if this is interrupted, `{go_on}` goes on\n"));
-        let next = format!("mend the cause, and run `{go_on}`, which goes on");
+        eprint(&format!("if this is interrupted, `{go_on}` resumes it\n"));
+        let next = format!("fix the cause, and run `{go_on}` to resume");
         for phase in phases {
             run.phase(phase).map_err(|failure| then(failure, &next))?;
         }
@@ -120,7 +116,7 @@ impl Rotation<'_> {
         let until = store.first_end(now())?.map(|(_, ends)| Time::minute(ends));
         let until = until.unwrap_or_default();
         print(&format!(
-            "{GOOD}replaced:{GOOD:#} {what}; the next end is on {until}\n"
+            "{GOOD}replaced:{GOOD:#} {what}; the next expiry is on {until}\n"
         ))
     }
 }
@@ -169,16 +165,13 @@ impl<'a> Run<'a> {
     fn text(&self, phase: Phase) -> String {
         let says = match phase {
             Phase::Renew => "Members get new keys and certificates",
-            Phase::TrustBoth => "Members trust the next authority too",
-            Phase::Switch => "Members get keys and certificates of the next authority",
-            Phase::TrustNext => "Members trust only the next authority",
+            Phase::TrustBoth => "Members trust the old and the new CA",
+            Phase::Switch => "Members get keys and certificates from the new CA",
+            Phase::TrustNext => "Members trust only the new CA",
         };
         let mut text = format!("{HEADING}{says}{HEADING:#}\n");
         let turns = self.turns(phase);
-        for (how, reloads) in [
-            ("while they run", true),
-            ("by a restart, one at a time", false),
-        ] {
+        for (how, reloads) in [("by a reload", true), ("by a rolling restart", false)] {
             let own = turns.iter().filter(|turn| turn.reload.is_some() == reloads);
             let names: Vec<&str> = own.map(|turn| turn.member.name.as_str()).collect();
             if !names.is_empty() {
@@ -203,17 +196,17 @@ impl<'a> Run<'a> {
         };
         if !problems.is_empty() {
             problems.push(match self.has_begun {
-                true => format!("mend that, and run `{go_on}`, which goes on"),
-                false => engine.on.mends(engine.plan.folder.as_str()),
+                true => format!("fix that, and run `{go_on}` to resume"),
+                false => engine.on.advice(engine.plan.folder.as_str()),
             });
         }
         problems.extend(self.late().iter().map(|who| {
-            format!("the clock of {who} is behind the one of this machine, and would make new certificates invalid: run `sudo timedatectl set-ntp true` on both")
+            format!("the clock of {who} is behind this machine's, so new certificates would not be valid there yet: run `sudo timedatectl set-ntp true` on both")
         }));
         match problems.is_empty() {
             true => Ok(()),
             false => Err(Failure::Machine(format!(
-                "nothing was changed, because all members with certificates must run as described:\n  {}",
+                "nothing was changed, because all members with certificates must be healthy and have no drift:\n  {}",
                 problems.join("\n  ")
             ))),
         }
@@ -302,7 +295,7 @@ impl<'a> Run<'a> {
         if !self.turns(phase).iter().all(|turn| turn.reload.is_none()) {
             let left = NOTICED.saturating_sub(reloaded.elapsed()).as_secs();
             let step = step(
-                "programs notice their signals",
+                "wait for the reloads to take effect",
                 vec![format!("sleep {left}")],
             );
             self.stage(phase, vec![step])?;
@@ -312,7 +305,61 @@ impl<'a> Run<'a> {
         let all = all.filter(|name| holders().any(|holder| &holder.workload.component == *name));
         // Checks make new connections, and only those show a certificate that does not work.
         let steps = all.map(|name| self.whole(name));
-        self.stage(phase, steps.collect())
+        self.stage(phase, steps.collect())?;
+        if is_trust && !self.has_ended {
+            return Ok(());
+        }
+        let verified = self.stage(phase, self.verifications());
+        if verified.is_err() {
+            // The next run sends the reloads again.
+            for turn in self
+                .turns(phase)
+                .iter()
+                .filter(|turn| turn.reload.is_some())
+            {
+                done.remove(turn.member.name.as_str());
+            }
+            self.locked(|| store.record(phase, &done))?;
+        }
+        verified
+    }
+
+    /// The steps that compare the certificate on each TLS port with the file: one for each host, because sshd limits concurrent logins.
+    fn verifications(&self) -> Vec<rollout::Step> {
+        let engine = &self.rotation.engine;
+        let (plan, on) = (engine.plan, engine.on);
+        let mut hosts: BTreeMap<&str, (Vec<&str>, Vec<String>)> = BTreeMap::new();
+        let mut unreachable = Vec::new();
+        for holder in &self.store.holders {
+            for member in holder.members {
+                let own = served::lines(on, plan, holder, member);
+                if own.is_empty() {
+                    continue;
+                }
+                let address =
+                    (on == On::Local).then(|| (engine.ask)(&served::local_address(plan, member)));
+                if matches!(address, Some(Ok(address)) if address.trim().is_empty()) {
+                    unreachable.push(member.name.as_str());
+                    continue;
+                }
+                let (members, lines) = hosts.entry(member.host.as_str()).or_default();
+                members.push(member.name.as_str());
+                lines.extend(own);
+            }
+        }
+        if !unreachable.is_empty() {
+            eprint(&format!(
+                "{WARNING}warning:{WARNING:#} cannot verify the certificates of {}: this machine has no route to the container network, as with Docker Desktop or rootless Docker\n",
+                unreachable.join(", ")
+            ));
+        }
+        let steps = hosts.into_values().map(|(members, lines)| {
+            step(
+                &format!("verify the certificates served by {}", members.join(", ")),
+                lines,
+            )
+        });
+        steps.collect()
     }
 
     /// The steps after which every member sees its new files.
@@ -324,7 +371,7 @@ impl<'a> Run<'a> {
                 let hosts = self.hosts().into_iter();
                 let steps = hosts.map(|host| {
                     step(
-                        &format!("{host} gets the files"),
+                        &format!("{host} receives the new files"),
                         vec![Hosts::put(plan, host, &format!("provided/{}", Tls::FOLDER))],
                     )
                 });
@@ -349,7 +396,7 @@ impl<'a> Run<'a> {
                     lines.extend(cats.first().map(|cat| {
                         format!("if {cat} >/dev/null; then {same}; else sleep 120; fi")
                     }));
-                    step(&format!("{} gets the files", holder.name), lines)
+                    step(&format!("{} receives the new files", holder.name), lines)
                 });
                 steps.collect()
             }
@@ -364,7 +411,7 @@ impl<'a> Run<'a> {
         if turn.reload.is_some() {
             let lines = engine.lines(&turn.step(), self.has_begun || self.has_ended);
             return Ok(step(
-                &format!("{name} reads them"),
+                &format!("{name} reloads them"),
                 lines.map_err(|why| failed(&why))?,
             ));
         }
@@ -381,7 +428,7 @@ impl<'a> Run<'a> {
             On::K3s => vec![format!("sleep {settles}")],
         };
         let lines = std::iter::once(format!("set -e\n{restart}")).chain(wait);
-        Ok(step(&format!("{name} starts anew"), lines.collect()))
+        Ok(step(&format!("{name} restarts"), lines.collect()))
     }
 
     /// Whether others follow this member.

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use camino::Utf8Path;
 use lurus_spec::plan::{Kind, Plan, Secret};
 use lurus_spec::report::nearest;
 
@@ -29,6 +30,7 @@ pub(super) struct Change<'p> {
 /// value, as if it had been generated.
 pub(super) fn changes<'p>(
     plan: &'p Plan,
+    store: &Utf8Path,
     names: &[String],
     values: &BTreeMap<String, String>,
     begun: &BTreeMap<String, Old>,
@@ -58,16 +60,13 @@ pub(super) fn changes<'p>(
         if let Some(why) = obstacle(plan, secret) {
             if is_named || runs_with.is_some() {
                 let back = runs_with.map_or_else(String::new, |_| {
-                    format!(
-                        " Put the old value back into generated/{}/.env.",
-                        plan.folder
-                    )
+                    format!(" Put the old value back into {store}.")
                 });
                 return Err(Failure::Machine(format!(
-                    "{name} cannot change. {why}{back}"
+                    "{name} cannot be rotated. {why}{back}"
                 )));
             }
-            eprint(&format!("{WARNING}left out:{WARNING:#} {name}. {why}\n"));
+            eprint(&format!("{WARNING}skipped:{WARNING:#} {name}. {why}\n"));
             continue;
         }
         let (new, old) = match (runs_with, &secret.given) {
@@ -75,7 +74,7 @@ pub(super) fn changes<'p>(
             (None, None) => (random()?, value.clone()),
             (None, Some(from)) if is_named => {
                 return Err(Failure::Machine(format!(
-                    "{name} is issued by others ({from}): write the new value into generated/{0}/.env, and run the command again; if it is there already, `cargo xtask status {0}` says what to type",
+                    "{name} comes from a third party ({from}): write the new value into {store}, and run the command again; if it is there already, `cargo xtask status {0}` says what to type",
                     plan.folder
                 )));
             }

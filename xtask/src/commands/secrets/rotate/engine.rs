@@ -1,6 +1,6 @@
-//! The steps where the cluster runs: on the engine of this machine, on its hosts, or on Kubernetes.
+//! The steps where the cluster runs: on the local Docker, on its hosts, or on Kubernetes.
 //!
-//! In: a step. Out: lines for a shell, as the book has them, which `rollout` carries out too. Secrets are only ever in the input of a
+//! In: a step. Out: lines for a shell, as the runbook has them, which `rollout` runs too. Secrets are only ever in the input of a
 //! line, or in a file that it copies.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -99,7 +99,7 @@ impl Engine<'_> {
     ) -> Vec<String> {
         let (line, shown) = match host {
             Some(host) => (Hosts::state(self.plan, host, &[]), host),
-            None => (Local::state(self.plan, &self.file), "the Docker engine"),
+            None => (Local::state(self.plan, &self.file), "Docker"),
         };
         let silent = |why: &str| {
             let why = last_line(why).unwrap_or("it printed nothing");
@@ -240,7 +240,7 @@ fn problem(
     let digest = digests.get(name).copied().unwrap_or(&made.service);
     // The digest of a task has its dependencies in it, or not.
     let is_older = kind == ServiceKind::Server && digest != made.service;
-    (is_older && !has_begun).then(|| format!("{name} was made from older files"))
+    (is_older && !has_begun).then(|| format!("{name} runs with outdated files"))
 }
 
 /// What a workload is for its engine; `None` if it runs on a schedule and has no container between its runs.

@@ -1,4 +1,4 @@
-//! The order in which several secrets change together, so that a member starts anew once for all of them.
+//! The order in which several secrets change together, so that a member restarts only once for all of them.
 //!
 //! In: changes with their steps. Out: [`Turn`]s, each about one member. Nothing is run here.
 

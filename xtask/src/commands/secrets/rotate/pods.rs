@@ -1,6 +1,6 @@
 //! The steps on Kubernetes, where `kubectl` reaches every member.
 //!
-//! In: a plan. Out: lines for a shell, as the book has them, and what their answers mean.
+//! In: a plan. Out: lines for a shell, as the runbook has them, and what their answers mean.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +29,7 @@ pub(super) fn problems(
     let short = groups.filter_map(|group| {
         let ready = ready.get(group.name.as_str()).copied().unwrap_or_default();
         let all = group.members.len() as u64;
-        (ready < all).then(|| format!("{ready} of {all} members of {} are ready", group.name))
+        (ready < all).then(|| format!("{ready} of {all} {} members are ready", group.name))
     });
     let mut problems: Vec<String> = short.collect();
     if !has_begun {

@@ -40,7 +40,7 @@ pub(super) fn obstacle(plan: &Plan, secret: &Secret) -> Option<String> {
 pub(super) fn explained(plan: &Plan, secret: &Secret) -> String {
     plan.rotations.get(&secret.name).map_or_else(
         || {
-            "Each member that reads it starts again, one after the other. Until all have, those with the old value and those with the new one may refuse each other."
+            "Members that use it get a rolling restart. Until it has finished, members with the old value and members with the new one may reject each other."
                 .to_owned()
         },
         |rotation| rotation.explains.to_string(),
@@ -54,7 +54,7 @@ pub(super) fn stages<'p>(plan: &'p Plan, secret: &Secret) -> Vec<Stage<'p>> {
         let is_own = |step: &Step<'_>| step.workload.component == secret.owner;
         let (own, others): (Vec<_>, Vec<_>) = readers.into_iter().partition(is_own);
         let stages = [
-            (format!("Give it to the members of {}", secret.owner), own),
+            (format!("Give it to the {} members", secret.owner), own),
             (CLIENTS.to_owned(), others),
         ];
         return filled(stages);

@@ -16,6 +16,8 @@ use super::*;
 use crate::Spec;
 
 const APP: &str = "NATS_APP_PASSWORD";
+/// The store of `local`.
+const OWN: &str = "local/secrets/.env";
 
 /// Programs that write down each line that changes something, with its input. All members run but `$ill`, and a line that contains
 /// `$fails` fails. With a file `conflict`, the next start of a container fails.
@@ -117,7 +119,10 @@ impl Place {
 
     fn update(&self) -> Result<(), Failure> {
         let (workspace, compiled) = (&self.workspace, &self.compiled);
-        update(workspace, compiled, Absent::Named, Edited::Refused).map(drop)
+        let mut scopes = Scope::all(compiled).into_iter();
+        scopes.try_for_each(|scope| {
+            update(workspace, compiled, scope, Absent::Named, Edited::Refused).map(drop)
+        })
     }
 
     fn rotate(&self, names: &[&str], on: On) -> Result<(), Failure> {
@@ -242,15 +247,18 @@ impl Place {
 #[test]
 fn members_change_in_the_order_of_the_product() {
     let place = Place::new();
-    let old = place.value(".env");
+    let (old, production) = (place.value(OWN), [".env", "hosts/node-1/.env"]);
+    let before = production.map(|path| place.read(path));
     place.rotate(&["nats-app-password"], On::Local).unwrap();
     assert_eq!(place.ends(), ["nats-1", "web-1", "nats-2", "nats-3"]);
-    let new = place.value(".env");
+    let new = place.value(OWN);
     assert_ne!(new, old);
     assert_eq!(place.value("local/.env"), new);
-    assert!(!place.read(".env").contains(&old));
-    // It may run on its hosts too, with the old one.
-    assert_eq!(place.value("hosts/node-1/.env"), old);
+    assert!(!place.read(OWN).contains(&old));
+    assert_eq!(production.map(|path| place.read(path)), before);
+    let local = [OWN, "local/.env"].map(|path| place.read(path));
+    place.rotate(&[APP], On::Hosts).unwrap();
+    assert_eq!([OWN, "local/.env"].map(|path| place.read(path)), local);
 }
 
 #[test]
@@ -266,32 +274,33 @@ fn a_member_starts_anew_once_for_several_secrets() {
 #[test]
 fn an_interrupted_change_goes_on_with_the_same_value() {
     let mut place = Place::new();
-    let old = place.value(".env");
+    let old = place.value(OWN);
     place.fails = "nats-2";
     let Err(Failure::Machine(why)) = place.rotate(&[APP], On::Local) else {
         panic!("nats-2 has failed");
     };
     assert!(why.contains("nats-2: no room left"), "{why}");
-    let goes_on = "run `cargo xtask secrets rotate shop`, which goes on";
+    let goes_on = "run `cargo xtask secrets rotate shop` to resume";
     assert!(why.contains(goes_on), "{why}");
-    let (store, new) = (place.read(".env"), place.value(".env"));
+    let (store, new) = (place.read(OWN), place.value(OWN));
     assert!(store.contains(&format!(
         "`cargo xtask secrets rotate shop` has ended: {APP}={old}"
     )));
-    let named = unfinished(&place.workspace, &place.compiled).unwrap();
+    let named = unfinished(&place.workspace, &place.compiled, Scope::Local).unwrap();
     assert_eq!(named[APP], "cargo xtask secrets rotate shop");
     // Nothing else starts in between.
     let Err(Failure::Machine(why)) = place.update() else {
         panic!("`up` would recreate all at once");
     };
     assert!(why.contains("`cargo xtask secrets rotate shop`"), "{why}");
-    assert!(place.rotate(&[], On::Hosts).is_err());
+    let production = unfinished(&place.workspace, &place.compiled, Scope::Deployed);
+    assert!(production.unwrap().is_empty());
 
     place.fails = "nothing";
     place.rotate(&[], On::Local).unwrap();
     assert_eq!(place.ends(), ["nats-1", "web-1", "nats-2", "nats-3"]);
-    assert_eq!(place.value(".env"), new);
-    assert!(!place.read(".env").contains(&old));
+    assert_eq!(place.value(OWN), new);
+    assert!(!place.read(OWN).contains(&old));
 }
 
 /// The same steps lead back.
@@ -300,18 +309,18 @@ fn exchanged_values_undo_a_change() {
     const ROUTE: &str = "NATS_ROUTE_PASSWORD";
     let mut place = Place::new();
     let value = |place: &Place, path: &str| parse(&place.read(path)).0[ROUTE].0.clone();
-    let old = value(&place, ".env");
+    let old = value(&place, OWN);
     place.fails = "--no-deps nats-2";
     assert!(place.rotate(&[ROUTE], On::Local).is_err());
-    let new = value(&place, ".env");
-    let text = place.read(".env").replace(&old, "<old>");
+    let new = value(&place, OWN);
+    let text = place.read(OWN).replace(&old, "<old>");
     let text = text.replace(&new, &old).replace("<old>", &new);
-    fs::write(place.workspace.generated.join("shop/.env"), text).unwrap();
+    fs::write(place.workspace.generated.join("shop").join(OWN), text).unwrap();
 
     place.fails = "nothing";
     place.rotate(&[], On::Local).unwrap();
     assert_eq!(place.lines()[0].1, format!("{old} {new}"));
-    assert_eq!(value(&place, ".env"), old);
+    assert_eq!(value(&place, OWN), old);
     assert_eq!(value(&place, "local/.env"), old);
 }
 
@@ -320,14 +329,14 @@ fn a_third_value_is_refused_while_members_have_two() {
     let mut place = Place::new();
     place.fails = "nats-2";
     assert!(place.rotate(&[APP], On::Local).is_err());
-    let (store, new) = (place.read(".env"), place.value(".env"));
-    let path = place.workspace.generated.join("shop/.env");
+    let (store, new) = (place.read(OWN), place.value(OWN));
+    let path = place.workspace.generated.join("shop").join(OWN);
     fs::write(&path, store.replace(&new, "a-password-of-my-own")).unwrap();
     place.fails = "nothing";
     let Err(Failure::Machine(why)) = place.rotate(&[], On::Local) else {
         panic!("some members would know neither of the two that they are told");
     };
-    assert!(why.contains("was edited during its change"), "{why}");
+    assert!(why.contains("was edited during its rotation"), "{why}");
     assert!(place.ends().is_empty());
     fs::write(&path, store).unwrap();
     place.rotate(&[], On::Local).unwrap();
@@ -390,7 +399,7 @@ fn two_runs_do_not_work_at_the_same_time() {
         let Err(Failure::Machine(why)) = place.rotate(&[APP], On::Local) else {
             panic!("two members of one group could be down");
         };
-        assert!(why.starts_with("another run changes secrets"), "{why}");
+        assert!(why.starts_with("another rotation is running"), "{why}");
         fs::remove_dir(&folder)?;
         fs::rename(&former, &folder)?;
         Ok(true)
@@ -401,12 +410,12 @@ fn two_runs_do_not_work_at_the_same_time() {
 #[test]
 fn a_refused_question_changes_nothing_and_fails() {
     let place = Place::new();
-    let store = place.read(".env");
+    let store = place.read(OWN);
     let Err(Failure::Machine(why)) = place.rotate_if(&[APP], On::Local, &|_| Ok(false)) else {
         panic!("nobody has agreed");
     };
     assert!(why.starts_with("nothing was changed"), "{why}");
-    assert_eq!((place.read(".env"), place.ends().len()), (store, 0));
+    assert_eq!((place.read(OWN), place.ends().len()), (store, 0));
 }
 
 #[test]
@@ -419,14 +428,14 @@ fn hosts_are_asked_at_the_same_time() {
 /// Its members join others that still have the former value.
 #[test]
 fn a_new_host_gets_the_value_that_its_target_has() {
-    let place = Place::new();
+    let place = Place::of(in_pods);
     let old = place.value(".env");
-    place.rotate(&[APP], On::Local).unwrap();
+    place.rotate(&[APP], On::K3s).unwrap();
     let copy = "hosts/node-3/.env";
     fs::remove_file(place.workspace.generated.join("shop").join(copy)).unwrap();
     place.update().unwrap();
     assert_eq!(place.value(copy), old);
-    assert_ne!(place.value("local/.env"), old);
+    assert_ne!(place.value("k3s/.env"), old);
 }
 
 #[test]
@@ -434,12 +443,12 @@ fn a_change_ends_when_its_secret_is_not_described_any_more() {
     let place = Place::new();
     let path = place.workspace.generated.join("shop/.env");
     // The second is on a target that the cluster does not have.
-    for (on, name) in [("", "GONE"), (" --on k3s", APP)] {
+    for (on, name) in [(" --on hosts", "GONE"), (" --on k3s", APP)] {
         let begun = format!(
             "# Old value, needed until `cargo xtask secrets rotate shop{on}` has ended: {name}=old\n"
         );
         fs::write(&path, place.read(".env") + &begun).unwrap();
-        let Err(Failure::Machine(why)) = place.rotate(&[], On::Local) else {
+        let Err(Failure::Machine(why)) = place.rotate(&[], On::Hosts) else {
             panic!("nobody there has this secret");
         };
         assert!(why.contains(name) && place.ends().is_empty(), "{why}");
@@ -450,13 +459,13 @@ fn a_change_ends_when_its_secret_is_not_described_any_more() {
 #[test]
 fn a_store_that_was_edited_during_the_question_is_left_alone() {
     let place = Place::new();
-    let text = place.read(".env") + "# mine\n";
+    let text = place.read(OWN) + "# mine\n";
     let edit = |_: &str| -> Result<bool, Failure> {
-        fs::write(place.workspace.generated.join("shop/.env"), &text)?;
+        fs::write(place.workspace.generated.join("shop").join(OWN), &text)?;
         Ok(true)
     };
     assert!(place.rotate_if(&[APP], On::Local, &edit).is_err());
-    assert_eq!((place.read(".env"), place.ends().len()), (text, 0));
+    assert_eq!((place.read(OWN), place.ends().len()), (text, 0));
 }
 
 #[test]
@@ -554,12 +563,12 @@ fn a_value_in_the_output_of_a_member_is_not_shown() {
 #[test]
 fn a_value_written_by_hand_is_rolled_out() {
     let place = Place::new();
-    let old = place.value(".env");
-    let text = place.read(".env").replace(&old, "a-password-of-my-own");
-    fs::write(place.workspace.generated.join("shop/.env"), text).unwrap();
+    let old = place.value(OWN);
+    let text = place.read(OWN).replace(&old, "a-password-of-my-own");
+    fs::write(place.workspace.generated.join("shop").join(OWN), text).unwrap();
     assert!(place.update().is_err());
     place.rotate(&[APP], On::Local).unwrap();
-    for path in [".env", "local/.env"] {
+    for path in [OWN, "local/.env"] {
         assert_eq!(place.value(path), "a-password-of-my-own");
     }
 }
@@ -567,13 +576,13 @@ fn a_value_written_by_hand_is_rolled_out() {
 #[test]
 fn a_member_that_is_down_is_a_refusal_before_anything_changes() {
     let place = Place::new();
-    let store = place.read(".env");
+    let store = place.read(OWN);
     place.is_ill("nats-3", "exited\tExited (1) now");
     let Err(Failure::Machine(why)) = place.rotate(&[APP], On::Local) else {
         panic!("nats-3 is down");
     };
     assert!(why.contains("nats-3 is not ready: exited with 1"), "{why}");
-    assert_eq!((place.read(".env"), place.ends().len()), (store, 0));
+    assert_eq!((place.read(OWN), place.ends().len()), (store, 0));
     // A secret that nats-3 does not read can change.
     place.rotate(&["web-session"], On::Local).unwrap();
     assert_eq!(place.ends(), ["web-1"]);
@@ -586,4 +595,26 @@ fn a_name_that_is_not_known_is_compared_with_the_others() {
         panic!("there is no such secret");
     };
     assert!(why.ends_with("did you mean `NATS_APP_PASSWORD`?"), "{why}");
+}
+
+#[test]
+fn a_local_rotation_that_an_earlier_release_began_is_resumed() {
+    let place = Place::new();
+    let folder = place.workspace.generated.join("shop");
+    fs::remove_file(folder.join(OWN)).unwrap();
+    let old = Old {
+        value: place.value("local/.env"),
+        command: "cargo xtask secrets rotate shop".to_owned(),
+    };
+    let new = "the-new-local-password";
+    fs::write(
+        folder.join(".env"),
+        begun(&place.read(".env"), APP, new, &old),
+    )
+    .unwrap();
+    place.rotate(&[], On::Local).unwrap();
+    assert_eq!(place.ends(), ["nats-1", "web-1", "nats-2", "nats-3"]);
+    assert_eq!(place.value("local/.env"), new);
+    place.update().unwrap();
+    assert_ne!(place.value("hosts/node-1/.env"), new);
 }

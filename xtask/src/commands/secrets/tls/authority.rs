@@ -1,6 +1,6 @@
-//! A folder with an authority and the certificates that it signed: `ca.crt`, `ca.key`, and a folder for each member.
+//! A folder with a CA and the certificates that it signed: `ca.crt`, `ca.key`, and a folder for each member.
 //!
-//! Lurus makes what is missing. A team may put its own authority there; without its key, the team also brings the certificates.
+//! Lurus makes what is missing. A team may put its own CA there; without its key, the team also provides the certificates.
 
 use std::collections::BTreeSet;
 
@@ -41,6 +41,8 @@ pub(super) struct Authority {
     pub(super) signs: bool,
     /// Whether it is as Lurus makes them, and so may sign for any name.
     pub(super) is_plain: bool,
+    /// Whether it has name constraints, which would not permit an address as a DNS name.
+    pub(super) is_constrained: bool,
     /// From when and until when all of these are valid.
     pub(super) valid: [i64; 2],
 }
@@ -48,6 +50,8 @@ pub(super) struct Authority {
 /// The certificate of a member, which fits its key and its authority.
 pub(super) struct Signed {
     pub(super) names: BTreeSet<String>,
+    /// Whether each address is a DNS entry too.
+    pub(super) has_addresses_as_names: bool,
     pub(super) valid: [i64; 2],
 }
 
@@ -61,6 +65,7 @@ impl Authority {
             // Programs find an authority by its name, and for a while they know two.
             subject: format!("/O={cluster}/CN={NAME}{}", hex()?),
             names: None,
+            addresses_as_names: false,
             signer: None,
             valid: [now - LEEWAY, now + AUTHORITY_LASTS],
         };
@@ -72,6 +77,7 @@ impl Authority {
             between: Vec::new(),
             signs: true,
             is_plain: true,
+            is_constrained: false,
             valid: request.valid,
         })
     }
@@ -84,7 +90,7 @@ impl Authority {
         };
         if let Some(other) = all.iter().find(|one| !one.is_authority) {
             return Ok(Err(format!(
-                "{CERTIFICATE} has the certificate of {}, which may not sign others: use one with `CA:TRUE`",
+                "{CERTIFICATE} has the certificate of {}, which is not a CA: use one with `CA:TRUE`",
                 other.subject
             )));
         }
@@ -92,7 +98,7 @@ impl Authority {
             all.iter().partition(|one| one.subject == one.issuer);
         if let ([], Some(last)) = (&roots[..], between.last()) {
             return Ok(Err(format!(
-                "{CERTIFICATE} lacks the certificate of {}: append each signer to the file, up to the one that signs itself",
+                "{CERTIFICATE} lacks the certificate of {}: append each issuer to the file, up to the self-signed root",
                 last.issuer
             )));
         }
@@ -104,6 +110,7 @@ impl Authority {
             is_plain: all
                 .iter()
                 .all(|one| one.subject.starts_with(&format!("CN={NAME}"))),
+            is_constrained: all.iter().any(|one| one.is_constrained),
             valid: shared(&all),
         }))
     }
@@ -120,14 +127,19 @@ impl Authority {
             // With the space, nobody takes it for one more host name.
             subject: format!("/CN=member {member:.57}"),
             names: Some(names),
+            addresses_as_names: !self.is_constrained,
             signer: Some([&signer[0], &signer[1]]),
             valid: [now - LEEWAY, self.valid[1].min(now + MEMBER_LASTS)],
         };
         let [chain, key] = request.make(&self.folder)?;
         let folder = self.folder.join(member);
         replace(&folder, [(Content::CHAIN, &chain), (Content::KEY, &key)])?;
-        let (names, valid) = (names.clone(), request.valid);
-        self.note(member, &Signed { names, valid })
+        let signed = Signed {
+            names: names.clone(),
+            has_addresses_as_names: request.addresses_as_names,
+            valid: request.valid,
+        };
+        self.note(member, &signed)
     }
 
     /// The certificate of a member; `None` if it has none. It is noted for the next command.
@@ -153,8 +165,14 @@ impl Authority {
         let noted = note.as_ref().and_then(|note| {
             let mut words = note.strip_prefix(&sum)?.split_whitespace();
             let valid = [words.next()?.parse().ok()?, words.next()?.parse().ok()?];
+            // The notes of 0.2.0 have a name here, so their certificates are examined again.
+            let has_addresses_as_names = words.next()?.parse().ok()?;
             let names = words.map(str::to_owned).collect();
-            Some(Signed { names, valid })
+            Some(Signed {
+                names,
+                has_addresses_as_names,
+                valid,
+            })
         });
         if noted.is_some() {
             return Ok(Ok(noted));
@@ -169,15 +187,33 @@ impl Authority {
         if let Some(why) = self.distrust(member, when)? {
             return Ok(Err(why));
         }
-        let names = all.remove(0).names.into_iter().collect();
-        Ok(Ok(Some(Signed { names, valid })))
+        let own = all.remove(0);
+        Ok(Ok(Some(Signed {
+            names: own.names.into_iter().collect(),
+            has_addresses_as_names: own.has_addresses_as_names,
+            valid,
+        })))
     }
 
     /// Why members would refuse the certificate of this one.
     pub(super) fn distrust(&self, member: &str, now: i64) -> Result<Option<String>, Failure> {
         let chain = self.folder.join(member).join(Content::CHAIN);
-        let why = distrust(&self.folder.join(CERTIFICATE), &chain, now)?;
-        Ok(why.map(|why| format!("whoever trusts {CERTIFICATE} refuses the certificate {why}")))
+        let why = distrust(&self.folder.join(CERTIFICATE), &chain, now, false)?;
+        Ok(why.map(|why| format!("clients that trust {CERTIFICATE} reject it {why}")))
+    }
+
+    /// Why only strict clients would refuse the certificate of this member. Its dates are checked elsewhere.
+    pub(super) fn strict_distrust(
+        &self,
+        member: &str,
+        now: i64,
+    ) -> Result<Option<String>, Failure> {
+        let Ok(Some(Signed { valid, .. })) = self.examined(member, now)? else {
+            return Ok(None);
+        };
+        let when = now.min(valid[1].min(self.valid[1]) - 1);
+        let chain = self.folder.join(member).join(Content::CHAIN);
+        distrust(&self.folder.join(CERTIFICATE), &chain, when, true)
     }
 
     /// The files of a member: its certificate with those that signed it, and its key.
@@ -196,9 +232,19 @@ impl Authority {
         Ok([(Content::KEY, text(Content::KEY)?), (Content::CHAIN, chain)])
     }
 
-    fn note(&self, member: &str, Signed { names, valid }: &Signed) -> Result<(), Failure> {
+    fn note(&self, member: &str, signed: &Signed) -> Result<(), Failure> {
+        let Signed {
+            names,
+            has_addresses_as_names,
+            valid,
+        } = signed;
         let names: String = names.iter().map(|name| format!("{name}\n")).collect();
-        let text = format!("{}\n{} {}\n{names}", self.sum(member)?, valid[0], valid[1]);
+        let text = format!(
+            "{}\n{} {} {has_addresses_as_names}\n{names}",
+            self.sum(member)?,
+            valid[0],
+            valid[1]
+        );
         put(&self.folder.join(member).join(NOTE), &text).map(drop)
     }
 

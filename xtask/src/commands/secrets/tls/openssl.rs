@@ -17,6 +17,8 @@ pub(super) struct Request<'a> {
     pub(super) subject: String,
     /// The names of a member; `None` for an authority.
     pub(super) names: Option<&'a BTreeSet<String>>,
+    /// Whether each address among these is a DNS entry too. Some clients, such as libpq 14, read no IP entries.
+    pub(super) addresses_as_names: bool,
     /// The files with the certificate and the key that sign it; `None` if it signs itself.
     pub(super) signer: Option<[&'a Utf8Path; 2]>,
     /// From when and until when it is valid, in seconds since 1970.
@@ -40,6 +42,7 @@ impl Request<'_> {
             None => "basicConstraints = critical,CA:TRUE,pathlen:0\nkeyUsage = critical,keyCertSign,cRLSign".to_owned(),
             Some(names) => {
                 let names = names.iter().map(|name| match name.parse::<IpAddr>() {
+                    Ok(address) if self.addresses_as_names => format!("IP:{address},DNS:{address}"),
                     Ok(address) => format!("IP:{address}"),
                     Err(_) => format!("DNS:{name}"),
                 });
@@ -79,21 +82,24 @@ impl Request<'_> {
     }
 }
 
-/// Why those who trust `authority` refuse `chain`, from a server or from a client; `None` if they accept it.
+/// Why those who trust `authority` refuse `chain`, from a server or from a client; `None` if they accept it. Strict
+/// clients, such as Python 3.13, also demand the extensions of RFC 5280.
 pub(super) fn distrust(
     authority: &Utf8Path,
     chain: &Utf8Path,
     now: i64,
+    is_strict: bool,
 ) -> Result<Option<String>, Failure> {
     for (purpose, of) in [("sslserver", "server"), ("sslclient", "client")] {
         let mut verify = openssl(&format!("verify -attime {now} -purpose {purpose}"));
+        verify.args(is_strict.then_some("-x509_strict"));
         // Without a folder, it would also trust the authorities of this machine.
         verify.arg("-CApath").arg(parent(authority));
         verify.arg("-CAfile").arg(authority);
         if let Some(why) = refusal(verify.arg("-untrusted").args([chain, chain]))? {
             let mut reasons = why.lines().filter_map(|line| line.split_once("lookup:"));
             let why = reasons.next().map_or(why.as_str(), |(_, why)| why.trim());
-            return Ok(Some(format!("as that of a {of}: {why}")));
+            return Ok(Some(format!("as a {of} certificate: {why}")));
         }
     }
     Ok(None)
@@ -121,6 +127,6 @@ fn refusal(command: &mut Command) -> Result<Option<String>, Failure> {
 
 pub(super) fn missing(error: std::io::Error) -> Failure {
     Failure::Machine(format!(
-        "cannot run `openssl`, which makes and reads the certificates of members: {error}; install it, and run the command again"
+        "cannot run `openssl`, which creates and reads the members' certificates: {error}; install it, and run the command again"
     ))
 }

@@ -12,9 +12,17 @@ use super::authority::CERTIFICATE;
 use super::store::{CURRENT, NEXT, Store};
 use crate::outcome::Failure;
 
-/// The two things that can be replaced, as options, labels and messages have them.
+/// The two things that can be replaced, as the label `of` of the expiry metric has them.
 pub(super) const CERTIFICATES: &str = "certificates";
 pub(super) const AUTHORITY: &str = "authority";
+
+/// The option of `rotate` that replaces one of these.
+pub(super) fn option(what: &str) -> &'static str {
+    match what {
+        AUTHORITY => "--ca",
+        _ => "--certificates",
+    }
+}
 
 pub(super) const ROTATION: &str = "rotation.txt";
 
@@ -43,7 +51,20 @@ impl Phase {
         }
     }
 
-    /// What its rotation replaces, as the option of `rotate` has it.
+    /// The option of `rotate` that begins its rotation.
+    pub(crate) fn option(self) -> &'static str {
+        option(self.replaces())
+    }
+
+    /// What its rotation replaces, in a sentence.
+    pub(crate) fn noun(self) -> &'static str {
+        match self {
+            Self::Renew => "certificates",
+            Self::TrustBoth | Self::Switch | Self::TrustNext => "CA",
+        }
+    }
+
+    /// What its rotation replaces.
     pub(crate) fn replaces(self) -> &'static str {
         match self {
             Self::Renew => CERTIFICATES,
@@ -71,8 +92,8 @@ impl Store<'_> {
         match self.progress()? {
             Some((begun, _)) if begun.replaces() != first.replaces() => {
                 Err(Failure::Machine(format!(
-                    "the change of the {} has begun and not ended: first run `{}`",
-                    begun.replaces(),
+                    "the rotation of the {} is unfinished: first run `{}`",
+                    begun.noun(),
                     self.rotate(begun.replaces())
                 )))
             }
@@ -94,7 +115,7 @@ impl Store<'_> {
         if !current.is_plain && !next.exists() {
             let next = self.workspace.shown(&next);
             let why = format!(
-                "this authority is your own, so put the next one into {next}; if that folder is empty, Lurus makes one"
+                "this CA is your own, so put the new one into {next}; if that folder is empty, Lurus creates one"
             );
             return Err(self.refusal(&current.folder, &why));
         }

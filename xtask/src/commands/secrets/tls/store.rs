@@ -5,7 +5,7 @@
 //! | `current/` | the [`Authority`] with its certificates |
 //! | `next/` | the one that will replace it |
 //! | `former/` | the one that it has replaced; nothing reads it |
-//! | `rotation.txt` | the [`Phase`] of a rotation that has not ended, and the members that are through with it |
+//! | `rotation.txt` | the [`Phase`] of an unfinished rotation, and the members that have completed it |
 //! | `ca.crt` | what members trust at the moment, for clients outside the cluster |
 //!
 //! The files of members follow from these alone, so any command may write them at any time.
@@ -19,11 +19,11 @@ use lurus_spec::targets::local::Local;
 use lurus_spec::targets::{Holder, Target, holders};
 
 use super::super::certificate::{DAY, SOON, Time};
-use super::super::file::parent;
+use super::super::file::{parent, read};
 use super::super::provided::{FOLDER, make_private, put_readable};
 use super::super::stepwise_change;
 use super::authority::{Authority, CERTIFICATE, KEY, too_early};
-use super::rotation::{AUTHORITY, CERTIFICATES, Phase};
+use super::rotation::{AUTHORITY, CERTIFICATES, Phase, option};
 use super::{entries, fill};
 use crate::outcome::Failure;
 use crate::remote::each;
@@ -62,8 +62,7 @@ impl<'a> Store<'a> {
 
     /// The command that replaces the `certificates` or the `authority`.
     pub(crate) fn rotate(&self, what: &str) -> String {
-        let option = format!("--{what}");
-        stepwise_change(self.plan.folder.as_str(), &[&option], self.target)
+        stepwise_change(self.plan.folder.as_str(), &[option(what)], self.target)
     }
 
     /// Creates what is missing, and updates the copies; returns the folders in which something changed.
@@ -124,7 +123,7 @@ impl<'a> Store<'a> {
             return Authority::make(&folder, self.plan.cluster.as_str(), now);
         }
         if !folder.join(CERTIFICATE).exists() {
-            let why = format!("{CERTIFICATE} is missing: put the authority's certificate there");
+            let why = format!("{CERTIFICATE} is missing: put the CA certificate there");
             return Err(self.refusal(&folder, &why));
         }
         let authority = Authority::read(&folder, now)?;
@@ -150,23 +149,27 @@ impl<'a> Store<'a> {
             let names = Vec::from_iter(holder.names.iter().map(String::as_str)).join(", ");
             let why = match (signed?, authority.signs) {
                 (Err(why), _) => Some(why),
-                (Ok(Some(own)), true) if !renews && own.names == holder.names => {
+                (Ok(Some(own)), true)
+                    if !renews
+                        && own.names == holder.names
+                        && (own.has_addresses_as_names || authority.is_constrained) =>
+                {
                     too_early(own.valid, now)
                 }
                 (Ok(_), true) => {
                     due.push(holder);
                     None
                 }
-                (Ok(None), false) if authority.is_plain => Some("it has none".to_owned()),
-                (Ok(None), false) => Some(format!("bring a certificate for {names}")),
+                (Ok(None), false) if authority.is_plain => Some("it has no certificate".to_owned()),
+                (Ok(None), false) => Some(format!("provide a certificate for {names}")),
                 (Ok(Some(own)), false) => match &own.lacks(&holder.required)[..] {
                     [] if renews && own.valid[1] < now + SOON * DAY => Some(format!(
-                        "it {}: bring a new one for {names}",
+                        "its certificate {}: provide a new one for {names}",
                         end(own.valid[1], now)
                     )),
                     [] => too_early(own.valid, now),
                     lacked => Some(format!(
-                        "it is not for {}: bring one for {names}",
+                        "its certificate does not cover {}: provide one for {names}",
                         lacked.join(", ")
                     )),
                 },
@@ -177,12 +180,12 @@ impl<'a> Store<'a> {
             let next = self.workspace.shown(&self.folder).join(NEXT);
             let then = match authority.signs {
                 true => format!(
-                    "delete the folder of such a member, and it gets a new certificate\nif you have exchanged the authority while members use the former one, put that back and yours into {next}, and run `{}`",
+                    "delete the folder of such a member, and it gets a new certificate\nif you replaced the CA while members still use the old one, put the old one back, put yours into {next}, and run `{}`",
                     self.rotate(AUTHORITY)
                 ),
                 false if authority.is_plain => self.without_key(),
                 false => format!(
-                    "put {} and {}, for servers and for clients, into a folder with the name of each; or put {KEY} beside {CERTIFICATE}, and Lurus makes them",
+                    "put {} and {}, valid for both server and client authentication, into a folder named after each member; or put {KEY} next to {CERTIFICATE}, and Lurus issues them",
                     Content::CHAIN,
                     Content::KEY
                 ),
@@ -191,7 +194,8 @@ impl<'a> Store<'a> {
             return Err(self.refusal(&authority.folder, &why));
         }
         let is_in_use = self.folder.join(CERTIFICATE).exists();
-        if !due.is_empty() || renews || !is_in_use {
+        // A CA that is about to expire still signs for new names: replacing it may need a rollout first.
+        if renews || !is_in_use || (!due.is_empty() && authority.valid[1] <= now) {
             self.must_last(authority, now)?;
         }
         let issued = each(&due, |holder| {
@@ -205,14 +209,64 @@ impl<'a> Store<'a> {
                 for holder in &due {
                     fs::remove_dir_all(authority.folder.join(holder.name.as_str()))?;
                 }
-                let why = format!(
-                    "it cannot sign for {}: {why}; use another authority",
-                    holder.name
-                );
+                let why = format!("it cannot sign for {}: {why}; use another CA", holder.name);
                 return Err(self.refusal(&authority.folder, &why));
             }
         }
+        // Refusing a CA that members already trust would block rollouts, and its own replacement.
+        let trusted = read(&self.folder.join(CERTIFICATE))?.unwrap_or_default();
+        let is_new = match authority.folder.ends_with(NEXT) {
+            true => renews,
+            false => !trusted.contains(&authority.roots),
+        };
+        if is_new && let Some(why) = self.too_lax(authority, now)? {
+            for holder in &due {
+                fs::remove_dir_all(authority.folder.join(holder.name.as_str()))?;
+            }
+            return Err(self.refusal(&authority.folder, &why));
+        }
         Ok(())
+    }
+
+    /// Why strict clients would reject the certificates of a team's own CA, and how to fix that.
+    fn too_lax(&self, authority: &Authority, now: i64) -> Result<Option<String>, Failure> {
+        if authority.is_plain {
+            return Ok(None);
+        }
+        let mut servers = self.servers();
+        // Certificates that Lurus issues all have the same extensions.
+        if authority.signs {
+            servers.truncate(1);
+        }
+        let found = each(&servers, |holder| {
+            authority.strict_distrust(holder.name.as_str(), now)
+        });
+        for (holder, why) in servers.iter().zip(found) {
+            if let Some(why) = why? {
+                return Ok(Some(format!(
+                    "strict TLS clients, such as those of Python 3.13, reject the certificate of {} {why}\n\
+                     every CA certificate needs critical basic constraints, a key usage and a subject key identifier, and every certificate that it signs needs an authorityKeyIdentifier; to create such a root certificate:\n  \
+                     openssl req -x509 -new -key {KEY} -subj /CN=NAME -days 3650 -addext keyUsage=critical,keyCertSign,cRLSign -out {CERTIFICATE}",
+                    holder.name
+                )));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The warning about a CA in use that strict clients would reject.
+    pub(super) fn laxity(&self, now: i64) -> Result<Option<String>, Failure> {
+        if self.progress()?.is_some() {
+            return Ok(None);
+        }
+        let why = self.too_lax(&self.authority(CURRENT, false, now)?, now)?;
+        let folder = self.workspace.shown(&self.folder);
+        Ok(why.map(|why| {
+            format!(
+                "{folder}/{CURRENT}: {why}\nput the new CA into {folder}/{NEXT}, and run `{}`",
+                self.rotate(AUTHORITY)
+            )
+        }))
     }
 
     /// Refuses an authority that has ended, or ends within the month.
@@ -224,9 +278,9 @@ impl<'a> Store<'a> {
             authority.folder.ends_with(CURRENT) && self.folder.join(CERTIFICATE).exists();
         let then = match is_in_use {
             true => self.advice(AUTHORITY),
-            false => "put one there that lasts longer".to_owned(),
+            false => "provide one that is valid for longer".to_owned(),
         };
-        let why = format!("the authority {}: {then}", end(authority.valid[1], now));
+        let why = format!("the CA {}: {then}", end(authority.valid[1], now));
         Err(self.refusal(&authority.folder, &why))
     }
 
@@ -237,7 +291,7 @@ impl<'a> Store<'a> {
             .filter(|(_, ends)| *ends < now + SOON * DAY);
         Ok(first.map(|(what, ends)| {
             let whose = if what == AUTHORITY {
-                "the authority"
+                "the CA"
             } else {
                 "a member's certificate"
             };
@@ -281,7 +335,7 @@ impl<'a> Store<'a> {
     pub(crate) fn without_key(&self) -> String {
         let key = self.folder.join(CURRENT).join(KEY);
         format!(
-            "new members and renewals need the key of the CA, which no host has: copy {} from a colleague; if it is lost, check out the commit that runs, and replace the CA with `{}`",
+            "new members and renewals need the CA's private key, which no host has: copy {} from a colleague; if it is lost, check out the commit that runs, and replace the CA with `{}`",
             self.workspace.shown(&key),
             self.rotate(AUTHORITY)
         )
@@ -306,8 +360,8 @@ impl<'a> Store<'a> {
     }
 }
 
-/// `ends on 2027-01-05`
+/// `expires on 2027-01-05`
 fn end(ends: i64, now: i64) -> String {
-    let verb = if ends <= now { "ended" } else { "ends" };
+    let verb = if ends <= now { "expired" } else { "expires" };
     format!("{verb} on {}", &Time::minute(ends)[..10])
 }

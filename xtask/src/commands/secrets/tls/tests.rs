@@ -36,6 +36,7 @@ impl Place {
             fronts: Vec::new(),
             names: names.iter().map(ToString::to_string).collect(),
             ports: Vec::new(),
+            other_ports: Vec::new(),
         };
         let (trust, serves) = (Cost::Restart, Some(serves));
         self.give("pg", Some(Tls { trust, serves }));
@@ -158,8 +159,8 @@ fn members_show_the_intermediate_authority_of_a_team_and_trust_its_root() {
 fn an_authority_that_members_could_not_use_is_refused() {
     let limited = "-addext 'nameConstraints=permitted;DNS:example.com'";
     for (script, days, expected) in [
-        (of_team(20, ""), 0, "the authority ends on "),
-        (of_team(20, ""), 21, "the authority ended on "),
+        (of_team(20, ""), 0, "the CA expires on "),
+        (of_team(20, ""), 21, "the CA expired on "),
         (of_team(99, ""), -1, "set the clock"),
         (
             of_team(99, "") + "; cp root.key ca.key",
@@ -192,7 +193,10 @@ fn without_the_key_of_its_authority_a_team_brings_the_certificates() {
     let place = Place::new();
     place.sh(CURRENT, &(of_team(99, "") + "; mv ca.key team.key"));
     let why = place.refusal(now());
-    assert!(why.contains("\n  pg-2: bring a certificate for "), "{why}");
+    assert!(
+        why.contains("\n  pg-2: provide a certificate for "),
+        "{why}"
+    );
     let store = place.store(&Local);
     let bring = |member: &str, names: &str, more: &str| {
         let script = format!(
@@ -210,9 +214,12 @@ fn without_the_key_of_its_authority_a_team_brings_the_certificates() {
     bring("pg-1", "DNS:other", "");
     bring("pg-2", &all, "-addext extendedKeyUsage=serverAuth");
     let why = place.refusal(now());
-    assert!(why.contains("pg-1: it is not for "), "{why}");
     assert!(
-        why.contains("pg-2: whoever trusts ca.crt refuses the certificate as that of a client"),
+        why.contains("pg-1: its certificate does not cover "),
+        "{why}"
+    );
+    assert!(
+        why.contains("pg-2: clients that trust ca.crt reject it as a client certificate"),
         "{why}"
     );
     bring("pg-1", &all, "");
@@ -230,5 +237,80 @@ fn an_authority_is_not_exchanged_under_running_members() {
     place.store(&Local).provide(now()).unwrap();
     place.sh(CURRENT, &of_team(99, ""));
     let why = place.refusal(now());
-    assert!(why.contains("rotate shop --authority`"), "{why}");
+    assert!(why.contains("rotate shop --ca`"), "{why}");
+}
+
+/// As a plain `openssl req -x509` makes it: without a key usage.
+const LAX: &str = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=team -days 99 -keyout ca.key -out ca.crt";
+
+#[test]
+fn a_new_ca_that_strict_clients_reject_is_refused_with_a_command_that_fixes_it() {
+    let place = Place::new();
+    place.sh(CURRENT, LAX);
+    let why = place.refusal(now());
+    assert!(why.contains("does not include key usage"), "{why}");
+    assert!(!place.path("local").exists());
+    place.sh(CURRENT, why.lines().last().unwrap());
+    let store = place.store(&Local);
+    store.provide(now()).unwrap();
+    place.sh("local/provided/tls.d/pg-1", &format!("{STRICT} tls.crt"));
+    assert_eq!(store.laxity(now()), Ok(None));
+}
+
+#[test]
+fn such_a_ca_in_use_is_a_warning_and_can_be_replaced_by_a_strict_one() {
+    let (place, next) = (Place::new(), "provided/tls.d/local/next");
+    place.sh(CURRENT, &format!("{LAX}; cp ca.crt .."));
+    let store = place.store(&Local);
+    store.provide(now()).unwrap();
+    let warning = store.laxity(now()).unwrap().unwrap();
+    assert!(warning.ends_with("rotate shop --ca`"), "{warning}");
+    store.prepare(Phase::Renew, now()).unwrap();
+    place.sh(next, LAX);
+    assert!(store.prepare(Phase::TrustBoth, now()).is_err());
+    place.sh(next, &of_team(99, ""));
+    store.prepare(Phase::TrustBoth, now()).unwrap();
+    store.record(Phase::TrustBoth, &BTreeSet::new()).unwrap();
+    store.provide(now()).unwrap();
+}
+
+#[test]
+fn an_address_is_a_dns_name_too_unless_the_ca_has_name_constraints() {
+    let limited = "-addext 'nameConstraints=excluded;DNS:example.com'";
+    for (more, is_reissued) in [("", true), (limited, false)] {
+        let (place, current) = (Place::new(), "provided/tls.d/hosts/current");
+        place.sh(current, &of_team(99, more));
+        let store = place.store(&Hosts);
+        let mut holders = store.holders.iter();
+        let names = &holders
+            .find(|own| own.name.as_str() == "pg-1")
+            .unwrap()
+            .names;
+        let is_address = |name: &&String| name.parse::<std::net::IpAddr>().is_ok();
+        let kind = |name| if is_address(&name) { "IP" } else { "DNS" };
+        let entries: Vec<String> = names
+            .iter()
+            .map(|name| format!("{}:{name}", kind(name)))
+            .collect();
+        // As 0.2.0 issued it.
+        let script = format!(
+            "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=x -days 90 -keyout tls.key -out tls.crt \
+             -CA ../team.crt -CAkey ../ca.key -addext basicConstraints=CA:FALSE -addext subjectAltName={}",
+            entries.join(",")
+        );
+        place.sh(&format!("{current}/pg-1"), &script);
+        store.provide(now()).unwrap();
+        let said = place.sh(
+            "hosts/node-1/provided/tls.d/pg-1",
+            "openssl x509 -noout -ext subjectAltName -in tls.crt",
+        );
+        let address = names.iter().find(is_address).unwrap();
+        assert!(said.contains(&format!("IP Address:{address}")), "{said}");
+        assert_eq!(
+            said.contains(&format!("DNS:{address}")),
+            is_reissued,
+            "{said}"
+        );
+        assert!(store.provide(now()).unwrap().is_empty());
+    }
 }

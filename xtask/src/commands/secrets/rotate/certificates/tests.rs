@@ -4,8 +4,9 @@ use fs_err as fs;
 
 use super::super::super::certificate::DAY;
 use super::super::super::tls::tests::{Place, of_team};
-use super::super::super::unfinished;
+use super::super::super::{Scope, unfinished};
 use super::super::engine::Engine;
+use lurus_spec::plan::Handshake;
 use lurus_spec::targets::local::Local;
 
 use super::*;
@@ -23,6 +24,7 @@ did() {
     done
 }
 docker() { did "$*"; }; tar() { echo "$*"; }; ssh() { case $* in *tar*) did "$1 gets $(cat)" ;; *) did "$*" ;; esac; }
+serves_certificate() { did "verify $2 $4"; }
 awaits() { :; }; ready() { :; }; sleep() { :; }
 "#;
 
@@ -101,11 +103,11 @@ fn an_interrupted_change_of_the_authority_is_named_and_goes_on_where_it_ended() 
     let trusted = || place.read(&format!("{OWN}/ca.crt"));
     let old = trusted();
     let (result, first) = rotate(&place, On::Local, Phase::TrustBoth, "restart pg-2");
-    assert!(why(result).contains("rotate shop --authority`, which goes on"));
-    let begun = unfinished(&place.workspace, &place.compiled).unwrap();
+    assert!(why(result).contains("rotate shop --ca` to resume"));
+    let begun = unfinished(&place.workspace, &place.compiled, Scope::Local).unwrap();
     assert_eq!(
         begun.into_values().collect::<Vec<_>>(),
-        ["cargo xtask secrets rotate shop --authority"]
+        ["cargo xtask secrets rotate shop --ca"]
     );
     assert!(why(rotate(&place, On::Local, Phase::Renew, "nothing").0).contains("first run"));
     place.store(&Local).provide(now()).unwrap();
@@ -124,7 +126,7 @@ fn an_interrupted_change_of_the_authority_is_named_and_goes_on_where_it_ended() 
     );
     assert!(!trusted().contains(&old));
     assert!(
-        unfinished(&place.workspace, &place.compiled)
+        unfinished(&place.workspace, &place.compiled, Scope::Local)
             .unwrap()
             .is_empty()
     );
@@ -151,7 +153,7 @@ fn a_team_brings_its_next_authority_and_the_same_root_costs_no_restart() {
     let run = || rotate(&place, On::Local, Phase::TrustBoth, "nothing");
     place.sh(&format!("{store}/next"), &of_team(10, ""));
     let (result, told) = run();
-    assert!(why(result).contains("put one there that lasts longer") && told.is_empty());
+    assert!(why(result).contains("provide one that is valid for longer") && told.is_empty());
     place.sh(&format!("{store}/next"), &of_team(99, ""));
     run().0.unwrap();
     assert_eq!(
@@ -159,7 +161,7 @@ fn a_team_brings_its_next_authority_and_the_same_root_costs_no_restart() {
         place.read(&format!("{store}/current/root.crt"))
     );
 
-    assert!(why(run().0).contains("put the next one into"));
+    assert!(why(run().0).contains("put the new one into"));
     let again = of_team(200, "").replace("$new -subj /CN=root", "cp ../current/root.* . #");
     place.sh(&format!("{store}/next"), &again);
     let (result, told) = run();
@@ -172,7 +174,7 @@ fn an_authority_that_has_ended_is_replaced_in_one_step() {
     let place = Place::new();
     place.store(&Local).provide(now() - 4000 * DAY).unwrap();
     let (result, told) = rotate(&place, On::Local, Phase::Renew, "nothing");
-    assert!(why(result).contains("the authority ended on") && told.is_empty());
+    assert!(why(result).contains("the CA expired on") && told.is_empty());
     let (result, told) = rotate(&place, On::Local, Phase::TrustBoth, "nothing");
     result.unwrap();
     assert_eq!(told.len(), 3, "{told:?}");
@@ -195,4 +197,23 @@ fn a_host_gets_only_its_certificates_and_only_if_its_clock_is_right() {
     let copy = "generated/shop/hosts/node-2 provided/tls.d";
     assert!(told[..2].contains(&copy.to_owned()), "{told:?}");
     assert_eq!(told[2..], ["pg-1 reload", "pg-2 reload"]);
+}
+
+#[test]
+fn a_renewal_that_a_port_does_not_serve_fails_and_is_repeated() {
+    let mut place = place();
+    let plans = place.compiled.plans.values_mut();
+    for workload in plans.flat_map(|plan| &mut plan.workloads) {
+        let tls = workload.tls.take();
+        workload.tls = tls.map(|tls| tls.also_on("sql", Handshake::Direct));
+    }
+    let (result, _) = rotate(&place, On::Local, Phase::Renew, "verify pg-2");
+    assert!(why(result).contains("verify the certificates served by pg-2"));
+    let (result, mut told) = rotate(&place, On::Local, Phase::Renew, "nothing");
+    result.unwrap();
+    told[2..].sort();
+    assert_eq!(
+        told,
+        ["pg-1 reload", "pg-2 reload", "pg-1 5432", "pg-2 5432"]
+    );
 }

@@ -1,0 +1,54 @@
+//! The two stores of a cluster's secrets, and which targets use each.
+
+use camino::{Utf8Path, Utf8PathBuf};
+use lurus_spec::Compiled;
+use lurus_spec::plan::{Plan, Platform as _};
+use lurus_spec::targets::local::Local;
+
+use super::keep::target_of;
+
+/// The targets that share a store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Scope {
+    /// Every target on real servers. They share their values, so that data can move from one to the other.
+    Deployed,
+    /// Only `local`, so that a laptop needs no production secret.
+    Local,
+}
+
+impl Scope {
+    pub(crate) fn of(target: &str) -> Self {
+        match target == Local.name() {
+            true => Self::Local,
+            false => Self::Deployed,
+        }
+    }
+
+    /// Those in which a cluster has a target.
+    pub(crate) fn all(compiled: &Compiled) -> Vec<Self> {
+        let all = [Self::Deployed, Self::Local].into_iter();
+        all.filter(|scope| scope.plans(compiled).next().is_some())
+            .collect()
+    }
+
+    /// Its store, given the folder of the cluster. Existing repositories ignore every file that is called `.env`.
+    pub(crate) fn store(self, folder: &Utf8Path) -> Utf8PathBuf {
+        match self {
+            Self::Deployed => folder.join(".env"),
+            Self::Local => folder.join(Local.name()).join("secrets/.env"),
+        }
+    }
+
+    /// Whether a target, or a folder below it, belongs to it.
+    pub(super) fn has(self, inside: &str) -> bool {
+        Self::of(target_of(inside)) == self
+    }
+
+    pub(super) fn plans(self, compiled: &Compiled) -> impl Iterator<Item = &Plan> {
+        let own = compiled
+            .plans
+            .iter()
+            .filter(move |(target, _)| self.has(target));
+        own.map(|(_, plan)| plan)
+    }
+}

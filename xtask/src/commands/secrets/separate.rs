@@ -1,0 +1,102 @@
+//! Until 0.2.0, `local` shared the store of the other targets. This gives an existing local cluster its own store, with the values that
+//! its volumes have.
+
+use std::collections::BTreeMap;
+
+use camino::Utf8Path;
+use fs_err as fs;
+use lurus_spec::Compiled;
+use lurus_spec::plan::Platform as _;
+use lurus_spec::targets::local::Local;
+
+use super::file::{parent, put, read};
+use super::keep::declared;
+use super::store::{self, begun, ended, olds, parse, with_value};
+use super::value::random;
+use super::{Scope, copies};
+use crate::outcome::Failure;
+use crate::terminal::count;
+use crate::workspace::Workspace;
+
+/// Creates the local store from `local/.env`, if only that exists. The caller holds the lock of the generated files.
+pub(super) fn separate(compiled: &Compiled, folder: &Utf8Path) -> Result<(), Failure> {
+    let [own_path, shared_path] = [Scope::Local, Scope::Deployed].map(|scope| scope.store(folder));
+    if own_path.exists() {
+        return Ok(());
+    }
+    let Some(copy) = read(&folder.join(Local.name()).join(".env"))? else {
+        return Ok(());
+    };
+    let [local, deployed] = [Scope::Local, Scope::Deployed].map(|scope| declared(compiled, scope));
+    let wanted = copies::wanted(compiled);
+    let lines = store::values(parse(&copy).0).into_iter();
+    let values = lines.map(|(variable, line)| copies::read_back(&wanted, &variable, &line));
+    // What only other targets declare, such as the key of a bucket, stays with them.
+    let values =
+        values.filter(|(name, _)| local.contains_key(name) || !deployed.contains_key(name));
+    let values: BTreeMap<String, String> = values.collect();
+    let mut own = store::header(&compiled.name, Scope::Local);
+    for (name, value) in &values {
+        own = with_value(&own, name, value);
+    }
+
+    let before = read(&shared_path)?.unwrap_or_default();
+    let (mut shared, shared_values) = (before.clone(), store::values(parse(&before).0));
+    for (name, old) in olds(&before) {
+        if let Some(new) = shared_values
+            .get(&name)
+            .filter(|_| old.target() == Local.name())
+        {
+            own = begun(&with_value(&own, &name, new), &name, new, &old);
+            shared = ended(&shared, &name, true);
+        }
+    }
+    // Only `up` has used such a store, so the first deployment can have other values.
+    if store::is_local(&before) {
+        for (name, secret) in &deployed {
+            if secret.given.is_none()
+                && values
+                    .get(name)
+                    .is_some_and(|own| shared_values.get(name) == Some(own))
+            {
+                shared = with_value(&shared, name, &random()?);
+            }
+        }
+    }
+    fs::create_dir_all(parent(&own_path))?;
+    put(&own_path, &own)?;
+    if shared != before {
+        put(&shared_path, &shared)?;
+    }
+    Ok(())
+}
+
+/// The warning about generated secrets that have the same value in both stores. `values` are those of `local`.
+pub(super) fn still_shared(
+    workspace: &Workspace,
+    compiled: &Compiled,
+    folder: &Utf8Path,
+    values: &BTreeMap<String, String>,
+) -> Option<String> {
+    let [own, shared] = [Scope::Local, Scope::Deployed].map(|scope| scope.store(folder));
+    // `up` works without that store, also if it cannot be read.
+    let others = store::values(parse(&read(&shared).ok()??).0);
+    let same = declared(compiled, Scope::Deployed)
+        .into_iter()
+        .filter(|(name, secret)| {
+            secret.given.is_none()
+                && values
+                    .get(name)
+                    .is_some_and(|own| others.get(name) == Some(own))
+        });
+    let (same, cluster) = (same.count(), &compiled.name);
+    (same > 0).then(|| {
+        format!(
+            "`local` still shares {} with production ({}), because its volumes may need them\nto give it its own, run `cargo xtask secrets rotate {cluster} --on local` while it runs\nif you do not need its data, run `cargo xtask down {cluster} --volumes` instead, and delete {} and {}",
+            count(same, "secret"),
+            workspace.shown(&shared),
+            workspace.shown(&own),
+            workspace.shown(&folder.join(Local.name()).join(".env"))
+        )
+    })
+}

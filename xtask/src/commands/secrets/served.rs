@@ -1,0 +1,78 @@
+//! Verifies a renewal: compares the certificate that each TLS port serves with the member's file.
+//!
+//! In: a member and its target. Out: shell lines that call the functions of `served.sh`.
+
+use lurus_spec::plan::{Act, Content, Handshake, Kind, Member, Plan};
+use lurus_spec::targets::Holder;
+use lurus_spec::targets::hosts::quoted;
+
+use crate::target::On;
+
+/// How many seconds a port may take: some programs act on a reload signal only in their next loop.
+const PATIENCE: &str = "90";
+
+/// For each TLS port of a member, the line that waits until it serves the member's certificate.
+pub(crate) fn lines(on: On, plan: &Plan, holder: &Holder<'_>, member: &Member) -> Vec<String> {
+    let serves = holder.tls.serves.as_ref();
+    let Some(serves) = serves.filter(|_| holder.workload.kind == Kind::Service) else {
+        return Vec::new();
+    };
+    let file = format!(
+        "generated/{}/{}/{}",
+        plan.folder,
+        holder.folder,
+        Content::CHAIN
+    );
+    let direct = serves
+        .ports
+        .iter()
+        .map(|name| (name.clone(), Handshake::Direct));
+    let ports = direct.chain(serves.other_ports.iter().cloned());
+    let lines = ports.filter_map(|(name, handshake)| {
+        let port = member.port(&name)?.to_string();
+        let kind = match handshake {
+            Handshake::Direct => "direct",
+            Handshake::AfterGreeting => "greeting",
+            Handshake::StartTls(protocol) => protocol,
+        };
+        let from = match on {
+            On::Local => format!("from_bridge {}", container(plan, member)),
+            On::Hosts => quoted(&[
+                "from_host",
+                member.host.as_str(),
+                &member.address.to_string(),
+            ]),
+            On::K3s => {
+                let visit = on.target().command(plan, member, &Act::Visit(name))?;
+                quoted(&["from_forward", visit.strip_suffix(&port)?.trim_end()])
+            }
+        };
+        let what = [
+            "serves_certificate",
+            PATIENCE,
+            member.name.as_str(),
+            &file,
+            &port,
+            kind,
+        ];
+        Some(format!("{} {from}", quoted(&what)))
+    });
+    lines.collect()
+}
+
+/// The line that prints the address of a member on `local`, or nothing if this machine has no route to it.
+pub(super) fn local_address(plan: &Plan, member: &Member) -> String {
+    format!("bridge_address {}", container(plan, member))
+}
+
+/// The names that Compose gives to a member's container and to its network.
+fn container(plan: &Plan, member: &Member) -> String {
+    let project = plan.identity().project();
+    quoted(&[
+        &format!("{project}-{}-1", member.name),
+        &format!("{project}_{}", member.network),
+    ])
+}
+
+#[cfg(test)]
+mod tests;
