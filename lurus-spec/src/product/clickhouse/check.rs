@@ -11,7 +11,7 @@ const ONE: Rule = Rule {
     code: "L0221",
     ensures: "Ensure ClickHouse is on one host.",
     explain: r"ClickHouse servers do not share data unless they are set up as a cluster. Each server would hold only the lines that were sent to
-it, and a query would find only a part of the logs. Copies need replicated tables and three keepers, which is too much effort for
+it, and a query would find only a part of the logs. Replication needs replicated tables and three keepers, which is too much effort for
 logs here.
 
 Name one host in `.on([…])`. If the cluster claims to survive the loss of a host, exclude the logs from this claim, because they
@@ -23,7 +23,7 @@ are unavailable for a while: `Loss::of(1).hosts().except(&logs)`.",
 const DAYS: Rule = Rule {
     code: "L0610",
     ensures: "Ensure logs are kept for whole days, and for at least one.",
-    explain: r#"The table has one part for each day, and a part is deleted as a whole when its last line is old enough. A retention of less than
+    explain: r#"The table has one partition per day, which is dropped when its last row has expired. A retention of less than
 a day would delete lines as they are written.
 
 Write `.retention("30d")`."#,

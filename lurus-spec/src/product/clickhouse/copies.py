@@ -1,4 +1,4 @@
-"""Copies a database of ClickHouse: how its tables and views are made, and all rows.
+"""Backs up a ClickHouse database: the definitions of its tables and views, and all rows.
 
     copies.py copy|try|restore [PATTERN]    in the folder of one copy
 
@@ -26,7 +26,7 @@ import uuid
 DATABASE = os.environ["CLICKHOUSE_DATABASE"]
 DRILL = f"{DATABASE}_drill"
 LIST = "tables.json"
-EMPTY = "it has to be empty first, as the chapter `The data of … is lost or wrong` of the book describes"
+EMPTY = "it has to be empty first, as the chapter `The data of … is lost or wrong` of the runbook describes"
 NAME = r"(\w+|`([^`\\]|\\.)*`)"
 # A view whose rows are in a table of their own, which is copied by itself.
 ELSEWHERE = re.compile(rf"CREATE MATERIALIZED VIEW {NAME}\.{NAME} (REFRESH [^(]* )?TO ")
@@ -130,7 +130,7 @@ def save(name, path):
                 raise broken
             return int(end)
         time.sleep(1)
-    raise Refused(f"the log of queries does not say whether {name} was sent as a whole")
+    raise Refused(f"the query log does not confirm that {name} was sent completely")
 
 
 def copied():
@@ -174,7 +174,7 @@ def attempt():
 def restore(pattern=None):
     wanted = [about for about in copied() if fnmatch.fnmatchcase(about["name"], pattern or "*")]
     if not wanted:
-        sys.exit(f"refused: the copy has no table {pattern}, only {', '.join(about['name'] for about in copied())}")
+        sys.exit(f"refused: the backup has no table {pattern}, only {', '.join(about['name'] for about in copied())}")
     for name, engine, _ in tables():
         if not is_table(engine):
             there = f"the view {table(name)} exists"
@@ -185,7 +185,7 @@ def restore(pattern=None):
         if not pattern:
             sys.exit(f"refused: {there}; {EMPTY}")
         if any(about["name"] == name for about in wanted):
-            print(f"{there}, and stays as it is; rename it first if you need that of the copy", file=sys.stderr)
+            print(f"{there}, and stays as it is; rename it first if you need the one from the backup", file=sys.stderr)
             wanted = [about for about in wanted if about["name"] != name]
     ask(f"CREATE DATABASE IF NOT EXISTS {quoted(DATABASE)}").read()
     # Views come last: they would take the rows of their tables in once more.

@@ -1,4 +1,4 @@
-//! How the logs of ClickHouse are copied: over HTTP, by the user that may create tables.
+//! Backs up ClickHouse over HTTP, as the user that may create tables.
 
 use crate::component::{
     Copied, Copier, Data, Endpoint, EndpointRef, Login, Means, Part, Reach, Site, Value,

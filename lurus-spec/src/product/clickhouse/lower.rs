@@ -195,7 +195,7 @@ fn server(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
         ..lowering.workload(
             meta,
             name,
-            Words::new("ClickHouse, the store of logs", "ClickHouse，日志存储"),
+            Words::new("ClickHouse, the log store", "ClickHouse，日志存储"),
             Resources {
                 // Each part of a table is several files.
                 open_files: 16_384,
@@ -287,7 +287,7 @@ fn schema(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
             meta,
             &clickhouse.task(),
             Words::new(
-                "creates the table of logs, and may be run again",
+                "creates the log table, and may be run again",
                 "创建日志表，可重复运行",
             ),
             Resources::memory(CLIENT_MEMORY, meta.name.origin.clone()),

@@ -1,4 +1,4 @@
-//! ClickHouse: the store of logs, on one host.
+//! ClickHouse: the log store, on one host.
 //!
 //! The server has one table, and deletes lines that are older than the retention. It has three users: one writes, one reads, and
 //! one creates the table and is for operators. Servers on several hosts would not share their logs, so only one host is allowed.
@@ -49,7 +49,7 @@ pub struct ClickHouse {
     /// Port of the native protocol with TLS, if ClickHouse is encrypted.
     #[option(default_value = "9440", cost = "recreate")]
     native_tls_port: Option<Setting<Port>>,
-    /// Port of the metrics.
+    /// Port of the metrics endpoint.
     #[option(default_value = "9363", cost = "recreate")]
     metrics_port: Option<Setting<Port>>,
 }

@@ -28,8 +28,8 @@ pub(super) fn rules(name: &Name) -> RuleGroup {
         .alert(
             Alert::new("ClickHouseDown", Severity::Critical, Duration::minutes(2), "up{$job} == 0")
                 .says(
-                    "ClickHouse {{ $labels.instance }} does not answer",
-                    "Until it is back, no logs are stored. Read its own log: a full volume or the memory limit stops it.",
+                    "ClickHouse {{ $labels.instance }} is down",
+                    "No logs are stored while it is down. Check its server log: a full volume or the memory limit stops it.",
                 )
                 .fires(&[("up{$job,instance=\"a\"}", "0x60")], &labels)
                 .silent(&[("up{$job,instance=\"a\"}", "1x60")]),
@@ -42,8 +42,8 @@ pub(super) fn rules(name: &Name) -> RuleGroup {
                 "ClickHouseMetrics_DelayedInserts{$job} > 0",
             )
             .says(
-                "ClickHouse slows writers down",
-                "There are too many small parts: the writer has to send more lines at once, at most once a second.",
+                "ClickHouse is delaying inserts",
+                "There are too many small parts: the writer must insert larger batches, at most once a second.",
             )
             .fires(&[(delayed, "3x60")], &labels)
             .silent(&[(delayed, "0x60")]),
@@ -56,8 +56,8 @@ pub(super) fn rules(name: &Name) -> RuleGroup {
                 "increase(ClickHouseProfileEvents_RejectedInserts{$job}[5m]) > 0",
             )
             .says(
-                "ClickHouse refuses lines of logs",
-                "There are far too many small parts: the writer has to send more lines at once. What it cannot keep is lost.",
+                "ClickHouse is rejecting inserts",
+                "There are far too many small parts: the writer must insert larger batches. Rows that it cannot buffer are lost.",
             )
             .fires(&[(rejected, "0+1x60")], &labels)
             .silent(&[(rejected, "4x60")]),
@@ -71,8 +71,8 @@ pub(super) fn rules(name: &Name) -> RuleGroup {
                  / (rate(ClickHouseProfileEvents_Query{$job}[5m]) > 0) > 0.1",
             )
             .says(
-                "more than a tenth of the queries of ClickHouse fail",
-                "`SELECT query, exception FROM system.query_log WHERE type > 2 ORDER BY event_time DESC LIMIT 10` says which.",
+                "more than 10 % of ClickHouse queries fail",
+                "`SELECT query, exception FROM system.query_log WHERE type > 2 ORDER BY event_time DESC LIMIT 10` lists them.",
             )
             .fires(&[(failed, "0+30x60"), (asked, "0+100x60")], &labels)
             .silent(&[(failed, "0+1x60"), (asked, "0+100x60")]),
@@ -84,14 +84,14 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
     Dashboard::new(name.as_str()).over(
         name,
         [
-            Panel::last("It answers", Unit::UpDown, &[("up{$job}", "{{instance}}")]),
+            Panel::last("Up", Unit::UpDown, &[("up{$job}", "{{instance}}")]),
             lines(
-                "Lines stored",
+                "Rows inserted",
                 Unit::PerSecond,
                 "rate(ClickHouseProfileEvents_InsertedRows{$job}[5m])",
             ),
             lines(
-                "Bytes stored, before compression",
+                "Bytes inserted, uncompressed",
                 Unit::BytesPerSecond,
                 "rate(ClickHouseProfileEvents_InsertedBytes{$job}[5m])",
             ),
@@ -107,7 +107,7 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
                 ],
             ),
             lines(
-                "Writers that are slowed down",
+                "Delayed inserts",
                 Unit::Number,
                 "ClickHouseMetrics_DelayedInserts{$job}",
             ),

@@ -1,4 +1,4 @@
-//! How the passwords of ClickHouse change. There is one server, and it knows one password for each user.
+//! Rotates the ClickHouse passwords. There is one server, and it knows one password for each user.
 
 use crate::component::Lowering;
 use crate::plan::{Rotation, RotationStep};
@@ -14,7 +14,7 @@ pub(super) fn rotations(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Vec
     let rotation = |suffix| Rotation {
         secret: clickhouse.meta.secret(suffix),
         explains: Words::new(
-            "The server does not answer while it starts again. Then it refuses each client that still has the old password, until that client is recreated too. Lines that the writers cannot keep for so long are lost.",
+            "The server is unavailable while it restarts. Then it rejects each client that still has the old password, until that client is recreated too. Rows that the writers cannot buffer for that long are lost.",
             "服务器重新启动期间不会应答。之后，仍使用旧密码的客户端在重建之前会被拒绝；写入方在此期间保存不下的日志会丢失。",
         ),
         turns: vec![server.clone(), RotationStep::RecreateClients],

@@ -52,43 +52,43 @@ pub(in crate::product) const RULES: &[Rule] = &[
 
 const ONCE: Rule = Rule {
     code: "L1401",
-    ensures: "Ensure each database and each user of PostgreSQL is described once, and each database has one owner.",
-    explain: r#"`.role("app")` names the role with which applications log in, and there is one. Everybody else is a user, with rights
-and a password of their own:
+    ensures: "Ensure each PostgreSQL database and user is described once, and each database has one owner.",
+    explain: r#"`.role("app")` names the one role that applications log in with. Every other login is a user, with privileges
+and a password of its own:
 
     Patroni::new("pg")
         .role("app")
         .user(SqlUser::new("reporting").reads("orders"))
 
-A second `.role(…)` takes the place of the first, so applications would suddenly log in with another name. Of two descriptions of
-one user or database, nobody could say which one counts.
+A second `.role(…)` replaces the first, so applications would suddenly log in under another name. If a user or
+database is described twice, it is unclear which description applies.
 
-To say more about the role of the applications, such as a limit of its connections, describe a user of the same name. It cannot be a
-group, because nobody logs in as a group."#,
+To configure the application role, for example its connection limit, describe a user of the same name. It cannot be a
+group, because a group cannot log in."#,
     source: "the meaning of a description",
     check: Check::Described(once),
 };
 
 const USED: Rule = Rule {
     code: "L1402",
-    ensures: "Ensure each user of PostgreSQL may use a database.",
-    explain: r#"The access list of PostgreSQL has a line for each user and the databases that it may use. A user without one cannot log in
+    ensures: "Ensure each PostgreSQL user has access to a database.",
+    explain: r#"`pg_hba.conf` has a line for each user and the databases it may use. A user without a database cannot log in
 at all, and a group without one gives its members nothing.
 
-Write `.reads("orders")` for a user that reads, `.writes("orders")` for one that changes rows, and `.owner("…")` at a database whose
-tables it makes. `.reads_schema("orders", "reports")` and `.writes_schema(…)` give rights in one schema only. Members of a group have the
-rights of the group: `.member_of("analysts")`. A user that copies the whole server, as Barman does, has `.replicates()`.
+Write `.reads("orders")` for a user that reads, `.writes("orders")` for one that changes rows, and `.owner("…")` on a database whose
+tables it creates. `.reads_schema("orders", "reports")` and `.writes_schema(…)` grant privileges in one schema only. Group members inherit the
+group's privileges: `.member_of("analysts")`. A replication user, such as Barman's, needs `.replicates()`.
 
-A user with `.connections(0)` cannot log in either. That is a warning, because it may be meant."#,
+A user with `.connections(0)` cannot log in either. That is a warning, because it may be intended."#,
     source: "PostgreSQL, pg_hba.conf: a connection that no line allows is refused",
     check: Check::Described(used),
 };
 
 const NAMED: Rule = Rule {
     code: "L1403",
-    ensures: "Ensure rights, owners and groups name databases and users that are described.",
-    explain: r"A right to a database that is not there cannot be given, and a database cannot belong to a user that is not there. The members
-would try again and again, and the user would not get the right that the description promises.
+    ensures: "Ensure privileges, owners and groups name databases and users that are described.",
+    explain: r"Privileges cannot be granted on a missing database, and a missing user cannot own a database. The members
+would retry forever, and the user would never get the privileges that the description promises.
 
 Two groups cannot be members of each other.",
     source: "PostgreSQL, GRANT and ALTER DATABASE: both names must exist",
@@ -97,10 +97,10 @@ Two groups cannot be members of each other.",
 
 const LIBRARY: Rule = Rule {
     code: "L1404",
-    ensures: "Ensure the image of PostgreSQL has the extensions that are described.",
-    explain: r#"The official image has the extensions of PostgreSQL itself, such as `pgcrypto` and `pg_stat_statements`. Others need a package.
-The recipe of the image installs it if the tag of the image says so, because a host that has an image with this tag does not build it
-again:
+    ensures: "Ensure the PostgreSQL image has the extensions that are described.",
+    explain: r#"The official image has the contrib extensions, such as `pgcrypto` and `pg_stat_statements`. Others need a package.
+The generated Dockerfile installs a package only if the image tag names it, so that an image with a given tag always has the same
+extensions:
 
     patroni = "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1-pgvector"
 
@@ -110,16 +110,16 @@ A package name alone installs the release that is newest at build time. Append a
 TimescaleDB, as in `-timescaledb2.19.3`: a member or a restore test with another release cannot open the database. For a running
 cluster, pin the release that it has: `SELECT extversion FROM pg_extension WHERE extname = 'timescaledb'`.
 
-`pg_cron` can be in one database of a server only, and its jobs are there. The administrator lets a role have jobs with
-`GRANT USAGE ON SCHEMA cron TO …`, and can run some in other databases with `cron.schedule_in_database(…)`. The primary runs them, and after
+`pg_cron` can be installed in only one database per server, which stores its jobs. A superuser lets a role schedule jobs with
+`GRANT USAGE ON SCHEMA cron TO …`, and can run jobs in other databases with `cron.schedule_in_database(…)`. The primary runs them, and after
 a failover the new one does.
 
-Not every extension has a package for each version of PostgreSQL: TimescaleDB begins with 16. Its package has the edition under the
+Not every extension has a package for every PostgreSQL version: TimescaleDB needs 16 or later. Its package has the edition under the
 Apache License, without compression, continuous aggregates or policies.
 
-Libraries in the parameter `shared_preload_libraries` need their package, too: a server that lacks one of them does not start.
+Libraries in `shared_preload_libraries` need their package, too: a server that lacks one of them does not start.
 
-For an extension that is not known here, build an image of your own, and name it with `.image(…)`. This rule does not check components
+For any other extension, build an image of your own, and name it with `.image(…)`. This rule does not check components
 with such an image."#,
     source: "PostgreSQL, CREATE EXTENSION: its files must be on each member",
     check: Check::Described(library),
@@ -129,7 +129,7 @@ const ASKED: Rule = Rule {
     code: "L1405",
     ensures: "Ensure connection strings name users that may use the database.",
     explain: r#"`pg.primary().user("reporting").dsn("orders")` is the connection string of a described user. If there is no such user, or if it
-has no right to the database, the program starts, connects, and is refused.
+has no access to the database, the application starts, but its login is rejected.
 
 Describe the user with `.user(SqlUser::new("reporting").reads("orders"))`."#,
     source: "PostgreSQL, pg_hba.conf: a connection that no line allows is refused",
@@ -171,7 +171,7 @@ fn once(view: &View<'_>, report: &mut Report) {
                     "applications log in to `{component}` as `{}`, and not as `{}`",
                     last.value, first.value
                 ))
-                .primary(last.origin.clone(), "takes the place of the other one")
+                .primary(last.origin.clone(), "replaces the other role")
                 .secondary(first.origin.clone(), "has no effect")
                 .help(format!(
                     "write `.user(SqlUser::new(\"{}\").writes(\"…\"))` for another user, or remove this line",
@@ -186,7 +186,7 @@ fn once(view: &View<'_>, report: &mut Report) {
                 ONCE.error(format!(
                     "applications log in to `{component}` as `{role}`, which is a group"
                 ))
-                .primary(group.origin.clone(), "nobody can log in as a group")
+                .primary(group.origin.clone(), "a group cannot log in")
                 .help(format!(
                     "write `SqlUser::new(\"{role}\")`, or give the group another name"
                 )),
@@ -206,7 +206,7 @@ fn once(view: &View<'_>, report: &mut Report) {
                 "{what} `{name}` of `{component}` is described twice"
             ));
             let places = places.into_iter().map(|origin| (origin, "here".to_owned()));
-            report.push(at_each(finding, places).help("write everything in one of them"));
+            report.push(at_each(finding, places).help("merge the two descriptions"));
         }
         for database in databases.iter().map(|set| &set.value) {
             if let [_, _, ..] = database.owners[..] {
@@ -264,9 +264,9 @@ fn used(view: &View<'_>, report: &mut Report) {
                     USED.error(format!(
                         "{what} `{name}` has no access to any database of `{component}`"
                     ))
-                    .primary(origin.clone(), "has no rights")
+                    .primary(origin.clone(), "has no privileges")
                     .help(format!(
-                        "write `.reads(\"{database}\")` or `.writes(\"{database}\")` at it"
+                        "add `.reads(\"{database}\")` or `.writes(\"{database}\")` to it"
                     )),
                 );
             }
@@ -325,7 +325,7 @@ fn named(view: &View<'_>, report: &mut Report) {
                     report.push(
                         NAMED
                             .error(title)
-                            .primary(set.origin.clone(), "leads back to the same one")
+                            .primary(set.origin.clone(), "makes the membership circular")
                             .help("remove one of the memberships"),
                     );
                 }
@@ -512,7 +512,7 @@ fn asked(view: &View<'_>, report: &mut Report) {
                     (
                         format!("`{name}` logs in to `{database}` as `{user}`, who has no access"),
                         format!(
-                            "write `.reads(\"{database}\")` or `.writes(\"{database}\")` at the user `{user}`"
+                            "add `.reads(\"{database}\")` or `.writes(\"{database}\")` to the user `{user}`"
                         ),
                     )
                 }

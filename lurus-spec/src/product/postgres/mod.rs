@@ -1,4 +1,4 @@
-//! PostgreSQL, whatever keeps it available.
+//! PostgreSQL, with each of its high-availability schemes.
 //!
 //! There is a folder for each scheme, and `common` has what all of them share. Clients get the same endpoints and connection strings
 //! from every scheme, so changing the scheme means changing only the constructor. Each scheme has its own data volumes, though. Data

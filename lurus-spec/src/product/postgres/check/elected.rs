@@ -32,15 +32,15 @@ stops all writes, so the database is less available than with a single member. U
 
 pub(super) const STORE: Rule = Rule {
     code: "L0408",
-    ensures: "Ensure Patroni has one store where its members elect their primary.",
-    explain: r"PostgreSQL members do not vote among themselves. The primary is the member that holds a key in a store,
-and the store itself needs a majority of its members. Without a store, Patroni does not start. Describe an etcd cluster,
+    ensures: "Ensure Patroni has exactly one DCS (etcd) for leader election.",
+    explain: r"PostgreSQL members do not vote among themselves. The primary is the member that holds the leader key in a
+distributed configuration store (DCS), which needs a quorum. Without a DCS, Patroni does not start. Describe an etcd cluster,
 and pass its reference to Patroni:
 
     let etcd = cluster.add(Etcd::new(…));
     cluster.add(Patroni::new(…).etcd(&etcd));
 
-If you have an etcd cluster already, name its members with `.etcd_at(…)`. Members with two stores would have a primary in each, so
+If you have an etcd cluster already, name its members with `.etcd_at(…)`. Two etcd clusters would elect one primary each, so
 use one of them.",
     source: "Patroni 3.2, patroni/dcs: a configuration without a store is refused",
     check: Check::Described(store),
@@ -48,13 +48,13 @@ use one of them.",
 
 pub(super) const TIMING: Rule = Rule {
     code: "L0601",
-    ensures: "Ensure the primary's lock lasts longer than it can take to renew it.",
-    explain: r"The primary holds a lock that expires after `ttl`. Every `loop_wait` it checks the cluster and renews the
-lock. When the store does not answer, it retries for `retry_timeout`, twice in a loop. If `loop_wait + 2 × retry_timeout`
-is more than `ttl`, one slow answer is enough for a healthy primary to lose its lock and stop accepting writes.
+    ensures: "Ensure the leader lock lasts longer than its renewal can take.",
+    explain: r"The primary holds the leader lock, which expires after `ttl`. Every `loop_wait` it checks the cluster and renews the
+lock. When etcd does not respond, it retries for `retry_timeout`, up to twice per loop. If `loop_wait + 2 × retry_timeout`
+is more than `ttl`, one slow response is enough for a healthy primary to lose its lock and stop accepting writes.
 
 Patroni accepts whole seconds only, and at least 20 for `ttl`, 1 for `loop_wait` and 3 for `retry_timeout`. It silently
-corrects other values. A shorter `ttl` replaces a lost primary sooner: with `ttl`, `loop_wait` and `retry_timeout` of
+corrects other values. A shorter `ttl` makes failover faster: with `ttl`, `loop_wait` and `retry_timeout` of
 30/10/10 it took 23 to 27 s, with 20/5/5 it took 19 to 20 s.",
     source: "Patroni 3.2, dynamic configuration; patroni/config.py and patroni/validator.py of v3.2.0; measured",
     check: Check::Described(timing),
@@ -62,10 +62,10 @@ corrects other values. A shorter `ttl` replaces a lost primary sooner: with `ttl
 
 pub(super) const STORE_TIMING: Rule = Rule {
     code: "L0603",
-    ensures: "Ensure Patroni retries for longer than its store takes to elect a leader.",
+    ensures: "Ensure Patroni retries for longer than etcd takes to elect a leader.",
     explain: r"When etcd loses its leader, it accepts no writes until it elects another one, after about
-`election_timeout`. If Patroni stops retrying sooner (`retry_timeout`), the primary stops accepting writes, although the
-store would have recovered automatically.
+`election_timeout`. If Patroni stops retrying sooner (`retry_timeout`), the primary stops accepting writes, although
+etcd would have recovered automatically.
 
 Raise `retry_timeout` (and `ttl` with it), or lower `election_timeout` of etcd.",
     source: "Patroni 3.2, dynamic configuration: retry_timeout; etcd, Tuning",
@@ -74,17 +74,17 @@ Raise `retry_timeout` (and `ttl` with it), or lower `election_timeout` of etcd."
 
 pub(super) const VERSIONS: Rule = Rule {
     code: "L0801",
-    ensures: "Ensure the image of Patroni is built from versions that its configuration supports.",
-    explain: r"No registry offers an image of Patroni, so a recipe is generated beside the files. It builds on the image
+    ensures: "Ensure the Patroni image is built from versions that its configuration supports.",
+    explain: r"No registry offers a Patroni image, so a Dockerfile is generated for it. It builds on the image
 that the inventory calls `postgres`. The major version of that image decides where programs are and which settings exist.
 PostgreSQL 15 to 18 are supported. Older versions lack `wal_compression: lz4`, and a server refuses the data directory of
-another major version. The recipe for Citus builds on the image called `citus-base`, which must be Citus 12.1 with
+another major version. The Citus Dockerfile builds on the image called `citus-base`, which must be Citus 12.1 with
 PostgreSQL 16.
 
-The image has to be one that is built on Debian, as `16.16-bookworm` is: the recipe installs packages of Debian.
+The base must be a Debian variant, such as `16.16-bookworm`, because the Dockerfile installs Debian packages.
 
-The tag of the image that the inventory calls `patroni` (or `citus`) must begin with a release of Patroni, as `4.1.5-pg16`
-does. The recipe installs that release. The configuration supports Patroni 3.2 and later, up to 4.x. After you change the
+The tag of the image that the inventory calls `patroni` (or `citus`) must begin with a Patroni release, as `4.1.5-pg16`
+does. The Dockerfile installs that release. The configuration supports Patroni 3.2 and later, up to 4.x. After you change the
 tag, build the image and push it before you start members with it.
 
 This rule does not check components that name their own image with `.image(…)`.",
@@ -183,7 +183,7 @@ fn store(view: &View<'_>, report: &mut Report) {
             report.push(
                 STORE
                     .error(format!(
-                        "`{}` has two stores to elect its primary",
+                        "`{}` has two etcd clusters to elect its primary",
                         name.value
                     ))
                     .primary(inside.origin.clone(), "an etcd of this cluster")
@@ -235,7 +235,7 @@ fn timing(view: &View<'_>, report: &mut Report) {
         let needed = wait.saturating_add(retry.saturating_mul(2));
         if fits && needed > ttl {
             let finding = TIMING.error(format!(
-                "the primary of `{name}` may lose its lock before it can renew it"
+                "the primary of `{name}` may lose the leader lock before it can renew it"
             ));
             let said = options
                 .iter()
@@ -310,7 +310,7 @@ fn on_alpine(view: &View<'_>, report: &mut Report) {
         };
         report.push(
             VERSIONS
-                .error(format!("`{}` needs an image with Debian", meta.name.value))
+                .error(format!("`{}` needs a Debian-based image", meta.name.value))
                 .primary(pin.origin.clone(), "has Alpine")
                 .secondary(meta.name.origin, "runs on this image")
                 .help(format!("write `{release}-bookworm`")),
@@ -342,7 +342,7 @@ fn versions(view: &View<'_>, report: &mut Report) {
                     ))
                     .primary(
                         origin.clone(),
-                        format!("its image is built on the image of {server}"),
+                        format!("its image is built on the {server} image"),
                     )
                     .help(format!(
                         "add `{below} = \"{example}\"` to `[images]` in spec/images.toml"
@@ -376,8 +376,11 @@ fn versions(view: &View<'_>, report: &mut Report) {
             VERSIONS
                 .error(title)
                 .primary(pin.origin.clone(), "the tag selects the Patroni release")
-                .secondary(origin.clone(), "its image is built from a generated recipe")
-                .help("write a tag that begins with a release of Patroni, such as `4.1.5-pg16`"),
+                .secondary(
+                    origin.clone(),
+                    "its image is built from a generated Dockerfile",
+                )
+                .help("write a tag that begins with a Patroni release, such as `4.1.5-pg16`"),
         );
     }
 }

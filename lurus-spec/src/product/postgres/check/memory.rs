@@ -26,16 +26,16 @@ const FOR_EACH: [&str; 5] = [
 
 pub(super) const MEMORY: Rule = Rule {
     code: "L0507",
-    ensures: "Ensure the memory of a PostgreSQL member is enough for its cache, its connections and its maintenance.",
-    explain: r"When a member reaches its memory limit, the kernel kills it. All connections are lost, and PostgreSQL
-recovers from its log. The cache (`shared_buffers`) is taken permanently. Each connection is a process of about 5 MiB, and
+    ensures: "Ensure a PostgreSQL member has enough memory for shared buffers, connections and maintenance.",
+    explain: r"When a member reaches its memory limit, the OOM killer ends it. All connections are lost, and PostgreSQL
+runs crash recovery from the WAL. `shared_buffers` is allocated permanently. Each connection is a process of about 5 MiB, and
 more while it sorts. Three autovacuum workers take 64 MiB each.
 
-The cache is a quarter of the memory unless you set it. Up to 40 % is sensible, because the operating system also caches
+`shared_buffers` is a quarter of the memory unless you set it. Up to 40 % is sensible, because the operating system also caches
 pages, and its cache counts towards the same limit. With less than 15 %, memory is left unused.
 
-`work_mem` is for each sort, and a query may have several. With more than a quarter of the memory, a few of them at a time take what the
-cache leaves.",
+`work_mem` applies to each sort, and a query may have several. Above a quarter of the memory, a few concurrent sorts use up what
+`shared_buffers` leaves.",
     source: "PostgreSQL 16, resource consumption: 25 % of the memory, rarely more than 40 %",
     check: Check::Described(memory),
 };
@@ -85,7 +85,7 @@ fn memory(view: &View<'_>, report: &mut Report) {
         let part = |percent: u64| Size::of_bytes(memory.bytes() / 100 * percent);
         if cache > part(40) {
             report.push(
-                MEMORY.error(format!("the cache of `{name}` is more than 40 % of its memory"))
+                MEMORY.error(format!("`shared_buffers` of `{name}` is more than 40 % of its memory"))
                 .primary(origin, format!("{cache} of {memory}"))
                 .help(format!(
                     "remove `.shared_buffers` to use a quarter of the memory, or write `.memory(\"{}\")`",
@@ -98,7 +98,7 @@ fn memory(view: &View<'_>, report: &mut Report) {
             report.push(
                 MEMORY
                     .warning(format!(
-                        "the cache of `{name}` is less than 15 % of its memory"
+                        "`shared_buffers` of `{name}` is less than 15 % of its memory"
                     ))
                     .primary(origin, format!("{cache} of {memory}"))
                     .help("remove `.shared_buffers` to use a quarter of the memory, or lower `.memory`"),
@@ -115,7 +115,7 @@ fn memory(view: &View<'_>, report: &mut Report) {
                     format!("{count} connections take {connections}"),
                 )
                 .note(format!(
-                    "with {cache} for the cache and {UPKEEP} for maintenance, it needs {mib}, but the limit is {memory}"
+                    "with {cache} of shared buffers and {UPKEEP} for maintenance, it needs {mib}, but the limit is {memory}"
                 ))
                 .help("raise `.memory`, or lower `.max_connections`"),
             );

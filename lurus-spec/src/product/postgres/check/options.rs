@@ -1,4 +1,4 @@
-//! Options of Patroni whose values hurt as those of some server parameters do.
+//! Checks Patroni options for harmful values.
 
 use crate::component::{Rule, View};
 use crate::literal::Duration;
@@ -20,7 +20,7 @@ pub(super) fn ignored_or_slow(view: &View<'_>, report: &mut Report, rule: Rule) 
         let few = patroni.max_connections.as_ref();
         let few = few.filter(|set| set.value < LEAST_CONNECTIONS && patroni.limits().free > 0);
         if let Some(Setting { value, origin }) = few {
-            let title = format!("members of `{name}` have 100 connections, and not {value}");
+            let title = format!("members of `{name}` allow 100 connections, not {value}");
             let finding = rule.warning(title);
             let finding = finding.primary(origin.clone(), "Patroni ignores fewer than 25");
             report.push(finding.help("write at least `.max_connections(25)`"));
@@ -29,8 +29,10 @@ pub(super) fn ignored_or_slow(view: &View<'_>, report: &mut Report, rule: Rule) 
         if let Some(Setting { value, origin }) = long {
             let title = format!("writes to `{name}` fail for {value} after its primary is lost");
             let finding = rule.warning(title);
-            let finding =
-                finding.primary(origin.clone(), "the lock of a lost primary lasts so long");
+            let finding = finding.primary(
+                origin.clone(),
+                "failover waits until the leader lock expires",
+            );
             report.push(finding.help("write a shorter time, such as `.ttl(\"30s\")`"));
         }
     }

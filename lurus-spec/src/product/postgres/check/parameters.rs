@@ -13,11 +13,11 @@ use crate::report::{Origin, Report};
 
 pub(super) const KNOWN: Rule = Rule {
     code: "L1410",
-    ensures: "Ensure server parameters exist in the pinned version of PostgreSQL, and take their values.",
+    ensures: "Ensure server parameters exist in the pinned PostgreSQL version, and have valid values.",
     explain: r"A server with a misspelt parameter, or with a value out of range, does not start. Under Patroni it starts without the parameter,
 which is worse: nobody notices.
 
-The names and ranges are those of the server's own list (`pg_settings`) for the major version of the image. Parameters of extensions,
+The names and ranges are those of the server's own list (`pg_settings`) for the major version of the image. Extension parameters,
 such as `pg_stat_statements.max`, are not in the list and not checked. The same is true for components with an image of their own.",
     source: "PostgreSQL 15 to 18, pg_settings",
     check: Check::Described(known_parameters),
@@ -25,9 +25,9 @@ such as `pg_stat_statements.max`, are not in the list and not checked. The same 
 
 pub(super) const OWN: Rule = Rule {
     code: "L1411",
-    ensures: "Ensure server parameters leave alone what follows from the description.",
-    explain: r"Some parameters follow from the rest of the description, such as the port, the number of connections, and everything that
-replication needs. With another value, members would not find each other, or could not take over. For most of them there is an option,
+    ensures: "Ensure server parameters do not override settings that are derived from the description.",
+    explain: r"Some parameters are derived from the rest of the description, such as the port, the number of connections, and everything that
+replication needs. With another value, members would not find each other, or could not fail over. For most of them there is an option,
 which changes everything that depends on the parameter.",
     source: "Patroni, dynamic configuration: parameters that Patroni controls",
     check: Check::Described(own_parameters),
@@ -35,16 +35,16 @@ which changes everything that depends on the parameter.",
 
 pub(super) const RISKY: Rule = Rule {
     code: "L1412",
-    ensures: "Ensure no server parameter of PostgreSQL loses data, fills a disk, or keeps members from taking over.",
-    explain: r#"Many parameters take a value that a single server can live with, and that costs a cluster its data, its disks or its
+    ensures: "Ensure no PostgreSQL parameter risks data loss, fills a disk, or prevents failover.",
+    explain: r#"Many parameters accept a value that is tolerable on a single server, but costs a cluster its data, its disks or its
 failover. 0, -1 and `off` often mean "never" or "without a limit". The finding says what to write instead.
 
-PostgreSQL writes each change to its log first (WAL), on the same volume as the data. It keeps as much of the log as `wal_keep_size`
-says, and lets it grow to `max_wal_size` between two checkpoints. When the disk is full, the server stops, and does not start again before
-somebody makes room. A member is planned with a volume of 20 GiB, so its log should take a small part of that.
+PostgreSQL writes each change to the write-ahead log (WAL) first, on the same volume as the data. It retains as much WAL as `wal_keep_size`
+says, and lets it grow to `max_wal_size` between two checkpoints. When the disk is full, the server stops, and does not start again until
+space is freed. A member is planned with a volume of 20 GiB, so WAL should take only a small part of that.
 
-With `fsync` or `full_page_writes` off, the server does not make sure that the disk has what it needs after a sudden stop. When a host loses
-its power, the data on it may be damaged without a sign. On a test site, accept the warning: `.accept("L1412", "a test site")`. A
+With `fsync` or `full_page_writes` off, the server is not crash-safe. When a host loses
+power, its data may be silently corrupted. On a test site, accept the warning: `.accept("L1412", "a test site")`. A
 development cluster does not get it."#,
     source: "PostgreSQL 15 to 18, server configuration; tried on servers",
     check: Check::Described(risky),
@@ -52,12 +52,12 @@ development cluster does not get it."#,
 
 pub(super) const FATAL: Rule = Rule {
     code: "L1414",
-    ensures: "Ensure members of PostgreSQL start with their server parameters, elect a primary, and serve clients.",
-    explain: r"PostgreSQL checks each value alone. It does not know that its host reserves no huge pages, that a container has a small stack, or
-that standbys have to answer Patroni. With such a value, members do not start, or nobody replaces a lost primary. Some of these parameters
-are read again while the servers run: taking the value back then does not help before each member has been restarted.
+    ensures: "Ensure PostgreSQL members start with their server parameters, elect a primary, and serve clients.",
+    explain: r"PostgreSQL validates each value in isolation. It does not know that its host reserves no huge pages, that a container has a small stack, or
+that standbys have to answer Patroni. With such a value, members do not start, or failover does not work. Some of these parameters
+are reloaded while the servers run, and reverting the value then does not help until each member has been restarted.
 
-What single users or transactions need, they can set themselves: `ALTER ROLE … SET …`, or `SET LOCAL …`.",
+Set such a value only for the role or transaction that needs it: `ALTER ROLE … SET …`, or `SET LOCAL …`.",
     source: "PostgreSQL 15 to 18, server configuration; tried on servers",
     check: Check::Described(fatal),
 };
@@ -176,7 +176,7 @@ fn risky(view: &View<'_>, report: &mut Report) {
             let Some(size) = size.filter(|size| *size > VOLUME) else {
                 continue;
             };
-            let what = format!("{} of log, in a volume of {VOLUME}", value.value);
+            let what = format!("{} of WAL, in a volume of {VOLUME}", value.value);
             // The others are limits, which the log may never reach.
             let is_filled = value.is("wal_keep_size");
             let finding = match smallest.filter(|host| is_filled && size > host.disk) {
@@ -208,7 +208,7 @@ fn own_parameters(view: &View<'_>, report: &mut Report) {
             } else if value.is(settings::JOBS)
                 && jobs_in.is_some_and(|name| name.as_str() != value.value.as_str())
             {
-                "remove it: it follows from the database that has `pg_cron`"
+                "remove it: it is derived from the database that has `pg_cron`"
             } else {
                 continue;
             };
@@ -217,7 +217,7 @@ fn own_parameters(view: &View<'_>, report: &mut Report) {
                     "parameter `{}` of `{component}` cannot be set to {}",
                     value.name, value.value
                 ))
-                .primary(origin.clone(), "follows from the description")
+                .primary(origin.clone(), "derived from the description")
                 .help(help),
             );
         }

@@ -19,7 +19,7 @@ literal! {
 }
 
 literal! {
-    /// An encoding that a server can store: `UTF8`, `LATIN1`, `SQL_ASCII`.
+    /// A server encoding: `UTF8`, `LATIN1`, `SQL_ASCII`.
     pub struct Encoding(check_encoding);
 }
 
@@ -83,13 +83,13 @@ fn check_encoding(text: &str) -> Result<(), LiteralError> {
         return Ok(());
     }
     Err(LiteralError::not_a(
-        "an encoding of PostgreSQL",
+        "a PostgreSQL encoding",
         text,
-        "write `UTF8`, or another one that a server can store, such as `LATIN1`",
+        "write `UTF8`, or another server encoding, such as `LATIN1`",
     ))
 }
 
-/// A database, and what is in it from the start.
+/// A database, with its owner, encoding and extensions.
 ///
 /// ```
 /// use lurus_spec::prelude::*;
@@ -122,7 +122,7 @@ impl SqlDatabase {
 
 #[lurus_macros::manual]
 impl SqlDatabase {
-    /// A database that belongs to the role of the applications.
+    /// A database that belongs to the application role.
     #[track_caller]
     pub fn new(name: impl Into<Input<SqlName>>) -> Self {
         let mut refused = Vec::new();
@@ -133,8 +133,8 @@ impl SqlDatabase {
         }
     }
 
-    /// The user or group that owns it, and may make tables in it, instead of the role of the applications. Tables that are there stay with
-    /// the former owner until you hand them over, as `diff` says.
+    /// The user or group that owns it, and may create tables in it, instead of the application role. Existing tables stay with
+    /// the former owner until you reassign them, as `diff` says.
     #[must_use]
     #[track_caller]
     pub fn owner(mut self, user: impl Into<Input<SqlName>>) -> Self {
@@ -145,7 +145,7 @@ impl SqlDatabase {
         self
     }
 
-    /// An extension in it, such as `pgcrypto`. Each call adds one.
+    /// An extension to create in it, such as `pgcrypto`. Each call adds one.
     #[must_use]
     #[track_caller]
     pub fn extension(mut self, name: impl Into<Input<ExtensionName>>) -> Self {
@@ -156,7 +156,7 @@ impl SqlDatabase {
         self
     }
 
-    /// How it stores text; `UTF8` unless set. Only a new database can get another encoding.
+    /// Its character encoding; `UTF8` unless set. Only a new database can get another encoding.
     #[must_use]
     #[track_caller]
     pub fn encoding(mut self, encoding: impl Into<Input<Encoding>>) -> Self {

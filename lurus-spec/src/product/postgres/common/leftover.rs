@@ -1,4 +1,4 @@
-//! What becomes of databases and users that are no longer described: the servers keep them, and nobody takes their rights away.
+//! What becomes of databases and users that are no longer described: the servers keep them, and their privileges are not revoked.
 //!
 //! In: their texts, as the settings record them. Out: what to type on the primary.
 
@@ -22,7 +22,7 @@ pub(in crate::product) const LEFTOVERS: &[Leftover] = &[
 fn database(gone: &str, _described: &[&str]) -> String {
     let (name, _) = parts(gone);
     format!(
-        "{name} stays with its data; if nobody needs that any more, delete it with `psql -d postgres -c 'DROP DATABASE {}'` on the primary",
+        "{name} is kept with its data; if you no longer need it, drop it with `psql -d postgres -c 'DROP DATABASE {}'` on the primary",
         in_sql(name)
     )
 }
@@ -30,13 +30,13 @@ fn database(gone: &str, _described: &[&str]) -> String {
 fn user(gone: &str, _described: &[&str]) -> String {
     let (name, details) = parts(gone);
     let does = match details.contains(&"group") {
-        true => "stays, and its members keep its rights,",
+        true => "is kept, and its members keep its privileges,",
         false => "can still log in",
     };
     let has_rights = |detail: &&str| detail.starts_with("reads ") || detail.starts_with("writes ");
     // A role with rights cannot be dropped, and only the primary knows what it owns, and who is to get that.
     let first = match details.iter().any(has_rights) {
-        true => "the commands that `cargo xtask status` shows for its rights, then ",
+        true => "the commands that `cargo xtask status` shows for its privileges, then ",
         false => "",
     };
     format!(
@@ -65,7 +65,7 @@ mod tests {
             "anna can still log in until you run `psql -d postgres -c 'DROP ROLE anna'` on the primary"
         );
         let said = user(&anna.reads("orders").connections(5).to_string(), &[]);
-        let first = "`cargo xtask status` shows for its rights, then `psql -d postgres";
+        let first = "`cargo xtask status` shows for its privileges, then `psql -d postgres";
         assert!(said.contains(first), "{said}");
         let said = user(&SqlUser::group("staff").to_string(), &[]);
         assert!(said.starts_with("staff stays, and its members"), "{said}");

@@ -1,4 +1,4 @@
-//! What a member may use.
+//! Memory and connection limits of a member.
 
 use crate::literal::{Name, Size};
 use crate::model::{Meta, Setting};

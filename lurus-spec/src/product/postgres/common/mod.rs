@@ -117,22 +117,22 @@ impl PostgresRef {
         self.scheme
     }
 
-    /// The member that currently takes writes.
+    /// The current primary, for writes.
     pub fn primary(&self) -> EndpointRef {
         EndpointRef::new(self, PRIMARY)
     }
 
-    /// Any member that follows the primary.
+    /// Any replica, for reads.
     pub fn replica(&self) -> EndpointRef {
         EndpointRef::new(self, REPLICA)
     }
 
-    /// Every member's database, in any role. For the entry point in front.
+    /// Every member's database, in any role. For the load balancer.
     pub fn members(&self) -> EndpointRef {
         EndpointRef::new(self, SQL)
     }
 
-    /// The page where every member reports its role. For the entry point in front. `None` if members do not report
+    /// The HTTP endpoint where every member reports its role. For the load balancer. `None` if members do not report
     /// roles.
     pub fn roles(&self) -> Option<EndpointRef> {
         match self.scheme {
@@ -197,7 +197,7 @@ impl SqlEndpoint {
     /// [`SqlEndpoint::user`] names another one.
     ///
     /// It contains `sslmode=disable` if the server offers no TLS, because a driver that requires TLS by default would
-    /// not connect. With TLS, it contains `verify-full` and the file of the authority, or `require` for a managed service whose
+    /// not connect. With TLS, it contains `verify-full` and the CA file, or `require` for a managed service whose
     /// certificate is not verified.
     #[track_caller]
     pub fn dsn(&self, database: impl Into<Input<SqlName>>) -> Value {

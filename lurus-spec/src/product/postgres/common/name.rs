@@ -118,7 +118,7 @@ fn check_sql_name(text: &str) -> Result<(), LiteralError> {
     }
     if TAKEN.contains(&text.to_ascii_lowercase().as_str()) {
         return refuse(
-            "this name is reserved for PostgreSQL, its access list or related components; write a name such as `lurus_billing`"
+            "this name is reserved for PostgreSQL, `pg_hba.conf` or related components; write a name such as `lurus_billing`"
                 .to_owned(),
         );
     }

@@ -87,7 +87,7 @@ pub(in crate::product) fn exporter(
         ..lowering.workload(
             meta,
             group,
-            Words::new("metrics of PostgreSQL", "PostgreSQL 指标"),
+            Words::new("PostgreSQL metrics", "PostgreSQL 指标"),
             exporter_resources(meta),
         )
     })
@@ -151,15 +151,15 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
             "PostgresExporterDown",
             Severity::Warning,
             "PostgreSQL {{ $labels.instance }} has no metrics",
-            "The exporter{{ with $labels.host }} on {{ . }}{{ end }} does not answer. Exhausted connections or a lagging replica would go unnoticed. Look \
-             at its log.",
+            "The exporter{{ with $labels.host }} on {{ . }}{{ end }} does not respond. Connection exhaustion or replication lag would go unnoticed. \
+             Check its log.",
         ))
         .alert(
             Alert::new("PostgresDown", Severity::Critical, Duration::minutes(5), "pg_up{$job} == 0")
                 .says(
                     "PostgreSQL {{ $labels.instance }} refuses connections",
-                    "It does not run, all of its connections are in use, or it is a replica whose data is being copied again. While the primary is \
-                     down, no write succeeds. Look at its log.",
+                    "It is down, all of its connections are in use, or it is a replica that is being rebuilt. While the primary is \
+                     down, all writes fail. Check its log.",
                 )
                 .fires(&[(&up, "0x60")], ONE)
                 .silent(&[(&up, "1x60")]),
@@ -173,7 +173,7 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
             )
             .says(
                 "replica {{ $labels.instance }} is more than 30 s behind",
-                "Reads from it are old, and it is the last that should take over. Look at its disk and at long queries on it.",
+                "Reads from it are stale, and it is a poor failover candidate. Check its disk, and look for long queries on it.",
             )
             .fires(&[(&lag, "60x60"), (&replica, "1x60")], ONE)
             .silent(&[(&lag, "60x60"), (&replica, "0x60")]),
@@ -186,8 +186,8 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
                 "sum by (job, instance) (pg_stat_activity_count{$job}) / min by (job, instance) (pg_settings_max_connections{$job}) > 0.85",
             )
             .says(
-                "PostgreSQL {{ $labels.instance }} has few connections left",
-                "Beyond the last one, applications are refused. Look for idle transactions and pools that are too large before raising \
+                "PostgreSQL {{ $labels.instance }} is close to max_connections",
+                "At the limit, new connections are refused. Look for idle transactions and pools that are too large before raising \
                  `.max_connections(…)`.",
             )
             .fires(&[(&used, "190x60"), (&most, "200x60")], ONE)
@@ -201,8 +201,8 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
                 "sum by (job, instance, datname) (increase(pg_stat_database_deadlocks{$job}[10m])) > 5",
             )
             .says(
-                "transactions of database {{ $labels.datname }} block each other",
-                "Some were rolled back. The server's log shows the statements: they take the same rows in a different order.",
+                "database {{ $labels.datname }} has frequent deadlocks",
+                "Some transactions were rolled back. The server log shows the statements: they lock the same rows in a different order.",
             )
             .fires(&[(&deadlocks, "0+9x60")], &database)
             .silent(&[(&deadlocks, "9x60")]),
@@ -216,7 +216,7 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
             )
             .says(
                 "a transaction in database {{ $labels.datname }} has been open for half an hour",
-                "Meanwhile old rows are kept and tables grow. `pg_stat_activity` shows its client; `pg_terminate_backend` ends it.",
+                "It blocks vacuum, so tables bloat. `pg_stat_activity` shows its client; `pg_terminate_backend` ends it.",
             )
             .fires(&[(&longest("active"), "3600x60")], &database)
             .silent(&[(&longest("idle"), "3600x60")]),
@@ -229,9 +229,9 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
                 "max by (job, instance, slot_name) (pg_replication_slots_pg_wal_lsn_diff{$job}) > 3221225472",
             )
             .says(
-                "PostgreSQL {{ $labels.instance }} keeps more than 3 GiB for slot {{ $labels.slot_name }}",
-                "The reader of the slot is gone or too slow. At 4 GiB the slot is lost, and the data of its member must be copied again. Bring \
-                 the member back before that, or drop the slot if it is no longer needed.",
+                "PostgreSQL {{ $labels.instance }} retains more than 3 GiB of WAL for replication slot {{ $labels.slot_name }}",
+                "The slot's consumer is down or too slow. At 4 GiB the slot is invalidated, and its replica must be rebuilt. Restart \
+                 the consumer before that, or drop the slot if it is no longer needed.",
             )
             .fires(&[(&kept, "4000000000x60")], &[ONE, &[("slot_name", "s")]].concat())
             .silent(&[(&kept, "1000x60")]),
@@ -245,7 +245,7 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
             )
             .says(
                 "PostgreSQL {{ $labels.instance }} refuses writes, because its disk is nearly full",
-                "Another member takes them if it has room. Make room on this one before the others are full too: follow \"The disk of a member is full\" in the book.",
+                "Patroni switches over if a replica has space. Free space on this member before the others fill up too: follow \"The disk of a member is full\" in the runbook.",
             )
             .fires(&[(&read_only, "1x60")], ONE)
             .silent(&[(&read_only, "0x60")]),
@@ -258,9 +258,9 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
                 "max by (job, instance, what) (described_differences{$job}) == 1",
             )
             .says(
-                "PostgreSQL {{ $labels.instance }} is not as described: {{ $labels.what }}",
-                "Somebody changed it by hand, or the description no longer has it. Nothing is dropped without you: `cargo xtask status` shows the \
-                 command that ends the difference. Or describe what is there.",
+                "PostgreSQL {{ $labels.instance }} has drifted from the description: {{ $labels.what }}",
+                "Somebody changed it by hand, or the description no longer has it. Nothing is dropped automatically: `cargo xtask status` shows the \
+                 command that fixes the drift. Or update the description to match.",
             )
             .fires(&[(differs, "1x60")], &[ONE, &[("what", "w")]].concat())
             .silent(&[(differs, "0x60")]),
@@ -270,7 +270,7 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
 pub(in crate::product) fn panels() -> [Panel; 4] {
     [
         Panel::last(
-            "PostgreSQL answers",
+            "PostgreSQL up",
             Unit::UpDown,
             &[("pg_up{$job}", "{{instance}}")],
         ),
@@ -287,7 +287,7 @@ pub(in crate::product) fn panels() -> [Panel; 4] {
             "{{instance}}",
         ),
         line(
-            "Size of databases",
+            "Database size",
             Unit::Bytes,
             "max by (datname) (pg_database_size_bytes{$job})",
             "{{datname}}",

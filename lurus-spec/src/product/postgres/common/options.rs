@@ -10,11 +10,11 @@ macro_rules! with_servers {
         pub struct $product {
             pub(super) meta: Meta,
             $($own)*
-            /// The role that applications use to log in. There is one; everybody else is a `.user(…)`. Tables that
-            /// another role made stay with it until you hand them over, as `diff` says.
+            /// The role that applications log in with. There is only one; every other login is a `.user(…)`. Tables that
+            /// another role created stay with it until you reassign them, as `diff` says.
             #[option(each = "role", default = "app", cost = "procedure")]
             pub(super) roles: Vec<Setting<SqlName>>,
-            /// Somebody else who uses databases, with rights and a password of their own. Every member is recreated to get the
+            /// An additional database user, with its own privileges and password. Every member is recreated to get the
             /// password.
             #[option(
                 each = "user",
@@ -24,7 +24,7 @@ macro_rules! with_servers {
                 values(SqlUser)
             )]
             pub(super) users: Vec<Setting<SqlUser>>,
-            /// A server parameter, by the name that PostgreSQL gives it. The value is that of `postgresql.conf`, without quotes.
+            /// A server parameter, by its PostgreSQL name. Write the value as in `postgresql.conf`, without quotes.
             #[option(
                 each = "parameter",
                 default = "none",
@@ -42,7 +42,7 @@ macro_rules! with_servers {
             /// Port of the metrics exporters. One runs beside each member if the cluster collects metrics.
             #[option(default_value = "9187", cost = "recreate")]
             pub(super) exporter_port: Option<Setting<Port>>,
-            /// Port on which a member lets its files be read for a backup, if something keeps backups of it.
+            /// Port of the pgBackRest server on each member, if the component is backed up.
             #[option(default_value = $archive_port, cost = "recreate")]
             pub(super) archive_port: Option<Setting<Port>>,
         }

@@ -2,7 +2,7 @@
 //!
 //! In: the databases that an author described. Out: keys of `contents.json` that tell such changes apart, and the cost of each. The
 //! runbook has the steps. The primary gives a database to its new owner, but not the tables in it. Programs that are still connected
-//! as the former owner need them, and so do its scheduled jobs, so an operator chooses the moment.
+//! as the former owner need them, and so do its scheduled jobs, so an operator chooses the time.
 
 use crate::plan::{Cost, KeyCost};
 use crate::product::postgres::common::scripts::Databases;
@@ -55,7 +55,7 @@ pub(in crate::product) fn key_costs(contents: &Contents<'_>, databases: Database
     };
     let (rename, chinese) = match databases {
         Databases::Own => (
-            "to keep its data under the new name, stop its applications, run `psql -d postgres -c 'ALTER DATABASE OLD RENAME TO NEW'` on the primary, and copy the new files at once",
+            "to keep its data under the new name, stop its applications, run `psql -d postgres -c 'ALTER DATABASE OLD RENAME TO NEW'` on the primary, and deploy the new files immediately",
             "如需以新名称保留数据：先停止应用程序，在主库上执行 `psql -d postgres -c 'ALTER DATABASE OLD RENAME TO NEW'`，并立即部署新文件",
         ),
         Databases::Finished => (

@@ -191,7 +191,7 @@ impl Parameter {
     /// machine allows, is not known here.
     pub(in crate::product) fn check(&self, value: &str) -> Result<(), String> {
         if self.context == Context::Internal {
-            let why = "only tells how the server was built or started: remove it";
+            let why = "is read-only: remove it";
             return Err(format!("`{}` {why}", self.name));
         }
         if value.contains(['\n', '\r', '\0']) {

@@ -1,4 +1,4 @@
-//! How passwords of PostgreSQL change while it runs.
+//! Rotates PostgreSQL passwords without downtime.
 //!
 //! A role has one password. Connections that are open stay open when it changes, so the members are told first, and clients get the
 //! new one right after that. A member that was told has the new password also after a restart (`tell.sh`).
@@ -24,8 +24,8 @@ impl Servers {
     /// The steps for a password that only the members use.
     pub(in crate::product) fn own(&self, secret: SecretName, variable: &str) -> Rotation {
         let explains = Words::new(
-            "Members take the old and the new password from each other until all have the new one.",
-            "在所有成员换用新口令之前，成员之间新旧口令均可使用。",
+            "Members accept both the old and the new password from each other until all have the new one.",
+            "在所有成员换用新密码之前，成员之间新旧密码均可使用。",
         );
         Rotation {
             secret,
@@ -74,10 +74,7 @@ impl Servers {
     fn told(&self, variable: &str) -> RotationStep {
         let script = format!("{}/tell.sh", self.mount);
         RotationStep::Tell {
-            says: Words::new(
-                "Let the servers take the new password",
-                "让数据库接受新口令",
-            ),
+            says: Words::new("Set the new password in PostgreSQL", "让数据库接受新密码"),
             members: self.members.clone(),
             command: vec!["sh".to_owned(), script, variable.to_owned()],
         }
@@ -86,8 +83,8 @@ impl Servers {
     fn recreated(&self) -> RotationStep {
         RotationStep::Recreate {
             says: Words::new(
-                "Give the new password to the servers themselves",
-                "让数据库成员使用新口令",
+                "Give the new password to the members",
+                "让数据库成员使用新密码",
             ),
             members: self.members.clone(),
         }
@@ -105,16 +102,16 @@ impl Servers {
         let rotations = logins.map(|(role, variable, secret)| {
             let explains = match role.as_str() {
                 "monitor" => Words::new(
-                    "Metrics are missing for the seconds until the exporters are recreated.",
-                    "重建导出器之前的数秒内没有指标。",
+                    "Metrics are missing for a few seconds, until the exporters are recreated.",
+                    "重建 exporter 之前的数秒内没有指标。",
                 ),
                 _ if pooler.is_some() => Words::new(
-                    "The old password is refused from the first step on. Connections that are open stay open, but PgBouncer renews those that it has within five minutes, and then cuts off clients with the old password. Each client is recreated before that if there are not too many.",
-                    "从第一步起，旧口令被拒绝。已打开的连接不受影响，但 PgBouncer 会在五分钟内更新它的连接，此后仍使用旧口令的客户端会断开。客户端不太多时，它们会在此之前重建完毕。",
+                    "The old password is refused from the first step on. Open connections stay open, but PgBouncer renews its own within five minutes, and then disconnects clients with the old password. Unless there are very many clients, all are recreated before that.",
+                    "从第一步起，旧密码被拒绝。已打开的连接不受影响，但 PgBouncer 会在五分钟内更新它的连接，此后仍使用旧密码的客户端会断开。客户端不太多时，它们会在此之前重建完毕。",
                 ),
                 _ => Words::new(
-                    "The old password is refused from the first step on. Connections that are open stay open, and a client that needs another one gets it once it is recreated.",
-                    "从第一步起，旧口令被拒绝。已打开的连接不受影响；需要新连接的客户端在重建之后才能连上。",
+                    "The old password is refused from the first step on. Open connections stay open. A client can open new ones once it is recreated.",
+                    "从第一步起，旧密码被拒绝。已打开的连接不受影响；需要新连接的客户端在重建之后才能连上。",
                 ),
             };
             self.of_clients(secret, variable.as_str(), &explains)

@@ -248,7 +248,7 @@ pub(in crate::product) fn comparisons(
     };
     let own = members.iter().map(|member| {
         let what = Words::new(
-            format!("whether {member} is as it should be"),
+            format!("whether {member} is healthy"),
             format!("{member} 是否正常"),
         );
         let script = format!("{mount}/own.sh");

@@ -1,7 +1,7 @@
 //! PostgreSQL servers of this cluster, for every scheme: the roles, databases and endpoints that clients use.
 //!
 //! In: the databases and users that the author described, and the accounts that other components need. Out: endpoints,
-//! secrets with their variables, the lines of the access list for clients, and the data for programs outside the cluster.
+//! secrets with their variables, the `pg_hba.conf` lines for clients, and the data for programs outside the cluster.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -220,11 +220,11 @@ impl Contents<'_> {
         let own = [
             (
                 "app-password",
-                Words::new("the role of applications", "应用程序使用的角色"),
+                Words::new("the application role", "应用程序使用的角色"),
             ),
             (
                 "monitor-password",
-                Words::new("the role that reads statistics", "读取统计信息的角色"),
+                Words::new("the monitoring role", "读取统计信息的角色"),
             ),
         ]
         .map(|(suffix, purpose)| SecretDeclaration::new(self.meta, suffix, purpose));

@@ -195,8 +195,8 @@ const OWN: &[(&str, &str)] = &[
 ];
 
 const BACKUPS: &str = "describe `Backups`, which sets it";
-const MEMBERS: &str = "remove it: members need the value that they get";
-const ACCESS: &str = "remove it: who may log in follows from the description";
+const MEMBERS: &str = "remove it: the members depend on the generated value";
+const ACCESS: &str = "remove it: client authentication is derived from the description";
 
 /// The parameter with the libraries that the server loads when it starts.
 pub(in crate::product) const LIBRARIES: &str = "shared_preload_libraries";

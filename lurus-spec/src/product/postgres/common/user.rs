@@ -1,6 +1,6 @@
 //! Users and groups, as an author describes them.
 //!
-//! In: a name, rights and limits. Out: a checked [`SqlUser`]. This module knows no server.
+//! In: a name, privileges and limits. Out: a checked [`SqlUser`]. This module knows no server.
 
 use std::fmt;
 use std::str::FromStr;
@@ -62,7 +62,7 @@ pub(in crate::product) struct InSchema {
     pub(in crate::product) writes: bool,
 }
 
-/// Somebody who uses databases, besides the role of the applications.
+/// A database user or group, in addition to the application role.
 ///
 /// ```
 /// use lurus_spec::prelude::*;
@@ -153,7 +153,7 @@ impl SqlUser {
         Self::named(name.into(), Origin::caller())
     }
 
-    /// A group: nobody logs in with its name, and its members have its rights.
+    /// A group role: it cannot log in, and its members inherit its privileges.
     #[track_caller]
     pub fn group(name: impl Into<Input<SqlName>>) -> Self {
         Self {
@@ -162,7 +162,7 @@ impl SqlUser {
         }
     }
 
-    /// May read every table of this database, also those that are made later. Each call adds one.
+    /// May read every table in this database, including future ones. Each call adds one.
     #[must_use]
     #[track_caller]
     pub fn reads(mut self, database: impl Into<Input<SqlName>>) -> Self {
@@ -173,8 +173,8 @@ impl SqlUser {
         self
     }
 
-    /// May read and change the rows of every table of this database, also of those that are made later. Only the owner of
-    /// a database makes tables. Each call adds one.
+    /// May read and change the rows of every table in this database, including future ones. Only the owner of
+    /// a database can create tables. Each call adds one.
     #[must_use]
     #[track_caller]
     pub fn writes(mut self, database: impl Into<Input<SqlName>>) -> Self {
@@ -185,8 +185,8 @@ impl SqlUser {
         self
     }
 
-    /// May read every table of this schema of a database, also those that are made later, and nothing else there. The schema itself
-    /// may be made later, too. Each call adds one.
+    /// May read every table in this schema, including future ones, and nothing else in the database. The schema itself
+    /// may be created later, too. Each call adds one.
     #[must_use]
     #[track_caller]
     pub fn reads_schema(
@@ -197,8 +197,8 @@ impl SqlUser {
         self.in_schema(false, database.into(), schema.into(), Origin::caller())
     }
 
-    /// May read and change the rows of every table of this schema of a database, also of those that are made later, and nothing else
-    /// there. Each call adds one.
+    /// May read and change the rows of every table in this schema, including future ones, and nothing else
+    /// in the database. Each call adds one.
     #[must_use]
     #[track_caller]
     pub fn writes_schema(
@@ -209,7 +209,7 @@ impl SqlUser {
         self.in_schema(true, database.into(), schema.into(), Origin::caller())
     }
 
-    /// Has the rights of this group, too. Each call adds one.
+    /// Inherits the privileges of this group. Each call adds one.
     #[must_use]
     #[track_caller]
     pub fn member_of(mut self, group: impl Into<Input<SqlName>>) -> Self {
@@ -220,9 +220,9 @@ impl SqlUser {
         self
     }
 
-    /// May copy the data of the whole server, and follow its changes: for Barman, Debezium, or another server that subscribes. With this
-    /// right it reads every database. Barman logs in to the database `postgres`; Debezium and subscribers also need `.reads(…)` for
-    /// theirs. Patroni keeps the place of each if you describe it: `.physical_slot("barman")`, `.logical_slot("debezium", "orders")`.
+    /// Has the `REPLICATION` attribute, for base backups and WAL streaming: for Barman, Debezium, or a logical subscriber. With this
+    /// privilege it can read every database. Barman logs in to the database `postgres`; Debezium and subscribers also need `.reads(…)` for
+    /// theirs. Patroni preserves replication slots that you describe: `.physical_slot("barman")`, `.logical_slot("debezium", "orders")`.
     #[must_use]
     pub fn replicates(mut self) -> Self {
         self.replicates = true;
@@ -237,14 +237,14 @@ impl SqlUser {
         self
     }
 
-    /// The most connections that it may have at a time, to each member; no limit of its own unless set.
+    /// Its connection limit on each member; unlimited unless set.
     #[must_use]
     pub fn connections(mut self, connections: u32) -> Self {
         self.connections = Some(connections);
         self
     }
 
-    /// The last day, in UTC, on which its password is good; for ever unless set.
+    /// The last day, in UTC, on which its password is valid; it never expires unless set.
     #[must_use]
     #[track_caller]
     pub fn until(mut self, day: impl Into<Input<Day>>) -> Self {

@@ -1,4 +1,4 @@
-//! Rules of PostgreSQL as a managed service.
+//! Rules for PostgreSQL as a managed service.
 
 use crate::component::{Check, Rule, View};
 use crate::model::SettingRecord;

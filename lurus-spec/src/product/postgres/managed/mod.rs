@@ -35,7 +35,7 @@ pub struct ManagedPostgres {
     /// The host name for writes.
     #[option(default = "none", cost = "reload")]
     host: Option<Setting<DomainName>>,
-    /// The host name for reads that may return slightly old data.
+    /// The host name for reads that may return slightly stale data.
     #[option(default = "the host name for writes", cost = "reload")]
     read_host: Option<Setting<DomainName>>,
     /// The port, for writes and for reads.
@@ -53,16 +53,13 @@ pub struct ManagedPostgres {
     /// Maximum number of connections that clients may open at a time, without those that the service reserves for itself.
     #[option(default_value = "100", cost = "reload", plain)]
     max_connections: Option<Setting<u32>>,
-    /// Whether clients check the certificate of the service and its host name. If not, connections are encrypted, but clients
+    /// Whether clients verify the service's certificate and host name. If not, connections are encrypted, but clients
     /// accept any server that answers.
     #[option(default_value = "true", cost = "reload", plain)]
     verify: Option<Setting<bool>>,
-    /// The file on each host with the certificate authorities of the service. Programs that connect without a pool need the
+    /// The file on each host with the service's CA certificates. Programs that connect without a pool need the
     /// file at the same path.
-    #[option(
-        default = "the authorities that the client's image trusts",
-        cost = "recreate"
-    )]
+    #[option(default = "the CAs that the client's image trusts", cost = "recreate")]
     authorities: Option<Setting<AbsPath>>,
 }
 
@@ -113,9 +110,9 @@ impl ManagedPostgres {
         let host = host.map_or("the service", |set| set.value.as_str());
         Words::new(
             format!(
-                "the password of role {role} at {host}: its provider gave it to you, or you set it in the console of the provider"
+                "the password of role {role} at {host}: its provider gave it to you, or you set it in the provider's console"
             ),
-            format!("{host} 上角色 {role} 的口令：由其提供方给出，或在其控制台中设置"),
+            format!("{host} 上角色 {role} 的密码：由其提供方给出，或在其控制台中设置"),
         )
     }
 
@@ -161,7 +158,7 @@ impl Component for ManagedPostgres {
                 meta,
                 "app-password",
                 Words::new(
-                    "the role of applications at the service",
+                    "the application role at the service",
                     "托管服务上应用程序使用的角色",
                 ),
             )]

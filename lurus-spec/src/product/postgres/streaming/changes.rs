@@ -1,4 +1,4 @@
-//! What changes while members run: how to see whether they still are as described, and how their passwords get new values.
+//! Changes to running members: drift detection and password rotation.
 
 use crate::component::Lowering;
 use crate::literal::Name;
@@ -17,7 +17,7 @@ fn members(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Name> {
 pub(super) fn comparisons(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Comparison> {
     scripts::comparisons(
         Words::new(
-            "roles and databases of PostgreSQL",
+            "PostgreSQL roles and databases",
             "PostgreSQL 的角色与数据库",
         ),
         members(streaming, lowering),
@@ -31,7 +31,7 @@ pub(in crate::product) fn servers(members: Vec<Name>) -> Servers {
         members,
         mount: MOUNT,
         pause: Words::new(
-            "Writes fail while the primary starts again, for some seconds.",
+            "Writes fail for a few seconds while the primary restarts.",
             "主库重新启动期间写入失败，持续数秒。",
         ),
     }

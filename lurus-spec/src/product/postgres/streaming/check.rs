@@ -1,4 +1,4 @@
-//! Rules of PostgreSQL with streaming replication.
+//! Rules for PostgreSQL with streaming replication.
 
 use crate::component::{Check, Rule, View};
 use crate::product::postgres::streaming::Streaming;

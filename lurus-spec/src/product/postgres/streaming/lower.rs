@@ -179,7 +179,7 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
                     "server.sh",
                     start,
                     Cost::Procedure(Words::new(
-                        "restart the standbys first and the primary last; if another member becomes the primary, promote it first, then recreate the old one",
+                        "restart the standbys first and the primary last; if another member becomes the primary, promote it first, then rebuild the old one",
                         "先重启备库，最后重启主库；如果更换了主库，则先提升新主库，再重建旧主库",
                     )),
                 ),

@@ -43,12 +43,12 @@ with_servers! {
     #[derive(Component, Clone, Debug)]
     #[component(kind = "postgres-streaming")]
     pub struct Streaming {
-        /// The host whose member accepts writes. Change it only as part of a manual switchover, which the book of the cluster
+        /// The host whose member accepts writes. Change it only as part of a manual switchover, which the cluster's runbook
         /// describes.
         #[option(default = "its first host", cost = "procedure", plain)]
         primary: Option<Setting<HostRef>>,
-        /// A database. The primary creates it within seconds, also in a cluster that runs. One that is no longer described
-        /// stays, and one with another name starts empty.
+        /// A database. The primary creates it within seconds, even in a running cluster. A database that is no longer described
+        /// is kept, and a renamed one starts empty.
         #[option(
             each = "database",
             default = "none",
@@ -139,7 +139,7 @@ impl Component for Streaming {
                 .chain([SecretDeclaration::new(
                     meta,
                     "replication-password",
-                    Words::new("members that copy from another", "成员之间的流复制"),
+                    Words::new("streaming replication between members", "成员之间的流复制"),
                 )])
                 .collect(),
             // A lost primary is not replaced automatically.

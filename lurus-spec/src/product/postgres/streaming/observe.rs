@@ -33,9 +33,9 @@ pub(super) fn rules(exporter: &Name) -> RuleGroup {
                 "sum by (job) (1 - pg_replication_is_replica{$job}) < 1",
             )
             .says(
-                "no member of PostgreSQL takes writes",
-                "The primary does not answer, and is not replaced automatically. Bring it back, or promote a standby as the \
-                 book describes under `The primary is lost`.",
+                "PostgreSQL has no primary",
+                "The primary is down, and there is no automatic failover. Restart it, or promote a standby as the \
+                 runbook describes under `The primary is lost`.",
             )
             .fires(&[(&second, "1x60")], SCOPE)
             .silent(&[(&first, "0x60"), (&second, "1x60")]),
@@ -48,7 +48,7 @@ pub(super) fn rules(exporter: &Name) -> RuleGroup {
                 "sum by (job) (1 - pg_replication_is_replica{$job}) > 1",
             )
             .says(
-                "two members of PostgreSQL take writes",
+                "PostgreSQL has two primaries (split brain)",
                 "Their data diverges with each write. Stop the one that the description does not name as the primary. Changes \
                  that were written to it have to be copied over by hand.",
             )
@@ -63,9 +63,9 @@ pub(super) fn rules(exporter: &Name) -> RuleGroup {
                 "max by (job, instance, slot_name) (pg_replication_slots_active{$job}) == 0",
             )
             .says(
-                "no standby follows {{ $labels.instance }} by slot {{ $labels.slot_name }}",
-                "Up to 4 GiB of changes are kept there for the standby. Start the standby, and read its log to see why it does \
-                 not follow. If its data is lost, or the slot was given up, let it copy the primary again. If the member no \
+                "replication slot {{ $labels.slot_name }} on {{ $labels.instance }} is inactive",
+                "The slot retains up to 4 GiB of WAL for the standby. Start the standby, and read its log to see why it does \
+                 not stream. If its data is lost, or the slot was invalidated, rebuild it from the primary. If the member no \
                  longer exists, drop the slot.",
             )
             .fires(&[(slot, "0x60")], &standby("slot_name", "pg_2"))
@@ -80,7 +80,7 @@ pub(super) fn rules(exporter: &Name) -> RuleGroup {
             )
             .says(
                 "standby {{ $labels.application_name }} is more than 64 MiB behind",
-                "Reads from it are outdated, and the changes that it lacks are lost if the primary fails. Check its disk, and look for long queries on it.",
+                "Reads from it are stale, and the changes it has not received are lost if the primary fails. Check its disk, and look for long queries on it.",
             )
             .fires(&[(behind, "100000000x60")], &standby("application_name", "pg-2"))
             .silent(&[(behind, "1000x60")]),
@@ -95,7 +95,7 @@ pub(super) fn panels() -> [Panel; 3] {
             &[("pg_replication_is_replica{$job} == 0", "{{instance}}")],
         ),
         Panel::last(
-            "Standbys that follow",
+            "Active replication slots",
             Unit::UpDown,
             &[(
                 "max by (slot_name) (pg_replication_slots_active{$job})",
@@ -103,7 +103,7 @@ pub(super) fn panels() -> [Panel; 3] {
             )],
         ),
         line(
-            "How far standbys are behind",
+            "Replication lag in bytes",
             Unit::Bytes,
             "max by (application_name) (pg_stat_replication_pg_wal_lsn_diff{$job})",
             "{{application_name}}",

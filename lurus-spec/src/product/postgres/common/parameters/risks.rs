@@ -1,5 +1,5 @@
-//! Values that a server takes, and that hurt: members do not start with them, nobody replaces a lost primary, or something is lost or
-//! kept for ever.
+//! Valid but harmful parameter values: members do not start, failover does not work, data is lost, or
+//! disks fill up.
 //!
 //! In: a parameter with its value, and what is true of its servers. Out: what happens, and what to type. The facts are in `risks.tsv`.
 

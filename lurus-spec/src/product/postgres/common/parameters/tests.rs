@@ -128,7 +128,7 @@ fn a_refusal_says_what_to_write() {
         "wal_level = archive: `archive` is not allowed here: write one of `minimal`, `replica`, `logical`",
         "TimeZone = 'UTC': the quotes would be a part of the value: write `UTC`",
         "archive_command = a\nb: the value has more than one line: write it in one",
-        "block_size = 8192: `block_size` only tells how the server was built or started: remove it",
+        "block_size = 8192: `block_size` is read-only: remove it",
     ] {
         let (name, rest) = line.split_once(" = ").unwrap();
         let (value, why) = rest.split_once(": ").unwrap();
