@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Takes the cluster of `lurus new` from three hosts to serving requests, and then through bad days while a client writes. node-3 is in use
 # already, and has to keep all that it has. No acknowledged write may be lost.
-# `hosts.sh` describes the arguments. Needs what `machines.sh` needs, psql, curl and openssl.
+# `hosts.sh` describes the arguments. Needs what `machines.sh` needs, psql, curl, openssl and micromamba.
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "$0")/../.."
@@ -9,8 +9,10 @@ cd "$(dirname "$0")/../.."
 . tests/rollout/hosts.sh
 # shellcheck source=tests/rollout/client.sh
 . tests/rollout/client.sh
+# shellcheck source=tests/rollout/application/scenarios.sh
+. tests/rollout/application/scenarios.sh
 
-scenarios=(new_hosts refused first_start broken_release second_account killed_set_up dead_host replaced_host rebooted_host no_write_lost)
+scenarios=(new_hosts refused first_start drivers open_ports broken_release second_account killed_set_up dead_host replaced_host rebooted_host no_write_lost)
 program=shop package=tests/shop
 programs() { get_programs shop shop shop-edited; }
 hosts=(node-1 node-2 node-3)
@@ -66,6 +68,7 @@ own_start() { on node-3 docker inspect --format '{{.State.StartedAt}}' own; }
 new_hosts() {
     describe program=shop
     get_images "$work"/generated/shop/hosts/node-{1,3}
+    prepare_drivers
     docker tag "$(pinned web)" "$urgent"
     # Its entry point ignores the command.
     mkdir "$work/broken"

@@ -1,0 +1,66 @@
+// Connects with the Node.js drivers in the arguments and the variables of an application, then with a name that no certificate has.
+const assert = require("node:assert/strict");
+const { readFileSync } = require("node:fs");
+const { setTimeout: sleep } = require("node:timers/promises");
+
+const ENCRYPTED = "SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()";
+
+async function pg({ Client }, url) {
+  const client = new Client({ connectionString: url });
+  await client.connect();
+  assert.equal((await client.query(ENCRYPTED)).rows[0].ssl, true);
+  await client.end();
+}
+
+async function postgres(connect, url) {
+  const sql = connect(url);
+  assert.equal((await sql.unsafe(ENCRYPTED))[0].ssl, true);
+  await sql.end();
+}
+
+async function ioredis(Redis, url) {
+  const client = new Redis(url, { tls: { ca: readFileSync(process.env.REDIS_CA_FILE) }, retryStrategy: null });
+  await new Promise((resolve, reject) => client.on("ready", resolve).on("error", reject));
+  await client.set("drivers", "node", "EX", 60);
+  assert.equal(await client.get("drivers"), "node");
+  await client.quit();
+}
+
+// Each server by its name, and from there the others by the addresses that it advertises.
+async function nats({ connect }, urls) {
+  const servers = urls.split(",").map((url) => new URL(url));
+  for (const { host, username: user, password: pass } of servers) {
+    const client = await connect({ servers: host, user, pass, tls: { caFile: process.env.NATS_CA_FILE }, reconnectTimeWait: 50 });
+    while ((client.info.connect_urls ?? []).length < servers.length) await sleep(100);
+    const reached = new Set();
+    while (reached.add(client.info.server_name).size < servers.length) {
+      await client.reconnect();
+      await sleep(200);
+    }
+    await client.close();
+  }
+}
+
+const DRIVERS = {
+  pg: [pg, "DATABASE_URL"],
+  postgres: [postgres, "DATABASE_URL"],
+  ioredis: [ioredis, "REDIS_URL"],
+  nats: [nats, "NATS_URL"],
+  "@nats-io/transport-node": [nats, "NATS_URL"],
+};
+
+async function main() {
+  for (const driver of process.argv.slice(2)) {
+    const [connect, variable] = DRIVERS[driver];
+    const limit = setTimeout(() => assert.fail(`${driver} has not reached every server within a minute`), 60_000);
+    const url = process.env[variable];
+    await connect(require(driver), url);
+    await assert.rejects(connect(require(driver), url.replaceAll("@", "@wrong-")), /Host: wrong-\S+ is not in the cert's altnames/);
+    clearTimeout(limit);
+    console.log(`${driver} connects, and refuses a wrong name`);
+  }
+  // A refused driver may keep its socket.
+  process.exit(0);
+}
+
+main();
