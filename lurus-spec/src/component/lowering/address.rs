@@ -110,7 +110,7 @@ impl<'a> Lowering<'a> {
         }
     }
 
-    /// The addresses that move between hosts and lead to this group, sorted. The group must listen on them too. Empty
+    /// The addresses that move between hosts and route to this group, sorted. The group must listen on them too. Empty
     /// on a target that does not set up hosts.
     pub fn floating(&self, group: &Name) -> Vec<Ip> {
         let all = self.declarations.values();

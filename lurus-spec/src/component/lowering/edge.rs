@@ -1,7 +1,7 @@
 //! Routes for a component that is left out because its target routes users itself.
 //!
 //! In: the declared edge, and the declarations of all components that are left out. Out: routes to groups that exist on
-//! the target. A component that only forwards requests and is left out too is skipped: the route leads directly to the
+//! the target. A component that only forwards requests and is left out too is skipped: the route goes directly to the
 //! endpoint behind it.
 
 use super::{Entry, resolve};

@@ -1,4 +1,4 @@
-//! Who speaks TLS to whom, and which files they need for it.
+//! Which connections use TLS, and which files they need.
 
 use crate::component::{Endpoint, EndpointRef, Lowering, Speaks, Transport};
 use crate::literal::Name;
@@ -23,7 +23,7 @@ impl Lowering<'_> {
         group.is_some_and(|group| group.tls_ports.iter().any(|own| own == port))
     }
 
-    /// The files of a group that asks the members of all components, with the cost of another authority. It has them one step before
+    /// The files of a group that asks the members of all components, with the cost of a new CA. It has them one step before
     /// any port needs them.
     pub fn observing(&self, trust: Cost) -> Option<Tls> {
         let mut all = self.declarations.keys();
@@ -32,7 +32,7 @@ impl Lowering<'_> {
     }
 
     /// The files of a group that serves TLS, for [`Workload::tls`](crate::plan::Workload::tls), with the costs of a new certificate
-    /// and of another authority. While its component serves none, those of a client if it is one.
+    /// and of a new CA. While its component serves none, those of a client if it is one.
     pub fn certified(&self, group: &Name, renewal: Cost, trust: Cost) -> Option<Tls> {
         let mut all = self.declarations();
         let (component, declaration) = all.find(|(_, own)| own.group(group).is_some())?;

@@ -1,6 +1,6 @@
 //! An endpoint whose members are interchangeable.
 //!
-//! In: the endpoint and port that an author named. Out: a value to print in the book and in `diff`, and the data for the
+//! In: the endpoint and port that an author named. Out: a value to print in the runbook and in `diff`, and the data for the
 //! configuration file.
 
 use std::fmt;
@@ -21,7 +21,7 @@ pub struct Balanced {
     pub endpoint: EndpointRef,
     /// The name of the endpoint, which is also the name of the port of HAProxy.
     pub name: &'static str,
-    /// The port of HAProxy that leads to the members.
+    /// The port of HAProxy that routes to the members.
     pub port: Port,
 }
 
@@ -50,7 +50,7 @@ pub(super) struct Backend {
     /// Whether only the master of these Redis servers may be used.
     pub(super) has_master: bool,
     pub(super) servers: Vec<Server>,
-    /// The other ports of Redis servers that serve both plain and TLS.
+    /// The other ports of Redis servers that serve both plaintext and TLS.
     pub(super) twin: Option<Twin>,
 }
 

@@ -1,4 +1,4 @@
-//! Rules of HAProxy.
+//! Rules for HAProxy.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,8 +14,8 @@ pub const RULES: &[Rule] = &[NOTHING_BEHIND, MANAGED, BALANCED, BESIDE, BUDGET];
 
 const NOTHING_BEHIND: Rule = Rule {
     code: "L0409",
-    ensures: "Ensure HAProxy has something to send connections to.",
-    explain: r#"HAProxy without a backend listens on ports that lead nowhere. Give it the reference that `add` returned:
+    ensures: "Ensure HAProxy has a backend.",
+    explain: r#"HAProxy without a backend has nowhere to route connections. Give it the reference that `add` returned:
 
     let pg = cluster.add(Patroni::new(…));
     cluster.add(HaProxy::new(…).postgres(&pg));
@@ -30,12 +30,12 @@ For any other component, name one of its endpoints and a port for it:
 const MANAGED: Rule = Rule {
     code: "L0414",
     ensures: "Ensure HAProxy is not in front of a managed service.",
-    explain: r"HAProxy asks each member of PostgreSQL for its role and connects clients to the primary. A managed service has no members to
-ask. It has one host name, which its provider always points to the primary. With HAProxy in between, clients would no longer
-connect to that name, so they could not check the certificate of the service. HAProxy would also be one more thing that can
-fail.
+    explain: r"HAProxy checks the role of each PostgreSQL member and routes clients to the primary. A managed service has no members to
+check. It has one host name, which its provider always points to the primary. With HAProxy in between, clients would no longer
+connect to that name, so they could not verify the service's certificate. HAProxy would also be another point of
+failure.
 
-Remove HAProxy. Connection pools and applications take the reference of the service like that of any other database.",
+Remove HAProxy. Connection pools and applications use the reference of the service like that of any other database.",
     source: "PostgreSQL, libpq: verify-full compares the name with the certificate",
     check: Check::Described(managed),
 };
@@ -44,7 +44,7 @@ const BALANCED: Rule = Rule {
     code: "L0417",
     ensures: "Ensure HAProxy balances connections only between members that are interchangeable.",
     explain: r"`.balances(…)` sends each connection to any member that accepts it. That is right for brokers and for servers that are
-equal. It is wrong where only one member has the wanted role, such as the primary of a database: half of the writes would
+identical. It is wrong where only one member has the required role, such as the primary of a database: half of the writes would
 fail. It is wrong for a Redis Cluster, whose nodes redirect clients to each other by their own addresses. It is not needed for
 a service outside the cluster, which already has a single address. An endpoint keeps its name in HAProxy, so two endpoints with
 the same name need two HAProxy components.
@@ -56,8 +56,8 @@ Use `.postgres(&pg)` for databases. Give clients of the others the addresses tha
 
 const BESIDE: Rule = Rule {
     code: "L0418",
-    ensures: "Ensure every client of an endpoint that HAProxy balances has an instance of HAProxy on its own host.",
-    explain: r#"`brokers.url("amqp", "amqp")` is a single address because the client uses the instance of HAProxy on its own host. A client
+    ensures: "Ensure every client of an endpoint that HAProxy balances has an HAProxy instance on its own host.",
+    explain: r#"`brokers.url("amqp", "amqp")` is a single address because the client uses the HAProxy instance on its own host. A client
 without one would get the addresses of all instances, joined by commas. Many clients read that as one invalid host name, and
 cannot connect.
 
@@ -68,11 +68,11 @@ Put HAProxy on every host that runs a client of it."#,
 
 const BUDGET: Rule = Rule {
     code: "L0503",
-    ensures: "Ensure all instances of HAProxy together open no more connections than the database allows.",
-    explain: r"PostgreSQL refuses every connection beyond `max_connections`, and applications see the error when load is highest. Of these
+    ensures: "Ensure all HAProxy instances together open no more connections than the database allows.",
+    explain: r"PostgreSQL refuses every connection beyond `max_connections`, and applications see the error at peak load. Of these
 connections, 3 are reserved for superusers, Patroni uses up to 5, and the monitoring role up to 10. The rest is for HAProxy.
 Each instance opens at most `write_connections` to the primary and `read_connections` to each replica. Further clients wait
-in its queue. The primary also serves reads while it has no replica, so both numbers count, times the number of instances.
+in its queue. The primary also serves reads while it has no replica, so the total is the sum of both, times the number of instances.
 
 If you set neither, every instance gets an equal share of what the database allows. Raise `max_connections` of the database
 (each connection costs memory), or lower `write_connections` and `read_connections`.",

@@ -1,4 +1,4 @@
-//! The workload of HAProxy, with its configuration file.
+//! The HAProxy workload, with its configuration file.
 
 use std::collections::BTreeMap;
 
@@ -144,11 +144,11 @@ pub(super) fn lower(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Workload>
             name,
             match haproxy.postgres {
                 Some(_) => Words::new(
-                    "HAProxy, which connects clients to the primary and the replicas of PostgreSQL",
+                    "HAProxy, which routes clients to the PostgreSQL primary and replicas",
                     "HAProxy，通往 PostgreSQL 主库与从库的入口",
                 ),
                 None => Words::new(
-                    "HAProxy, one address for several equal members",
+                    "HAProxy, one address for several interchangeable members",
                     "HAProxy，为提供相同服务的成员提供统一地址",
                 ),
             },

@@ -1,7 +1,7 @@
 //! HAProxy in front of databases or of any other endpoint.
 //!
-//! Applications connect to HAProxy. For databases, it connects them to the member that has the wanted role. For other
-//! endpoints, it connects them to any member that works, so that a client needs only one address.
+//! Applications connect to HAProxy. For databases, it routes them to the member with the requested role. For other
+//! endpoints, it routes them to any healthy member, so that a client needs only one address.
 //!
 //! ```
 //! use lurus_spec::product::haproxy::HaProxy;
@@ -53,11 +53,11 @@ pub use redis::Led;
 #[component(kind = "haproxy")]
 pub struct HaProxy {
     pub(super) meta: Meta,
-    /// The PostgreSQL cluster to which HAProxy connects clients.
+    /// The PostgreSQL cluster to which HAProxy routes clients.
     #[option(default = "none", cost = "reload", manual, call = ".postgres(&pg)")]
     pub(super) postgres: Option<Setting<PostgresRef>>,
-    /// An endpoint of another component, and the port of HAProxy for it. HAProxy connects clients of this port to any member
-    /// that works. Give clients `url` or `port` of the reference.
+    /// An endpoint of another component, and the HAProxy port for it. HAProxy routes clients of this port to any healthy
+    /// member. Give clients the reference's `url` or `port`.
     #[option(
         each = "balances",
         default = "none",
@@ -66,7 +66,7 @@ pub struct HaProxy {
         call = r#".balances(&web, "http", 8001)"#
     )]
     balanced: Vec<Setting<Balanced>>,
-    /// A Redis with replicas, and the port of HAProxy that leads to its master. Clients use `url()` of the Redis, as they would
+    /// A Redis with replicas, and the HAProxy port that routes to its master. Clients use `url()` of the Redis, as they would
     /// without HAProxy.
     #[option(
         each = "redis",
@@ -76,34 +76,34 @@ pub struct HaProxy {
         call = ".redis(&cache, 6380)"
     )]
     redis: Vec<Setting<Led>>,
-    /// Port that leads to the primary.
+    /// Port that routes to the primary.
     #[option(default_value = "5000", cost = "recreate")]
     write_port: Option<Setting<Port>>,
-    /// Port that leads to the replicas, and to the primary while no replica is available.
+    /// Port that routes to the replicas, and to the primary while no replica is available.
     #[option(default_value = "5001", cost = "recreate")]
     read_port: Option<Setting<Port>>,
-    /// Port of metrics and statistics.
+    /// Port for metrics and the statistics page.
     #[option(default_value = "8404", cost = "recreate")]
     stats_port: Option<Setting<Port>>,
-    /// Maximum number of clients of one instance at a time. Further clients wait until one disconnects.
+    /// Maximum number of concurrent clients per instance. Further clients wait until one disconnects.
     #[option(default_value = "2000", cost = "reload", plain)]
     max_connections: Option<Setting<u32>>,
-    /// Maximum number of connections of one instance to the primary. Further clients wait in its queue.
+    /// Maximum number of connections per instance to the primary. Further clients wait in its queue.
     #[option(
         default = "two thirds of the instance's share of the database's connections, or what `read_connections` leaves of that share",
         cost = "reload",
         plain
     )]
     write_connections: Option<Setting<u32>>,
-    /// Maximum number of connections of one instance to each replica.
+    /// Maximum number of connections per instance to each replica.
     #[option(
         default = "the rest of the instance's share of the database's connections, after `write_connections`",
         cost = "reload",
         plain
     )]
     read_connections: Option<Setting<u32>>,
-    /// How long a session may be silent in both directions before it is closed, in seconds. A running query counts as
-    /// silence.
+    /// How long a session may be idle in both directions before it is closed, in seconds. A running query counts as
+    /// idle.
     #[option(default_value = "30m", cost = "reload")]
     session_timeout: Option<Setting<Duration>>,
 }
@@ -123,7 +123,7 @@ pub(super) struct Shares {
 }
 
 impl HaProxyRef {
-    /// The port of HAProxy for a balanced endpoint: `brokers.port("amqp")` after `.balances(&broker, "amqp", …)`.
+    /// The HAProxy port for a balanced endpoint: `brokers.port("amqp")` after `.balances(&broker, "amqp", …)`.
     pub fn port(&self, name: &'static str) -> EndpointRef {
         EndpointRef::new(self, name)
     }
@@ -139,7 +139,7 @@ impl HaProxyRef {
 }
 
 impl HaProxy {
-    /// Connects clients of this port to a working member of the component's endpoint `endpoint`.
+    /// Routes clients of this port to a healthy member of the component's endpoint `endpoint`.
     ///
     /// Default: none. Each call adds one. A change recreates the container.
     #[track_caller]
@@ -162,7 +162,7 @@ impl HaProxy {
         self
     }
 
-    /// Connects clients of this Redis to its master, on this port.
+    /// Routes clients of this Redis to its master, on this port.
     ///
     /// Default: none. Each call adds one. A change recreates the container.
     #[track_caller]
@@ -176,7 +176,7 @@ impl HaProxy {
         self
     }
 
-    /// Connects clients to this PostgreSQL cluster.
+    /// Routes clients to this PostgreSQL cluster.
     #[track_caller]
     #[must_use]
     pub fn postgres(mut self, postgres: &impl Postgres) -> Self {

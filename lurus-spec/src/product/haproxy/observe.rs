@@ -23,8 +23,12 @@ const WRITES: &[(&str, &str)] = &[
 
 pub(super) fn rules(haproxy: &HaProxy) -> RuleGroup {
     let reach = match haproxy.postgres {
-        Some(_) => "reach no database through it. Check its log. It starts without a database too",
-        None => "reach nothing through it. Check its log. It starts without a working member too",
+        Some(_) => {
+            "cannot reach the database through it. Check its logs. It starts even without a database"
+        }
+        None => {
+            "cannot reach its backends. Check its logs. It starts even without a healthy backend"
+        }
     };
     let group = RuleGroup::of(&haproxy.meta.name.value).procedures(&[("HAProxyDown", "instance-fails"), ("HAProxyNoPrimary", "writes-refused"), ("HAProxyTwoPrimaries", "writes-refused")])
         .record(
@@ -34,7 +38,7 @@ pub(super) fn rules(haproxy: &HaProxy) -> RuleGroup {
         .alert(Alert::down(
             "HAProxyDown",
             Severity::Critical,
-            "HAProxy {{ $labels.instance }} does not answer",
+            "HAProxy {{ $labels.instance }} is down",
             format!(
                 "Applications on {{{{ $labels.host }}}} {reach}, so the most likely cause is an invalid configuration."
             ),
@@ -68,9 +72,9 @@ fn of_members(group: RuleGroup, balanced: &Balanced) -> RuleGroup {
             format!("{} == 0", series("")),
         )
         .says(
-            format!("HAProxy {{{{ $labels.instance }}}} finds no working member of {component}"),
+            format!("HAProxy {{{{ $labels.instance }}}} has no healthy {component} backend"),
             format!(
-                "Clients are refused at once. Check whether {component} runs, and whether {{{{ $labels.host }}}} can reach it."
+                "Clients are refused immediately. Check whether {component} runs, and whether {{{{ $labels.host }}}} can reach it."
             ),
         )
         .fires(&[(&one, "0x60")], &labels)
@@ -105,7 +109,7 @@ fn of_databases(group: RuleGroup) -> RuleGroup {
                 "haproxy_backend_status{$job,proxy=\"postgres_rw\",state=\"UP\"} == 0",
             )
             .says(
-                "HAProxy {{ $labels.instance }} finds no primary of PostgreSQL",
+                "HAProxy {{ $labels.instance }} finds no PostgreSQL primary",
                 "Writes wait and then fail. During a failover this lasts less than a minute. If it lasts longer, check whether the members \
                  have elected a primary, and whether this host can reach their REST port.",
             )
@@ -120,8 +124,8 @@ fn of_databases(group: RuleGroup) -> RuleGroup {
                 "sum by (job, instance, proxy) (haproxy_server_status{$job,proxy=\"postgres_ro\",state=\"UP\"}) < 1",
             )
             .says(
-                "HAProxy {{ $labels.instance }} finds no up-to-date replica of PostgreSQL",
-                "Reads go to the primary until then, and no member could take over without data loss. Check the lag of the replicas.",
+                "HAProxy {{ $labels.instance }} finds no up-to-date PostgreSQL replica",
+                "Meanwhile reads go to the primary, and a failover would lose data. Check the replication lag.",
             )
             .fires(
                 &[(&replica, "0x60")],
@@ -137,8 +141,8 @@ fn of_databases(group: RuleGroup) -> RuleGroup {
                 "sum by (job, instance, proxy) (haproxy_server_status{$job,proxy=\"postgres_rw\",state=\"UP\"}) > 1",
             )
             .says(
-                "HAProxy {{ $labels.instance }} finds two primaries of PostgreSQL, and refuses writes",
-                "One of them is isolated and has not noticed. Find out which one the store names as leader, and stop the other.",
+                "HAProxy {{ $labels.instance }} finds two PostgreSQL primaries (split brain) and refuses writes",
+                "One of them is isolated and has not noticed. Find out which one holds the leader lock, and stop the other.",
             )
             .fires(&[(&first, "1x60"), (&second, "1x60")], WRITES)
             .silent(&[(&first, "1x60"), (&second, "0x60")]),
@@ -161,7 +165,7 @@ fn of_connections(group: RuleGroup) -> RuleGroup {
                 "haproxy_backend_current_queue{$job} > 10",
             )
             .says(
-                "clients of {{ $labels.proxy }} wait at HAProxy {{ $labels.instance }}",
+                "clients of {{ $labels.proxy }} are queued at HAProxy {{ $labels.instance }}",
                 "All connections that the database allows are in use. Look for long transactions before raising the limit.",
             )
             .fires(&[(queue, "20x60")], WRITES)
@@ -175,8 +179,8 @@ fn of_connections(group: RuleGroup) -> RuleGroup {
                 "haproxy_process_current_connections{$job} / haproxy_process_max_connections{$job} > 0.8",
             )
             .says(
-                "HAProxy {{ $labels.instance }} has few connections left",
-                "Beyond `.max_connections(…)` clients wait. Look for applications that open connections and keep them.",
+                "HAProxy {{ $labels.instance }} is near its connection limit",
+                "Beyond `.max_connections(…)` clients wait. Look for applications that leak connections.",
             )
             .fires(&[(open, "90x60"), (most, "100x60")], &instance)
             .silent(&[(open, "10x60"), (most, "100x60")]),
@@ -203,7 +207,7 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
         [
             Panel::last("Instances", Unit::UpDown, &[("up{$job}", "{{instance}}")]),
             line(
-                "Servers that serve",
+                "Healthy servers",
                 Unit::Number,
                 "sum by (instance, proxy) (haproxy_server_status{$job,state=\"UP\"})",
                 "{{instance}} {{proxy}}",
@@ -215,7 +219,7 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
                 "{{instance}} {{proxy}}",
             ),
             line(
-                "Waiting clients",
+                "Queued clients",
                 Unit::Number,
                 "haproxy_backend_current_queue{$job}",
                 "{{instance}} {{proxy}}",

@@ -1,4 +1,4 @@
-//! What the runbook of HAProxy is filled with. Its text is in `runbook.md.hbs`.
+//! The data for the HAProxy runbook. Its text is in `runbook.md.hbs`.
 
 use serde_json::{Value, json};
 

@@ -16,7 +16,7 @@ use crate::product::redis::RedisRef;
 #[derive(Clone, Debug)]
 pub struct Led {
     pub(super) redis: RedisRef,
-    /// The port of HAProxy that leads to the master.
+    /// The port of HAProxy that routes to the master.
     pub(super) port: Port,
 }
 

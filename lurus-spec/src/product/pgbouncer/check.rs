@@ -1,4 +1,4 @@
-//! Rules of PgBouncer.
+//! Rules for PgBouncer.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ pub const RULES: &[Rule] = &[NOTHING_BEHIND, ONE_POOLER, POOLS, TIMEOUTS, LIMITS
 const NOTHING_BEHIND: Rule = Rule {
     code: "L0411",
     ensures: "Ensure PgBouncer has databases behind it, each with a unique name.",
-    explain: r"PgBouncer shares the connections to the databases of one PostgreSQL, so it needs a PostgreSQL with at
+    explain: r"PgBouncer pools connections to the databases of one PostgreSQL, so it needs a PostgreSQL with at
 least one database. Pass it the reference that `add` returned:
 
     let pg = cluster.add(Patroni::new(…).database(…));
@@ -32,9 +32,9 @@ name is ambiguous: give the database another name.",
 const ONE_POOLER: Rule = Rule {
     code: "L0412",
     ensures: "Ensure each PostgreSQL has only one PgBouncer component, which may run on any number of hosts.",
-    explain: r"PgBouncer uses a role of its own to look up how clients prove who they are, and all of its pools together
+    explain: r"PgBouncer uses a dedicated role to look up clients' password hashes, and all of its pools together
 must fit into the connections of the server. Two components for one server would set two passwords for that role, and each
-would plan with all connections.
+would budget for all connections.
 
 Describe one PgBouncer, and place it on every host that has applications.",
     source: "the meaning of a budget",
@@ -45,8 +45,8 @@ const POOLS: Rule = Rule {
     code: "L0506",
     ensures: "Ensure the pools of all instances together open no more connections than the server allows.",
     explain: r"Each instance has two pools for each database: one for writes and one for reads. A pool opens as many
-connections as its size, the reserve in addition when clients wait, and one more to look up passwords. The sum over all
-databases and instances must fit into the connections that PostgreSQL has for clients. It must also fit through any proxy
+connections as its size, plus the reserve when clients wait, plus one to look up passwords. The sum over all
+databases and instances must fit into the connections that PostgreSQL has for clients. It must also fit the limit of any proxy
 in between: HAProxy accepts a client even if it cannot serve it, and the pool then gets errors instead of connections.
 Each instance leaves `direct_connections` free for clients that bypass the pool.
 
@@ -64,7 +64,7 @@ connections for a pool of each database.",
 const TIMEOUTS: Rule = Rule {
     code: "L0605",
     ensures: "Ensure PgBouncer closes an idle connection before any proxy in between does.",
-    explain: r"HAProxy closes a connection that was silent for `session_timeout`. PgBouncer notices this only when it
+    explain: r"HAProxy closes a connection that was idle for `session_timeout`. PgBouncer notices this only when it
 uses the connection, and the first query of the next client fails. `idle_timeout` of PgBouncer must therefore be shorter.
 
 PgBouncer accepts whole seconds only. With a `wait_timeout` of 0, clients would wait forever, and each would hold a
@@ -75,9 +75,9 @@ connection of its application.",
 
 const LIMITS: Rule = Rule {
     code: "L1406",
-    ensures: "Ensure a user with a limit of connections has one for each instance of PgBouncer.",
-    explain: r"The server counts the connections of a user, whoever opens them, and refuses those beyond the limit. Each instance of PgBouncer
-therefore takes an equal share of the limit, and needs at least one. With less, clients of some instances would get errors whenever the
+    ensures: "Ensure a user with a connection limit has at least one connection for each PgBouncer instance.",
+    explain: r"The server counts the connections of a user, whoever opens them, and refuses those beyond the limit. Each PgBouncer instance
+therefore takes an equal share of the limit, and needs at least one. With fewer, clients of some instances would get errors whenever the
 others are busy.
 
 Raise `.connections(…)` of the user, or leave it out.",
@@ -211,7 +211,7 @@ fn nothing(pgbouncer: &PgBouncer, report: &mut Report) {
         let title = format!("`{option}` of `{name}` cannot be 0");
         let finding = POOLS
             .error(title)
-            .primary(set.origin.clone(), "0 is no size");
+            .primary(set.origin.clone(), "must be at least 1");
         report.push(finding.help(format!("write at least `.{option}(1)`, or remove it")));
     }
 }
@@ -249,7 +249,7 @@ fn pools(view: &View<'_>, report: &mut Report) {
                 [] => finding.primary(pgbouncer.meta.name.origin.clone(), opens),
                 [first, rest @ ..] => rest.iter().fold(
                     finding.primary(first.origin.clone(), opens),
-                    |finding, set| finding.primary(set.origin.clone(), "this counts too"),
+                    |finding, set| finding.primary(set.origin.clone(), "this adds to it"),
                 ),
             };
             if let Some((haproxy, between)) = haproxy.zip(between) {
@@ -349,7 +349,7 @@ fn limits(view: &View<'_>, report: &mut Report) {
                         format!("{instances} instances, and {connections} for `{user}`"),
                     )
                     .help(format!(
-                        "write `.connections({least})` or more at the user `{user}` of `{}`",
+                        "write `.connections({least})` or more on the user `{user}` of `{}`",
                         set.value
                     )),
             );

@@ -267,7 +267,7 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
             meta,
             name,
             Words::new(
-                "PgBouncer, pools of connections to PostgreSQL",
+                "PgBouncer, a connection pooler for PostgreSQL",
                 "PgBouncer，PostgreSQL 连接池",
             ),
             Resources {
@@ -311,7 +311,7 @@ fn exporters(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
         ..lowering.workload(
             meta,
             &pgbouncer.exporter(),
-            Words::new("metrics of PgBouncer", "PgBouncer 的监控指标"),
+            Words::new("PgBouncer metrics", "PgBouncer 的监控指标"),
             Resources::memory(Size::mib(64), meta.name.origin.clone()),
         )
     }

@@ -27,9 +27,9 @@ use crate::words::Words;
 
 pub use check::RULES;
 
-/// PgBouncer: a pool of connections to PostgreSQL beside each application.
+/// PgBouncer: a PostgreSQL connection pooler on each application's host.
 ///
-/// A client borrows a connection to the server for one transaction, unless `session_mode` is set. Session state (`SET`, `LISTEN`, advisory locks,
+/// A client borrows a server connection for one transaction (transaction pooling), unless `session_mode` is set. Session state (`SET`, `LISTEN`, advisory locks,
 /// temporary tables) is lost in the next transaction; protocol-level prepared statements are kept. Migrations must
 /// bypass the pool: give them `pg.primary().dsn(…)` in a separate variable, which connection files then list as
 /// `database.migration_dsn`.
@@ -37,13 +37,13 @@ pub use check::RULES;
 #[component(kind = "pgbouncer")]
 pub struct PgBouncer {
     meta: Meta,
-    /// The PostgreSQL whose connections are shared.
+    /// The PostgreSQL whose connections are pooled.
     #[option(default = "none", cost = "restart", manual, call = ".postgres(&pg)")]
     postgres: Option<Setting<PostgresRef>>,
     /// Port for clients.
     #[option(default_value = "6432", cost = "recreate")]
     port: Option<Setting<Port>>,
-    /// Maximum number of simultaneous clients of one instance.
+    /// Maximum number of concurrent clients per instance.
     #[option(default_value = "1000", cost = "recreate", plain)]
     max_clients: Option<Setting<u32>>,
     /// Maximum number of connections that one instance opens for a user, to all databases together. For many databases, of which few are
@@ -74,7 +74,7 @@ pub struct PgBouncer {
     /// Connections for writes that each instance leaves free for clients that bypass it, such as migrations.
     #[option(default_value = "4", cost = "reload", plain)]
     direct_connections: Option<Setting<u32>>,
-    /// Whether a client keeps its connection to the server until it disconnects. Then `LISTEN`, `SET`, advisory locks and temporary
+    /// Session pooling: a client keeps its server connection until it disconnects. Then `LISTEN`, `SET`, advisory locks and temporary
     /// tables work, but no more clients are served at a time than there are connections: all others wait.
     #[option(default_value = "false", cost = "reload", plain)]
     session_mode: Option<Setting<bool>>,
@@ -82,16 +82,16 @@ pub struct PgBouncer {
     /// statements.
     #[option(default_value = "200", cost = "reload", plain)]
     max_prepared_statements: Option<Setting<u32>>,
-    /// How long a connection to the server may be idle, in whole seconds. Must be shorter than the idle timeout of any
+    /// How long a server connection may be idle, in whole seconds. Must be shorter than the idle timeout of any
     /// proxy in between.
     #[option(default_value = "10m", cost = "reload")]
     idle_timeout: Option<Setting<Duration>>,
     /// How long a client waits for a connection before it gets an error, in whole seconds, at least 1. Choose less than
-    /// the time that clients wait for an answer. During the election of a primary, new clients get an error at once,
+    /// the time that clients wait for a response. During a failover, new clients get an error immediately,
     /// and applications must retry.
     #[option(default_value = "45s", cost = "reload")]
     wait_timeout: Option<Setting<Duration>>,
-    /// Port of the exporter's metrics.
+    /// The exporter's metrics port.
     #[option(default_value = "9127", cost = "recreate")]
     exporter_port: Option<Setting<Port>>,
 }
@@ -130,7 +130,7 @@ impl PgBouncerRef {
 }
 
 impl PgBouncer {
-    /// Shares the connections of this PostgreSQL.
+    /// Pools connections to this PostgreSQL.
     #[track_caller]
     #[must_use]
     pub fn postgres(mut self, postgres: &impl Postgres) -> Self {
@@ -229,7 +229,7 @@ impl Component for PgBouncer {
                 meta,
                 "lookup-password",
                 Words::new(
-                    "the role that looks up how clients prove who they are",
+                    "the role that looks up clients' password hashes (auth_user)",
                     "查询客户端口令校验信息的角色",
                 ),
             ));
@@ -239,7 +239,7 @@ impl Component for PgBouncer {
             declaration.secrets.push(SecretDeclaration::new(
                 meta,
                 "stats-password",
-                Words::new("the user that sees statistics", "查看统计信息的用户"),
+                Words::new("the user that reads statistics", "查看统计信息的用户"),
             ));
         }
         if site.monitored {

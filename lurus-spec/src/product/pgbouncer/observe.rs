@@ -48,7 +48,7 @@ fn rules(job: &Name) -> RuleGroup {
                 "pgbouncer_up{$job} == 0",
             )
             .says(
-                "PgBouncer {{ $labels.instance }} does not answer its exporter",
+                "PgBouncer {{ $labels.instance }} is down",
                 "Applications that use it cannot reach the database. Check whether it runs, and read its log.",
             )
             .fires(&[(&up, "0x10")], &instance)
@@ -76,8 +76,8 @@ fn rules(job: &Name) -> RuleGroup {
                 "max by (job, instance, database) (pgbouncer_pools_client_maxwait_seconds{$job}) > 5",
             )
             .says(
-                "clients of {{ $labels.database }} wait for seconds for a connection at {{ $labels.instance }}",
-                "Either the server refuses connections, as during a failover that does not end, or every connection of the pool is in a long transaction.",
+                "clients of {{ $labels.database }} wait more than 5 seconds for a connection at {{ $labels.instance }}",
+                "Either the server refuses connections, as in a stuck failover, or every pooled connection is held by a long transaction.",
             )
             .fires(&[(&longest, "9x10")], &database)
             .silent(&[(&longest, "1x10")]),
@@ -90,7 +90,7 @@ fn rules(job: &Name) -> RuleGroup {
                 "pgbouncer_used_clients{$job} / pgbouncer_config_max_client_connections{$job} > 0.9",
             )
             .says(
-                "PgBouncer {{ $labels.instance }} has nearly as many clients as it takes",
+                "PgBouncer {{ $labels.instance }} is near its client limit",
                 "Clients beyond the limit are refused. Check which application opens them, and raise max_clients if they are intended.",
             )
             .fires(&[(&used, "95x15"), (&most, "100x15")], &instance)
@@ -108,7 +108,7 @@ fn dashboard(job: &Name) -> Dashboard {
                 &[("pgbouncer_up{$job}", "{{instance}}")],
             ),
             line(
-                "Clients that wait",
+                "Waiting clients",
                 Unit::Number,
                 "sum by (instance, database) (pgbouncer_pools_client_waiting_connections{$job})",
                 "{{instance}} {{database}}",
@@ -120,19 +120,19 @@ fn dashboard(job: &Name) -> Dashboard {
                 "{{instance}} {{database}}",
             ),
             line(
-                "Connections to the server, in use",
+                "Active server connections",
                 Unit::Number,
                 "sum by (instance, database) (pgbouncer_pools_server_active_connections{$job})",
                 "{{instance}} {{database}}",
             ),
             line(
-                "Connections to the server, of those that are allowed",
+                "Server connections, share of the limit",
                 Unit::Ratio,
                 "pgbouncer_databases_current_connections{$job} / (pgbouncer_databases_max_connections{$job} > 0)",
                 "{{instance}} {{name}}",
             ),
             line(
-                "Clients, of those that are allowed",
+                "Clients, share of the limit",
                 Unit::Ratio,
                 "pgbouncer_used_clients{$job} / pgbouncer_config_max_client_connections{$job}",
                 "{{instance}}",

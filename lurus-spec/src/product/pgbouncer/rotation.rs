@@ -1,4 +1,4 @@
-//! How the password changes with which PgBouncer looks up those of its clients.
+//! Rotation of the password for PgBouncer's `auth_user`.
 
 use crate::component::Lowering;
 use crate::plan::Rotation;
@@ -11,7 +11,7 @@ pub(super) fn rotations(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Vec<R
     let servers = pgbouncer.postgres.as_ref();
     let servers = servers.and_then(|set| postgres::rotated(&set.value, lowering));
     let explains = Words::new(
-        "Applications connect again when the PgBouncer beside them is recreated, within seconds.",
+        "Applications reconnect within seconds when their PgBouncer is recreated.",
         "重建某个 PgBouncer 时，使用它的应用会在数秒内重新连接。",
     );
     let secret = pgbouncer.meta.secret("lookup-password");

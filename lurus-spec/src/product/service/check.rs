@@ -1,4 +1,4 @@
-//! Rules of application services.
+//! Rules for application services.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ const SPEAKS: Rule = Rule {
     ensures: "Ensure a service connects to the kind of Redis that its client library supports.",
     explain: r#"A Redis Cluster and a single Redis use different protocols. A client for a single server sends every command to the one
 address that it has. A node of a cluster answers most commands with `MOVED`, which such a client reports as an error. A
-client for clusters sends `CLUSTER SLOTS` first, which a single server refuses. Both mistakes show only when the first
+cluster client sends `CLUSTER SLOTS` first, which a single server refuses. Both mistakes only show up when the first
 requests fail.
 
 `.speaks(RedisClient::Single)` declares the kind of client. new-api has a client for a single server: releases up to 0.6
@@ -47,10 +47,10 @@ const LITERAL: Rule = Rule {
     code: "L1213",
     ensures: "Ensure no environment variable of a service contains a secret in plain text.",
     explain: r#"Text in `spec/` ends up in the repository, in every file that is generated from it, and in the process list of everyone who
-may inspect containers. All of them would know the secret, and it could not be changed without a commit.
+can inspect containers. All of them would know the secret, and it could not be changed without a commit.
 
 A user and a password in a URL count as a secret. So does any text in a variable whose name ends with `PASSWORD`, `SECRET`,
-`TOKEN` or `_KEY`. Refer to the secret instead. A secret of another component comes with the value of that component
+`TOKEN` or `_KEY`. Refer to the secret instead. Another component's secret is part of the value that it provides
 (`pg.primary().dsn("billing")`, `nats.url()`). For a secret of the service itself, write
 `.secret("SESSION_SECRET", "session-secret")`. Declare a secret of an outside service with
 `cluster.secret("mail-token")`, and pass it with `.env("MAIL_TOKEN", secret!("mail-token"))`.
@@ -67,7 +67,7 @@ const PORTS: Rule = Rule {
     explain: r#"A probe connects to the first port of the service, or to the one that `.at("admin")` names. Metrics are served on the first
 port. If the port does not exist, nothing is checked, and an instance that hangs keeps receiving requests. Of two ports with one name,
 others find only the first.
-`Own::port("http")` in a variable gives an instance its own number of a port, so that port has to exist too.
+`Own::port("http")` in a variable gives an instance its own port number, so that port has to exist too.
 
 `.probe_with(ProbeTool::Wget)` and `ProbeTool::Curl` run the check of `.readiness(Check::http(…))` from inside the instance.
 Without an HTTP readiness check they have nothing to run: write `ProbeTool::command([…])`, or leave `.probe_with` out."#,
@@ -79,7 +79,7 @@ const APART: Rule = Rule {
     code: "L1215",
     ensures: "Ensure all instances of a service on one host can listen on their ports.",
     explain: r#"The k-th instance on a host listens on the service's port plus k − 1. Instances share the network of their host. If two of
-them listen on the same port, one serves and the other does not start. So each instance has to be told its port, in the
+them listen on the same port, one serves and the other does not start. So pass each instance its port, in the
 variable that the program reads:
 
     Service::new("gateway", …).replicas(2).port("http", port!(18100)).env("PORT", Own::port("http"))
@@ -99,8 +99,8 @@ out of the cluster."#,
 const DRAIN: Rule = Rule {
     code: "L1216",
     ensures: "Warn if replacing an instance of a service cuts off long requests.",
-    explain: r"A stopping instance may continue with its open requests for `.drain(…)`. A request may take up to
-`.timeout(…)`. If the drain is shorter than the timeout, each rollout cuts off the longest requests. For streamed answers
+    explain: r"A stopping instance may finish its in-flight requests for `.drain(…)`. A request may take up to
+`.timeout(…)`. If the drain is shorter than the timeout, each rollout cuts off the longest requests. For streamed responses
 these are the most expensive ones.
 
 Leave `.drain` out: it defaults to the timeout.",
@@ -112,13 +112,13 @@ const POOLS: Rule = Rule {
     code: "L1217",
     ensures: "Ensure the pools of all services together open no more connections than an endpoint accepts.",
     explain: r"Each instance keeps a pool of connections. A pool of 50 looks small, but two instances on each of three hosts open 300
-connections, and that is only one service of several. A server that has no connection left refuses the next one, at the
-moment of the highest load: PostgreSQL with `too many clients`, Redis with `max number of clients reached`.
+connections, and that is only one service of several. A server that has no connection left refuses the next one, at
+peak load: PostgreSQL with `too many clients`, Redis with `max number of clients reached`.
 
 `.pool(redis.addresses(), 50)` declares how many connections one instance opens. If clients connect to every member, the
 number applies to each member. The sum over all instances of all services must not exceed what one member accepts. Endpoints
-of one component count together, because one member may have to serve all of them after a failure. Lower the pools, or raise
-the limit of the server.
+of one component are added up, because one member may have to serve all of them after a failure. Lower the pools, or raise
+the connection limit of the server.
 
 Most libraries read a pool of 0 as no limit: declare how many connections there can be.",
     source: "PostgreSQL 16, max_connections; redis.conf, maxclients: each other member of a cluster uses two of them; 32 are reserved for exporters, replicas and operators",
@@ -128,7 +128,7 @@ Most libraries read a pool of 0 as no limit: declare how many connections there 
 const RUNS: Rule = Rule {
     code: "L1218",
     ensures: "Ensure a service with a schedule has no settings that only apply to a service that always runs.",
-    explain: r#"With `.schedule("03:00")` a service is a task: it starts, does its work and ends, once in the whole cluster. Between two
+    explain: r#"With `.schedule("03:00")` a service is a task: it starts, does its work and exits, once in the whole cluster. Between two
 runs nothing listens, so ports, readiness and liveness checks and metrics of its own cannot work. A task also never has
 several instances.
 
@@ -140,15 +140,15 @@ to serve requests, describe it twice: once with a port, and once with a schedule
 
 const FILES: Rule = Rule {
     code: "L1219",
-    ensures: "Ensure the files of a service have folders of their own, and hide nothing that its image needs.",
-    explain: r#"The folder of a `.file(…)` is replaced as a whole: inside the container it holds the files of the description and nothing else.
-In `/etc` or `/usr/lib` that would hide what every program needs. A folder cannot lie in another that is replaced, and a
-path names one file. The same holds for `.writes(…)`: the directory is empty at each start, so it cannot be one that the image needs.
+    ensures: "Ensure the files of a service have dedicated directories, and hide nothing that its image needs.",
+    explain: r#"The directory of a `.file(…)` is a mount: inside the container it holds the described files and nothing else.
+In `/etc` or `/usr/lib` that would hide what every program needs. Such directories cannot be nested, and each
+path can be used once. The same applies to `.writes(…)`: the directory is empty at each start, so it cannot be one that the image needs.
 
-Give the program a folder of its own, such as `/etc/worker/worker.toml`, and tell it the path in a variable or in its
+Use a dedicated directory, as in `/etc/worker/worker.toml`, and pass the path in a variable or in its
 command. A file has at most 512 KiB, because some platforms keep all files of a member together
 in 1 MiB."#,
-    source: "mount(2): a mount hides what the folder held before",
+    source: "mount(2): a mount hides the directory's previous contents",
     check: Check::Described(files),
 };
 
@@ -236,11 +236,11 @@ fn files(view: &View<'_>, report: &mut Report) {
             if folder == "/" || SYSTEM.contains(&folder) {
                 let why = format!("this would hide everything else in `{folder}`");
                 let file = path.file_name();
-                let own = format!("write a folder of its own, such as `/etc/{name}/{file}`");
+                let own = format!("use a dedicated directory, such as `/etc/{name}/{file}`");
                 report.push(refuse(why, &own));
             } else if let Some((other, place)) = folders().find(|(other, _)| within(other)) {
-                let why = format!("its folder lies in `{other}`");
-                let finding = refuse(why, "put both files into one folder");
+                let why = format!("its directory is inside `{other}`");
+                let finding = refuse(why, "put both files in one directory");
                 report.push(finding.secondary(place.clone(), format!("this replaces `{other}`")));
             }
             if let Some(first) = seen.insert(path, origin) {
@@ -260,7 +260,7 @@ fn files(view: &View<'_>, report: &mut Report) {
                 let finding = LITERAL
                     .error(title)
                     .primary(origin.clone(), "a URL in it has a user and a password");
-                report.push(finding.hiding_lines().help("give the program this URL as a variable: `.env(…)` takes the values of other components"));
+                report.push(finding.hiding_lines().help("give the program this URL as a variable: `.env(…)` accepts values from other components"));
             }
             if has_private_key(text) {
                 let title = format!("the file `{path}` of `{name}` contains a private key");
@@ -344,8 +344,8 @@ fn literal(view: &View<'_>, report: &mut Report) {
             };
             let secret = secret_for(variable.as_str());
             report.push(finding.hiding_lines().help(format!(
-                "if somebody gave it to you, write `cluster.secret(\"{secret}\")`, and here `.env(\"{variable}\", secret!(\"{secret}\"))`; \
-                 if Lurus may make it up, write `.secret(\"{variable}\", \"{secret}\")`; if it belongs to another component, use the value \
+                "if it comes from a third party, write `cluster.secret(\"{secret}\")`, and here `.env(\"{variable}\", secret!(\"{secret}\"))`; \
+                 if Lurus can generate it, write `.secret(\"{variable}\", \"{secret}\")`; if it belongs to another component, use the value \
                  of that component"
             )));
         }
@@ -439,7 +439,7 @@ fn runs(view: &View<'_>, report: &mut Report) {
             let why = format!("`.{}` does not apply to a scheduled service", set.option);
             finding = finding.primary(set.origin, why);
         }
-        let finding = finding.secondary(schedule.origin.clone(), "it ends after each run");
+        let finding = finding.secondary(schedule.origin.clone(), "it exits after each run");
         report.push(finding.help(
             "remove these settings; if the program also has to serve requests, describe a second \
              service for that",
@@ -660,7 +660,7 @@ fn pools(view: &View<'_>, report: &mut Report) {
             report.push(
                 POOLS
                     .warning(format!(
-                        "`{service}` says that it never connects to `{component}`"
+                        "`{service}` has a pool of 0 connections to `{component}`"
                     ))
                     .primary(
                         pool.origin.clone(),

@@ -12,7 +12,7 @@ use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
 /// Files and sockets that an instance may have open. This is enough for a few thousand simultaneous requests, each with
-/// connections of its own. If the value were above the limit of the engine, the instance would not start; limits of
+/// connections of its own. If the value were above the limit of the container runtime, the instance would not start; limits of
 /// 20,000 and less were seen.
 const OPEN_FILES: u32 = 16_384;
 

@@ -1,9 +1,9 @@
-//! Stateless applications: any number of equal instances, each of which can serve any request.
+//! Stateless applications: any number of identical instances, each of which can serve any request.
 //!
 //! The environment variables of a service declare what it connects to. Its dependencies are derived from them, and from
-//! those the network flows, the firewall rules, the order of a rollout and the analysis of losses.
+//! those the network flows, the firewall rules, the order of a rollout and the failure analysis.
 //!
-//! A service with a schedule is a task: at each scheduled time it runs until it ends, once in the whole cluster.
+//! A service with a schedule is a task: at each scheduled time it runs to completion, once in the whole cluster.
 //!
 //! ```
 //! use lurus_spec::product::service::Service;
@@ -17,7 +17,7 @@
 //!     .replicas(2)
 //!     .port("http", 18_000)
 //!     .fixed_port("http", 8000);
-//! // Begins each night, on the first host.
+//! // Starts each night, on the first host.
 //! let report = Service::new("report", ImageRef::new("api"))
 //!     .on(HOSTS)
 //!     .command(["report", "--yesterday"])
@@ -57,7 +57,7 @@ pub use variable::{
     Called, NamedPort, OwnFile, OwnSecret, Pool, RedisClient, Series, Variable, WordList,
 };
 
-/// A stateless application: equal instances behind a load balancer. Environment variables tell them what to connect to.
+/// A stateless application: identical instances behind a load balancer. Environment variables tell them what to connect to.
 #[derive(Component, Clone, Debug)]
 #[component(kind = "service")]
 pub struct Service {
@@ -67,7 +67,7 @@ pub struct Service {
     #[option(required, cost = "recreate", plain)]
     image: Setting<ImageRef>,
     /// A named port on which each instance listens. Probes and metrics use the first port, unless a probe names another.
-    /// `url()` of the service's reference leads to the port named `http`.
+    /// `url()` of the service's reference points to the port named `http`.
     #[option(
         each = "port",
         cost = "procedure",
@@ -96,17 +96,17 @@ pub struct Service {
         call = ".singleton()"
     )]
     singleton: Option<Setting<bool>>,
-    /// Runs the service until it ends, at these times: `03:00`, `sunday 04:30 Europe/Berlin`, `every 15m`, or the five
+    /// Runs the service to completion, at these times: `03:00`, `sunday 04:30 Europe/Berlin`, `every 15m`, or the five
     /// fields of `cron`. It runs once in the whole cluster, never twice at the same time, and not when it is deployed.
     /// Times are in UTC unless a time zone is named. If members stay on their hosts, the first host runs it, and a run
-    /// that is missed while that host is down is made up for when the host is back.
+    /// that is missed while that host is down starts when the host is back.
     #[option(
         default = "it runs until it is stopped",
         cost = "procedure",
         call = r#".schedule("03:00")"#
     )]
     schedule: Option<Setting<Schedule>>,
-    /// The command of each instance, as a list of words. No shell reads it.
+    /// The command of each instance, as a list of arguments. It is not run by a shell.
     #[option(
         default = "the image's own",
         cost = "recreate",
@@ -115,8 +115,8 @@ pub struct Service {
     )]
     command: Option<Setting<WordList>>,
     /// A command that sets up each instance once, before users reach it. Use it for a program that makes its first
-    /// visitor the owner. The book lists it among the checks, which come before anything that leads users to the service.
-    /// The command may run again and must then change nothing. Its exit status says whether the instance is set up.
+    /// visitor the owner. The runbook lists it among the checks, which come before anything routes users to the service.
+    /// The command must be idempotent. Its exit status says whether the instance is set up.
     #[option(
         default = "nothing",
         cost = "nothing",
@@ -152,8 +152,8 @@ pub struct Service {
         call = ".by_address()"
     )]
     by_address: Option<Setting<bool>>,
-    /// A file that the program reads, with its text. The folder of the file then holds nothing else. The text is committed in
-    /// `generated/`, so secrets belong into variables.
+    /// A file that the program reads, with its text. Its directory then holds nothing else. The text is committed in
+    /// `generated/`, so put secrets in variables.
     #[option(
         each = "file",
         cost = "restart",
@@ -174,7 +174,7 @@ pub struct Service {
     /// each other.
     #[option(default = "both", cost = "nothing", plain, values(RedisClient))]
     speaks: Option<Setting<RedisClient>>,
-    /// The check that shows whether an instance can serve requests. On servers, a rollout asks it before it replaces the next instance.
+    /// The check that shows whether an instance can serve requests. On hosts, a rollout waits for it before it replaces the next instance.
     /// Behind Caddy, and where the platform routes requests, an instance that fails it gets none; it is not restarted.
     #[option(
         default = "no check",
@@ -185,7 +185,7 @@ pub struct Service {
     )]
     readiness: Option<Setting<Check>>,
     /// The check that shows whether an instance hangs and has to be restarted. It must not depend on anything else: if it
-    /// queried a database, the loss of the database would restart every instance.
+    /// queried a database, a database outage would restart every instance.
     #[option(
         default = "no check",
         cost = "recreate",
@@ -226,7 +226,7 @@ pub struct Service {
     )]
     pools: Vec<Setting<Pool>>,
     /// A system outside the cluster that the service calls: a name, an address or a network, and the port there. Where
-    /// members are cut off from the outside, as pods are, the service can reach no other outside system.
+    /// egress is restricted, as it is for pods, the service can reach no other outside system.
     #[option(
         each = "reaches",
         cost = "nothing",
@@ -238,18 +238,18 @@ pub struct Service {
     /// schedule it is the maximum duration of a run, and defaults to the time until the next run.
     #[option(default_value = "60s", cost = "recreate")]
     timeout: Option<Setting<Duration>>,
-    /// How long a stopping instance may continue with its open requests.
+    /// How long a stopping instance may take to finish its in-flight requests.
     #[option(default = "the timeout", cost = "recreate")]
     drain: Option<Setting<Duration>>,
     /// How long a stopping instance may take before it is killed.
     #[option(default = "5s more than the drain", cost = "recreate")]
     stop_grace: Option<Setting<Duration>>,
-    /// A directory that the program writes to. It is in memory and empty at each start. `/tmp` is always included.
+    /// A directory that the program writes to. It is a tmpfs, and empty at each start. `/tmp` is always included.
     #[option(each = "writes", cost = "recreate")]
     scratch: Vec<Setting<AbsPath>>,
 }
 
-/// The port that [`ServiceRef::url`] leads to.
+/// The port that [`ServiceRef::url`] points to.
 const HTTP: &str = "http";
 
 /// The most instances on one host.
@@ -345,7 +345,7 @@ impl Service {
 
     /// Sets up each instance by running this command inside it once, before users reach it.
     ///
-    /// Default: nothing. Nothing that runs notices a change.
+    /// Default: nothing. A change restarts nothing.
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
     pub fn setup<T: Into<String>>(mut self, words: impl IntoIterator<Item = T>) -> Self {
@@ -476,7 +476,7 @@ impl Service {
     /// Calls a system outside the cluster: `.reaches("api.example.com", 443)`, or `.reaches("0.0.0.0/0", 443)` for any
     /// HTTPS server. Connections inside the cluster follow from the variables.
     ///
-    /// Default: none. Each call adds one. Nothing that runs notices a change.
+    /// Default: none. Each call adds one. A change restarts nothing.
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
     pub fn reaches(

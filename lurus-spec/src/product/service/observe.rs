@@ -1,4 +1,4 @@
-//! Alerts and dashboard that fit every application: whether its instances answer.
+//! Alerts and dashboard that fit every application: whether its instances are up.
 
 use crate::component::observe::{Alert, Dashboard, Panel, RuleGroup, Severity, Unit};
 use crate::literal::{Duration, Name};
@@ -24,7 +24,7 @@ pub(super) fn rules(name: &Name, instances: usize) -> RuleGroup {
             .says(
                 "Service instance {{ $labels.instance }} is down",
                 format!(
-                    "{meanwhile} Read the log of the instance. It restarts automatically if its program ends."
+                    "{meanwhile} Check the instance's logs. It restarts automatically if its process exits."
                 ),
             )
             .fires(
@@ -41,10 +41,10 @@ pub(super) fn rules(name: &Name, instances: usize) -> RuleGroup {
                 "absent(up{$job})",
             )
             .says(
-                format!("Metrics of {name} are not collected"),
+                format!("Metrics for {name} are not being scraped"),
                 format!(
-                    "Until this is fixed, no other alert about {name} can fire. Compare the jobs of the metrics collector with \
-                     the file that was generated for it."
+                    "Until this is fixed, no other alert about {name} can fire. Compare the running scrape jobs with the \
+                     generated configuration."
                 ),
             )
             .fires(&[("up{job=\"another\",instance=\"a\"}", "1x15")], &[("job", "$name")])
@@ -110,17 +110,17 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
         name,
         [
             Panel::last(
-                "Instances that answer",
+                "Instances up",
                 Unit::Number,
                 &[("sum(up{$job})", "instances")],
             ),
             Panel::lines(
-                "Each instance",
+                "Instance status",
                 Unit::UpDown,
                 &[("up{$job}", "{{instance}}")],
             ),
             Panel::lines(
-                "Time that an instance takes to tell its metrics",
+                "Scrape duration",
                 Unit::Seconds,
                 &[("scrape_duration_seconds{$job}", "{{instance}}")],
             ),

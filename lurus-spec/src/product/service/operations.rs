@@ -1,4 +1,4 @@
-//! What the runbook of a service is filled with. Its text is in `runbook.md.hbs`, and in `runs.md.hbs` if it has a schedule.
+//! The data for a service's runbook. Its text is in `runbook.md.hbs`, and in `runs.md.hbs` if it has a schedule.
 
 use serde_json::json;
 

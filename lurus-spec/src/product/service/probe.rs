@@ -32,7 +32,7 @@ fn check_url_path(text: &str) -> Result<(), LiteralError> {
         return Ok(());
     }
     Err(LiteralError::not_a(
-        "the path of a URL",
+        "a URL path",
         text,
         "write `/`, then letters, digits, `-`, `.`, `_`, `~` and `/`, as in `/readyz`",
     ))
@@ -105,7 +105,7 @@ impl fmt::Display for Check {
     }
 }
 
-/// The program in the image that runs the health check from inside an instance. Public images of applications often have
+/// The program in the image that runs the health check from inside an instance. Public application images often have
 /// none.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[lurus_macros::manual]
@@ -129,7 +129,7 @@ impl ProbeTool {
         Self::Command(words.into_iter().map(Into::into).collect())
     }
 
-    /// The command as the engine runs it; `at` gives `address:port` of a named port. `None` if there is no check that the
+    /// The command as the container runtime runs it; `at` gives `address:port` of a named port. `None` if there is no check that the
     /// tool can run.
     pub(super) fn health(
         &self,

@@ -1,6 +1,6 @@
 //! The values of a service's options.
 //!
-//! Input: the arguments of the setters. Output: values that print themselves for the book and for `diff`.
+//! Input: the arguments of the setters. Output: values that print themselves for the runbook and for `diff`.
 
 use std::fmt;
 
@@ -157,7 +157,7 @@ pub(super) fn change_cost(
     (option == "secret" && before != after).then_some(ChangeCost {
         cost: OptionCost::DataDanger,
         told: Some(
-            "a secret with another name gets a new value, which cannot read what was encrypted with the old one; to keep the old value, first write the new name before the `=` of its line in the cluster's `.env`, then run `cargo xtask secrets`",
+            "a renamed secret gets a new value, which cannot read what was encrypted with the old one; to keep the old value, first write the new name before the `=` of its line in the cluster's `.env`, then run `cargo xtask secrets`",
         ),
     })
 }

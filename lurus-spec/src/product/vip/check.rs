@@ -1,4 +1,4 @@
-//! Rules of addresses that move between hosts.
+//! Rules for virtual IP addresses.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ pub const RULES: &[Rule] = &[ADDRESS, ROUTER, EDGE, INTERFACE, KEEPER];
 const ADDRESS: Rule = Rule {
     code: "L1240",
     ensures: "Ensure a virtual IP address is in its network and is not used by anything else.",
-    explain: r"The host that takes over the address announces it on its network. A neighbour asks for the address only if it belongs to
+    explain: r"The host that takes over the address announces it on its network. A neighbour sends ARP requests for the address only if it belongs to
 that network, so an address outside of the network cannot be reached. If a host or the router already has the address, two
 machines answer for it, and users reach the one that answered last.
 
@@ -29,12 +29,12 @@ has the address, write `.external()`.",
 
 const ROUTER: Rule = Rule {
     code: "L1241",
-    ensures: "Ensure each host runs one VRRP router, router numbers are unique in a network and from 1 to 255, and there are enough priorities for all hosts.",
-    explain: r"VRRP routers that share an address recognise each other by a number of one byte. If two addresses on one network have the
-same number, their routers look like one router to each other. Each side takes the other's messages for those of a better or
-worse peer, and an address ends up on two hosts or on none.
+    ensures: "Ensure each host runs one VRRP router, router IDs are unique in a network and from 1 to 255, and there are enough priorities for all hosts.",
+    explain: r"VRRP routers that share an address recognise each other by a one-byte router ID. If two addresses on one network have the
+same ID, their routers look like one router to each other. Each side takes the other's advertisements for those of
+a peer, and an address ends up on two hosts or on none.
 
-A host runs one router, with one configuration file and one address. Give each address its own hosts and its own number
+A host runs one router, with one configuration file and one address. Give each address its own hosts and its own ID
 (`.router(…)`). Priorities are computed from the order of the hosts, and each host has a different one.",
     source: "RFC 5798, section 5.2.3 (virtual router identifier), section 5.2.4 (priority)",
     check: Check::Described(routers),
@@ -43,8 +43,8 @@ A host runs one router, with one configuration file and one address. Give each a
 const EDGE: Rule = Rule {
     code: "L1242",
     ensures: "Ensure a virtual IP address has an edge on each of its hosts.",
-    explain: r#"The address moves only to a host whose edge answers. On a host without an edge the check always fails, and the host never
-takes the address: it looks like a reserve, but is not one. An edge on another network does not listen on the address.
+    explain: r#"The address moves only to a host whose edge is healthy. On a host without an edge the check always fails, and the host never
+takes the address: it looks like a standby, but is not one. An edge on another network does not listen on the address.
 
 Place both on the same hosts and the same network:
 
@@ -69,8 +69,8 @@ the interface the same name on all of them (systemd.link(5))."#,
 const KEEPER: Rule = Rule {
     code: "L1248",
     ensures: "Ensure the settings of a virtual IP address fit the way it is provided, by hosts of the cluster or by a provider.",
-    explain: r"A virtual IP address is held either by hosts of the cluster, which hand it over to each other, or by a provider's load
-balancer (`.external()`). Hosts, their network interface and their router number are settings of the first kind. Networks
+    explain: r"A virtual IP address is held either by hosts of the cluster, with VRRP failover, or by a provider's load
+balancer (`.external()`). Hosts, their network interface and their router ID are settings of the first kind. Networks
 from which a load balancer checks the edge are a setting of the second kind. On the other kind these settings would do
 nothing, but readers would believe that they work.
 
@@ -146,7 +146,7 @@ fn addresses(view: &View<'_>, report: &mut Report) {
                 report.push(
                     at_each(finding, places)
                         .secondary(origin.clone(), format!("this address is in {range}"))
-                        .help("use a virtual address for each place, and let DNS or a load balancer choose one"),
+                        .help("use a virtual IP address for each subnet, and let DNS or a load balancer choose one"),
                 );
             }
         }
@@ -188,7 +188,7 @@ fn routers(view: &View<'_>, report: &mut Report) {
         if !(1..=255).contains(&id) {
             report.push(
                 ROUTER
-                    .error(format!("`{name}` has the invalid router number {id}"))
+                    .error(format!("`{name}` has the invalid router ID {id}"))
                     .primary(origin, "is not from 1 to 255")
                     .help("write a number from 1 to 255 that no other router of the network has"),
             );
@@ -202,7 +202,7 @@ fn routers(view: &View<'_>, report: &mut Report) {
             report.push(
                 ROUTER
                     .error(format!(
-                        "`{other_name}` and `{name}` have the same router number, {id}"
+                        "`{other_name}` and `{name}` have the same router ID, {id}"
                     ))
                     .primary(
                         other.meta.blame(other.router.as_ref()),
@@ -233,7 +233,7 @@ fn edges(view: &View<'_>, report: &mut Report) {
         let name = &vip.meta.name;
         let Some(edge) = &vip.leads_to else {
             report.push(
-                EDGE.error(format!("`{}` does not lead to an edge", name.value))
+                EDGE.error(format!("`{}` does not route to an edge", name.value))
                     .primary(name.origin.clone(), "has no edge behind it")
                     .help("add `.leads_to(&edge)`, where `edge` is the result of `cluster.add(Nginx::new(…))`"),
             );
@@ -247,7 +247,7 @@ fn edges(view: &View<'_>, report: &mut Report) {
             if vip.is_external() {
                 report.push(
                     EDGE.error(format!(
-                        "`{}` leads to `{}`, which is not in the cluster",
+                        "`{}` routes to `{}`, which is not in the cluster",
                         name.value,
                         edge.value.name()
                     ))

@@ -1,4 +1,4 @@
-//! The virtual IP address that users connect to. It leads to an edge that is alive.
+//! The virtual IP address that users connect to. It routes to a healthy edge.
 //!
 //! On your own network, keepalived gives the address to one host at a time (VRRP, RFC 5798). Clouds that drop VRRP
 //! provide the address themselves: the provider's load balancer holds it, and no files are generated for it.
@@ -40,13 +40,13 @@ fn check_interface(text: &str) -> Result<(), LiteralError> {
         return Ok(());
     }
     Err(LiteralError::not_a(
-        "the name of a network interface",
+        "a network interface name",
         text,
         "write what `ip -brief address` shows on the host, such as `eth0`",
     ))
 }
 
-/// A virtual IP address that leads to an edge. Either keepalived puts it on one of several hosts at a time, or a
+/// A virtual IP address in front of an edge. Either keepalived puts it on one of several hosts at a time, or a
 /// provider's load balancer holds it.
 #[derive(Component, Clone, Debug)]
 #[component(kind = "vip")]
@@ -55,7 +55,7 @@ pub struct Vip {
     /// The address.
     #[option(required, cost = "procedure", plain, call = r#"ip!("10.0.1.100")"#)]
     address: Setting<Ip>,
-    /// The edge that the address leads to.
+    /// The edge behind the address.
     #[option(
         default = "none",
         cost = "procedure",
@@ -66,7 +66,7 @@ pub struct Vip {
     /// The network interface that carries the address, the same on each host.
     #[option(default = "none", cost = "procedure", call = r#".interface("eth0")"#)]
     interface: Option<Setting<InterfaceName>>,
-    /// The VRRP router number, 1 to 255. Each address on a network needs a different one. If it is changed on only one
+    /// The VRRP router ID, 1 to 255. Each address on a network needs a different one. If it is changed on only one
     /// host, two hosts have the address.
     #[option(default_value = "51", cost = "data-danger", plain)]
     router: Option<Setting<u32>>,
@@ -75,7 +75,7 @@ pub struct Vip {
     #[option(default = "no", cost = "procedure", manual, call = ".external()")]
     external: Option<Setting<bool>>,
     /// A network from which the provider's load balancer checks the health of the edge over HTTP. Without one, the load
-    /// balancer checks the edge by connecting to the ports for users.
+    /// balancer checks the edge by connecting to its public ports.
     #[option(
         each = "checked_from",
         default = "none",
@@ -86,7 +86,7 @@ pub struct Vip {
 }
 
 impl Vip {
-    /// Leads to this edge, which also listens on the address.
+    /// Routes to this edge, which also listens on the address.
     #[track_caller]
     #[must_use]
     pub fn leads_to(mut self, edge: &NginxRef) -> Self {
@@ -139,7 +139,7 @@ impl Component for Vip {
         };
         let survival = Survival::any(
             Words::new(
-                "one host that can have the address",
+                "one host that can hold the address",
                 "任意一台可持有该地址的主机",
             ),
             routers.member_names(),

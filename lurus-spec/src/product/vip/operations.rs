@@ -1,5 +1,4 @@
-//! What the runbooks for the address of the edge are filled with: one for hosts that hand it over to each other, one for a provider that
-//! holds it.
+//! The data for the virtual IP's runbooks: one for keepalived, and one for a provider's load balancer.
 
 use serde_json::{Value, json};
 

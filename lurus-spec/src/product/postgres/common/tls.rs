@@ -1,4 +1,4 @@
-//! TLS of the servers, for every scheme. PostgreSQL serves both kinds on one port, and its access list refuses plain connections.
+//! Server TLS, for every scheme. PostgreSQL serves TLS and plaintext on one port, and `pg_hba.conf` refuses plaintext.
 
 use crate::component::{Lowering, Transport};
 use crate::literal::Name;
