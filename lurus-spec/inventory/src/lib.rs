@@ -162,16 +162,6 @@ pub fn draw(files: &[File], report: &Report) -> String {
     lurus_report::render(report, &source, Style::Plain)
 }
 
-/// Each mistake as one line, with its place and what to do: `spec/minimal.toml:4:3: …`.
-pub fn brief(report: &Report) -> Vec<String> {
-    let line = |finding: &Diagnostic| {
-        let place = finding.place().map(|place| format!("{place}: "));
-        let help = finding.help.as_ref().map(|help| format!("; {help}"));
-        place.unwrap_or_default() + &finding.title + &help.unwrap_or_default()
-    };
-    report.iter().map(line).collect()
-}
-
 /// A data file.
 #[derive(Clone, Debug)]
 pub struct File {

@@ -23,48 +23,29 @@ pub(crate) const SPEC: &str = "spec";
 ///
 /// A mistake in the data fails the build, with its file, line and column.
 pub fn build() {
-    // Cargo watches every file in the folder and below, and notices new ones.
+    if let Err(mistakes) = compile() {
+        // Cargo repeats all output of a build script that fails, so a `cargo::error` line would show each mistake again.
+        eprint!("{mistakes}");
+        process::exit(1);
+    }
+    // Cargo watches every file in the folder and below, and notices new ones. It always runs a failed script again.
     println!("cargo:rerun-if-changed={SPEC}");
     println!("{}", note(Path::new(".")));
-    match compile() {
-        Ok(None) => {}
-        Ok(Some(Findings { brief, drawn })) => refuse(&brief, &drawn),
-        Err(error) => refuse(&[error.to_string()], ""),
-    }
 }
 
-/// Ends the build. Cargo prints a long introduction before what a build script says, but lines of this form come first.
-fn refuse(brief: &[String], drawn: &str) {
-    for line in brief {
-        println!("cargo::error={}", line.replace('\n', " "));
-    }
-    eprint!("{drawn}");
-    process::exit(1);
+/// Writes the code, or returns the errors, ready to print.
+fn compile() -> Result<(), String> {
+    let failed = |error: Box<dyn Error>| format!("error: {error}\n");
+    let files = files(Path::new(SPEC)).map_err(failed)?;
+    let code = lurus_inventory::compile(&files)
+        .map_err(|report| lurus_inventory::draw(&files, &report))?;
+    write(&code).map_err(failed)
 }
 
-/// What is wrong with the data.
-struct Findings {
-    /// A line for each mistake, with its place.
-    brief: Vec<String>,
-    /// All of them with the lines of their files.
-    drawn: String,
-}
-
-/// Writes the code, or returns the findings.
-fn compile() -> Result<Option<Findings>, Box<dyn Error>> {
-    let files = files(Path::new(SPEC))?;
-    match lurus_inventory::compile(&files) {
-        Ok(code) => {
-            let out = env::var_os("OUT_DIR")
-                .ok_or("OUT_DIR is not set: call this from `build.rs`, which cargo runs")?;
-            fs::write(PathBuf::from(out).join("inventory.rs"), code)?;
-            Ok(None)
-        }
-        Err(report) => Ok(Some(Findings {
-            brief: lurus_inventory::brief(&report),
-            drawn: lurus_inventory::draw(&files, &report),
-        })),
-    }
+fn write(code: &str) -> Result<(), Box<dyn Error>> {
+    let out = env::var_os("OUT_DIR")
+        .ok_or("OUT_DIR is not set: call this from `build.rs`, which cargo runs")?;
+    Ok(fs::write(PathBuf::from(out).join("inventory.rs"), code)?)
 }
 
 /// Every data file.
@@ -112,4 +93,38 @@ fn read(path: String) -> Result<File, Box<dyn Error>> {
         .and_then(|file| file.take(limit).read_to_end(&mut bytes))
         .map_err(|error| format!("cannot read {path}: {error}"))?;
     Ok(File { path, bytes })
+}
+
+#[cfg(test)]
+#[cfg(feature = "program")]
+mod tests {
+    use std::process::Command;
+    use std::{env, fs};
+
+    /// `build` exits its process, so the test runs itself again as the build script.
+    #[test]
+    fn a_mistake_is_printed_once() {
+        const AS_SCRIPT: &str = "LURUS_TEST_AS_BUILD_SCRIPT";
+        if env::var_os(AS_SCRIPT).is_some() {
+            super::build();
+            return;
+        }
+        let root = tempfile::tempdir().unwrap();
+        fs::create_dir(root.path().join("spec")).unwrap();
+        let site = "[networks.data]\ncidr = \"10.0.1.0/24\"\n[hosts.node-1]\nssh = 2222\n\
+                    addresses = { data = \"10.0.1.11\" }\ncores = 4\nmemory = \"16GiB\"\ndisk = \"100GiB\"\n";
+        fs::write(root.path().join("spec/production.toml"), site).unwrap();
+        let output = Command::new(env::current_exe().unwrap())
+            .args(["a_mistake_is_printed_once", "--nocapture"])
+            .env(AS_SCRIPT, "1")
+            .current_dir(root.path())
+            .output()
+            .unwrap();
+        let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert_eq!(output.status.code(), Some(1), "{printed}");
+        for once in ["spec/production.toml:4:1", "ssh_port = 2222"] {
+            assert_eq!(printed.matches(once).count(), 1, "{printed}");
+        }
+        assert!(!printed.contains("cargo:"), "{printed}");
+    }
 }
