@@ -1,8 +1,8 @@
 //! `#[derive(Component)]`: from the struct of a product to its constructor, setters, reference and option table.
 //!
 //! In: a struct with a field `meta: Meta` and one `#[option(…)]` field per option. Out: the code of
-//! [`Component::write`], or every mistake in the attributes at once, each at the place that made it. It knows no
-//! product and no literal type: what a value may be is the business of the field's type.
+//! [`Component::write`], or every mistake in the attributes at once, each at the place that made
+//! it. It knows no product and no literal type: the field's type decides which values are valid.
 
 mod attribute;
 mod common;

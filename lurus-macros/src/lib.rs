@@ -1,4 +1,4 @@
-//! Literal macros that are checked while rustc runs, and `#[derive(Component)]`.
+//! Literal macros that are checked at compile time, and `#[derive(Component)]`.
 //!
 //! In: the tokens of a description or of a component's struct. Out: an expression that builds a value of
 //! `lurus_literal`, or the code of a component; or errors, each at the tokens that caused it. It knows no products, no
@@ -8,7 +8,7 @@
 //! prelude in scope. This file contains only the entry points; the functions that they call work on `proc_macro2`
 //! tokens.
 //!
-//! `ip!`, `cidr!`, `port!`, `size!` and `duration!` may stand in a `const`.
+//! `ip!`, `cidr!`, `port!`, `size!` and `duration!` can be used in a `const`.
 
 mod component;
 mod literal;
@@ -84,14 +84,14 @@ pub fn duration(input: TokenStream) -> TokenStream {
     expand(literal::duration(input.into()))
 }
 
-/// A [`SecretName`]: `secret!("redis-password")`. The value of the secret never stands here.
+/// A [`SecretName`]: `secret!("redis-password")`. Never the secret's value.
 #[proc_macro]
 pub fn secret(input: TokenStream) -> TokenStream {
     text::<SecretName>(input, "SecretName", r#"secret!("redis-password")"#)
 }
 
-/// Writes the constructor, the setters, the reference and the option table of a component. An example stands at
-/// `lurus_spec::component::Component`.
+/// Writes the constructor, the setters, the reference and the option table of a component. For an
+/// example, see `lurus_spec::component::Component`.
 ///
 /// # The struct
 ///
@@ -99,7 +99,7 @@ pub fn secret(input: TokenStream) -> TokenStream {
 ///
 /// | field | meaning | setter |
 /// |---|---|---|
-/// | `port: Option<Setting<Port>>` | at most one value | `.port(value)`; set twice, the last value holds |
+/// | `port: Option<Setting<Port>>` | at most one value | `.port(value)`; if it is set twice, the last value wins |
 /// | `streams: Vec<Setting<Stream>>` | any number of values | `.stream(value)`, which adds one |
 /// | `backend: Setting<PatroniRef>` | exactly one value | none: an argument of `new`, in the order of the fields |
 ///
@@ -114,8 +114,8 @@ pub fn secret(input: TokenStream) -> TokenStream {
 ///
 /// | key | meaning |
 /// |---|---|
-/// | `default_value = "4222"` | what holds when the option is not set, as text of its type: the manual shows it, and the component reads it with `self.port_or_default()`, where it was set and where not. For `Option` fields |
-/// | `default = "its first host"` | the same in words, where it is no value of the type. `Vec` fields may leave it out, which is `"none"`; required fields have none |
+/// | `default_value = "4222"` | the default, as text of the option's type: the manual shows it, and the component reads it with `self.port_or_default()`, whether it was set or not. For `Option` fields |
+/// | `default = "its first host"` | the default in words, if it is not a value of the type. `Vec` fields may leave it out, which is `"none"`; required fields have none |
 /// | `cost = "reload"` | what a change costs: `nothing`, `reload`, `restart`, `recreate`, `procedure` or `data-danger`, as `OptionCost` explains them |
 /// | `needs = "liveness"` | the feature that a target needs to support the option: `hosts`, `placement`, `networks`, `callers`, `operators`, `stacks` or `liveness`, as `TargetFeature` explains them. Leave it out if every target supports the option |
 /// | `entrusted` | the option also works on platforms that provide the component's function themselves (`Component::duty`). References always do; any other option has no effect there, which is a finding |
@@ -131,8 +131,8 @@ pub fn secret(input: TokenStream) -> TokenStream {
 /// - `new(name, …)` and the setters, each `#[track_caller]` and with the visibility of the struct: a setting knows the
 ///   line of the description that set it. A text that its type refuses is kept in `Meta::refused`, and becomes a
 ///   finding.
-/// - `port_or_default()` for an option with a default value: a `Setting<T>`, with the component's place where its author
-///   said nothing. It is private, and panics where the default is no text of a `T`.
+/// - `port_or_default()` for an option with a default value: a `Setting<T>`, with the component's
+///   place if the option is not set. It is private, and panics if the default is not a valid `T`.
 /// - `.on(hosts)`, `.network(…)`, `.stack(…)`, `.image(…)` and `.memory(…)`, the setters of `Meta`. An option with one
 ///   of these names takes the place of that setter.
 /// - A struct `NatsRef` with `name()` and `origin()`, for the components that need this one. Its author gives it the
@@ -152,8 +152,8 @@ pub fn derive_component(input: TokenStream) -> TokenStream {
 /// Lists how values of a type are made, for the manual: `#[manual]` above the `impl` with its constructors and setters, or above an
 /// `enum`. The type gets a constant `MANUAL`, which `#[option(values(…))]` reads.
 ///
-/// Of an `impl`, the public functions are listed that return `Self`; of an `enum`, its variants. Each has the first sentence of its
-/// documentation.
+/// For an `impl`, it lists the public functions that return `Self`; for an `enum`, its variants.
+/// Each has the first sentence of its documentation.
 #[proc_macro_attribute]
 pub fn manual(_: TokenStream, item: TokenStream) -> TokenStream {
     expand(manual::write(&item.into()))

@@ -58,7 +58,7 @@ pub(crate) fn text<T: Literal>(
 
 /// The one literal of the input, and its value by the parser of the newtype.
 fn parse<T: Literal>(input: TokenStream, example: &str) -> syn::Result<(LitStr, T)> {
-    let expected = || format!("write one text in quotes, as in `{example}`");
+    let expected = || format!("write one string in quotes, as in `{example}`");
     let literal: LitStr =
         syn::parse2(input).map_err(|error| syn::Error::new(error.span(), expected()))?;
     if !literal.suffix().is_empty() {

@@ -31,7 +31,7 @@ pub(crate) fn write(item: &TokenStream) -> syn::Result<TokenStream> {
         let Data::Enum(data) = &choice.data else {
             return Err(syn::Error::new(
                 choice.ident.span(),
-                "`#[manual]` stands above an `impl` with constructors and setters, or above an `enum`",
+                "`#[manual]` belongs above an `impl` with constructors and setters, or above an `enum`",
             ));
         };
         let rows = data.variants.iter().map(|variant| {

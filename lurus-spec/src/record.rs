@@ -90,8 +90,8 @@ pub struct Change {
     /// version, or data is not found under another name, this is a danger to data. `None` if there is no such cost, if the
     /// option is no longer set, or if it adds something that has no data yet.
     pub cost: Option<OptionCost>,
-    /// What happens otherwise than one may expect, and what to do about it: an image upgrade skips a required version, or
-    /// something stays that is no longer described.
+    /// A surprising effect of the change, and what to do about it: an image upgrade skips a
+    /// required version, or something stays that is no longer described.
     pub instead: Option<String>,
 }
 
@@ -504,9 +504,9 @@ impl Change {
                 None => format!(" {before} → {after}"),
             },
             (None, Some(after)) if self.option.is_empty() => format!(" is new: {after}"),
-            (Some(before), None) if self.option.is_empty() => format!(" is gone: {before}"),
-            (None, Some(after)) => format!(" {after}, not said before"),
-            (Some(before), None) => format!(" {before}, not said any more"),
+            (Some(before), None) if self.option.is_empty() => format!(" was removed: {before}"),
+            (None, Some(after)) => format!(" {after}, previously not set"),
+            (Some(before), None) => format!(" {before}, no longer set"),
             (None, None) => String::new(),
         }
     }

@@ -55,7 +55,7 @@ impl Keys {
                     }
                     "needs" => {
                         let literal = text(&meta, mistakes)?;
-                        let what = "a feature of a target";
+                        let what = "a target feature";
                         let need = choose(&literal, &TargetFeature::ALL, TargetFeature::word, what);
                         let need = mistakes.take(need);
                         set_once(mistakes, &meta, &mut keys.needs, need);
@@ -78,8 +78,9 @@ impl Keys {
                     }
                     key => {
                         let why = format!(
-                            "`{key}` is no key of an option: write `default`, `default_value`, `cost`, `needs`, `entrusted`, \
-                             `each`, `required`, `plain`, `manual`, `call` or `values`"
+                            "`{key}` is not a key of `#[option]`: write `default`, \
+                             `default_value`, `cost`, `needs`, `entrusted`, `each`, `required`, \
+                             `plain`, `manual`, `call` or `values`"
                         );
                         mistakes.add(&path, why);
                         return skip_value(&meta);
@@ -99,7 +100,7 @@ impl Keys {
             (Some(_), None) => SetterArgument::Plain,
             (None, Some(_)) => SetterArgument::Manual,
             (Some(plain), Some(_)) => {
-                let why = "`plain` is about the setter, and `manual` says that you write it: leave one out";
+                let why = "`plain` configures the generated setter, but `manual` says that you write it yourself: remove one";
                 mistakes.add(plain, why);
                 SetterArgument::Manual
             }
@@ -114,15 +115,14 @@ impl Keys {
             (None, Some(value)) => Unset::Value(value.value()),
             (None, None) => {
                 let why = format!(
-                    "`{field}` does not say what holds when it is not set: write `default_value = \"…\"`, or `default = \"…\"` \
-                     with words where it is no value"
+                    "`{field}` has no default: write `default_value = \"…\"`, or describe it in \
+                     words with `default = \"…\"`"
                 );
                 mistakes.add(field, why);
                 Unset::Words(String::new())
             }
             (Some(words), Some(value)) => {
-                let why =
-                    "`default` says in words what `default_value` says as a value: leave one out";
+                let why = "`default` and `default_value` both give the default: remove one";
                 mistakes.add(words, why);
                 Unset::Value(value.value())
             }
@@ -133,7 +133,7 @@ impl Keys {
     pub(super) fn each(&self, field: &Ident, mistakes: &mut Mistakes) -> Arity {
         self.refuse_required(mistakes);
         if let Some(value) = &self.default_value {
-            let why = "several values have no default value: say with `default = \"…\"` what holds without one";
+            let why = "a list has no `default_value`: describe the default in words with `default = \"…\"`";
             mistakes.add(value, why);
         }
         if self.each.is_none() {
@@ -156,15 +156,15 @@ impl Keys {
             mistakes.add(field, why);
         }
         for default in self.default.iter().chain(&self.default_value) {
-            let why = "what the constructor requires has no default: leave it out";
+            let why = "a `required` option has no default: remove it";
             mistakes.add(default, why);
         }
         if let Some(manual) = &self.manual {
-            let why = "what the constructor requires has no setter: leave `manual` out";
+            let why = "a `required` option has no setter: remove `manual`";
             mistakes.add(manual, why);
         } else if self.plain.is_none() {
             let why = format!(
-                "`{field}` needs `plain` beside `required`: were the text refused, there would be no value"
+                "`{field}` needs `plain` with `required`: invalid text would leave it without a value"
             );
             mistakes.add(field, why);
         }
@@ -204,7 +204,7 @@ pub(super) fn read_kind(input: &DeriveInput, mistakes: &mut Mistakes) -> Option<
                 return set_text(mistakes, &meta, &mut kind);
             }
             let why = format!(
-                "`{key}` is no key of a component: it has `kind` only, as in `kind = \"nats\"`"
+                "`{key}` is not a key of `#[component]`: the only key is `kind`, as in `kind = \"nats\"`"
             );
             mistakes.add(&meta.path, why);
             skip_value(&meta)
@@ -239,7 +239,7 @@ fn is_kind(text: &str) -> bool {
 /// Notes a value, or that its key is said twice.
 fn set_once<T>(mistakes: &mut Mistakes, meta: &ParseNestedMeta, slot: &mut Option<T>, value: T) {
     if slot.is_some() {
-        let why = format!("`{}` is said twice: leave one out", key(meta));
+        let why = format!("`{}` is given twice: remove one", key(meta));
         mistakes.add(&meta.path, why);
     } else {
         *slot = Some(value);
@@ -274,7 +274,7 @@ fn text(meta: &ParseNestedMeta, mistakes: &mut Mistakes) -> syn::Result<LitStr> 
         return Ok(text);
     }
     let (key, unquoted) = (key(meta), value.to_token_stream());
-    let why = format!("`{key}` is text: write `{key} = \"{unquoted}\"`");
+    let why = format!("`{key}` takes a string: write `{key} = \"{unquoted}\"`");
     mistakes.add(&value, why);
     Ok(LitStr::new(&unquoted.to_string(), value.span()))
 }

@@ -50,15 +50,17 @@ impl Common {
     /// The first sentence of the setter's documentation.
     fn doc(self) -> &'static str {
         match self {
-            Self::On => "Hosts that carry it, in order: the n-th member lives on the n-th host.",
+            Self::On => {
+                "The hosts that it runs on, in order: the n-th member runs on the n-th host."
+            }
             Self::Network => "The network on which it listens.",
             Self::Stack => {
-                "The stack, a part of the cluster that starts alone, to which it belongs."
+                "The stack that it belongs to: a part of the cluster that can be started on its own."
             }
             Self::Image => "Its image.",
             Self::Memory => "Memory limit of one member.",
             Self::OpenTo => {
-                "A network outside the cluster whose people and programs may connect to it. Each call adds one."
+                "A network outside the cluster that may connect to it. Each call adds one."
             }
         }
     }

@@ -56,14 +56,15 @@ impl Component {
             let setter = &option.setter;
             if let Some(first) = options.iter().find(|first| first.setter == *setter) {
                 let first = &first.field;
-                let why = format!("the fields `{first}` and `{name}` have one setter, `{setter}`");
+                let why =
+                    format!("the fields `{first}` and `{name}` have the same setter, `{setter}`");
                 mistakes.add(setter, why);
             }
             options.push(option);
         }
         if meta.is_none() {
             let why = format!(
-                "`{ident}` has no field `meta: Meta`, which keeps the name, the place and what setters refused"
+                "`{ident}` has no field `meta: Meta`, which holds its name, its placement and rejected values"
             );
             mistakes.add(ident, why);
         }
@@ -91,9 +92,8 @@ impl ComponentOption {
         let keys = Keys::read(&syntax.attrs, mistakes);
         let doc = paragraphs(&syntax.attrs).join("\n\n");
         if doc.is_empty() {
-            let why = format!(
-                "`{field}` has no doc comment: write with `///` what the manual says of it"
-            );
+            let why =
+                format!("`{field}` has no doc comment: describe it for the manual with `///`");
             mistakes.add(field, why);
         }
         if keys.cost.is_none() {

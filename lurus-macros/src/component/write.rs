@@ -75,7 +75,7 @@ impl Component {
             #[doc = ""]
             #(#[doc = #docs])*
             #[track_caller]
-            #[must_use = "a component takes part once it is added to a cluster"]
+            #[must_use = "a component has no effect until it is added to a cluster"]
             #visibility fn new(
                 name: impl ::core::convert::Into<::lurus_spec::literal::Input<::lurus_spec::literal::Name>>,
                 #(#arguments,)*
@@ -212,7 +212,7 @@ impl ComponentOption {
             Arity::Optional { default } => (
                 quote!(self.#field = ::core::option::Option::Some(#setting);),
                 format!(
-                    "Default: {}. Set twice, the last value holds.",
+                    "Default: {}. If it is set twice, the last value wins.",
                     default.as_str()
                 ),
             ),
@@ -335,12 +335,12 @@ fn some_or_none(value: Option<impl ToTokens>) -> TokenStream {
 /// The sentence that ends a setter's documentation.
 fn price(cost: OptionCost) -> &'static str {
     match cost {
-        OptionCost::Nothing => "Nothing that runs notices a change.",
-        OptionCost::Reload => "A change is a reload.",
+        OptionCost::Nothing => "A change has no effect on running members.",
+        OptionCost::Reload => "A change causes a reload.",
         OptionCost::Restart => "A change restarts the process.",
         OptionCost::Recreate => "A change recreates the container; its volumes stay.",
-        OptionCost::Procedure => "A change follows a procedure.",
-        OptionCost::DataDanger => "A change in place loses data or an identity.",
+        OptionCost::Procedure => "A change needs a procedure.",
+        OptionCost::DataDanger => "Changing it in place loses data or an identity.",
     }
 }
 

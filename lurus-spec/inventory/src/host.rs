@@ -197,14 +197,14 @@ impl Reading<'_> {
         let cores = found.cores;
         let memory = format!("{}GiB", found.memory_gib);
         if besides.iter().any(Option::is_some) {
-            let title = format!("{what} says its size twice");
+            let title = format!("the size of {what} is given twice");
             let mut finding = Diagnostic::error(None, title);
             for field in besides.iter().flatten() {
                 finding = finding.primary(field.key_origin.clone(), "");
             }
             let has = format!("has {cores} cores and {memory}");
             let finding = finding.secondary(field.value_origin.clone(), has);
-            let help = "leave out `cores` and `memory`, or `instance`";
+            let help = "remove either `cores` and `memory`, or `instance`";
             self.findings.push(finding.help(help));
         }
         Given {
@@ -215,11 +215,11 @@ impl Reading<'_> {
     }
 
     fn unknown_instance(&mut self, field: &Entry<'_>, text: &str) {
-        let title = format!("`{}` is no instance type that is known here", shown(text));
-        let size = "write the `cores` and the `memory`";
+        let title = format!("`{}` is not a known instance type", shown(text));
+        let size = "write its `cores` and `memory`";
         let help = match nearest(&shown(text), instance::names()) {
-            Some(near) => format!("did you mean `{near}`? of another type, {size}"),
-            None => format!("{size} that it has"),
+            Some(near) => format!("did you mean `{near}`? for another type, {size}"),
+            None => format!("{size} instead"),
         };
         self.refuse(&field.value_origin, title, "", help);
     }

@@ -199,14 +199,14 @@ fn misnamed(file: &File) -> Option<Diagnostic> {
     let stem = file.stem();
     let why = match stem.parse::<lurus_literal::Name>() {
         Err(error) => error.to_string(),
-        Ok(_) if WORDS_OF_RUST.contains(&stem) => format!("`{stem}` is a word of Rust"),
+        Ok(_) if WORDS_OF_RUST.contains(&stem) => format!("`{stem}` is a Rust keyword"),
         Ok(_) => return None,
     };
-    let title = format!("`{}` does not name a site: {why}", file.path.escape_debug());
-    Some(
-        Diagnostic::error(None, title)
-            .help("rename the file to that of a site, such as `spec/minimal.toml`"),
-    )
+    let title = format!(
+        "`{}` is not a valid site name: {why}",
+        file.path.escape_debug()
+    );
+    Some(Diagnostic::error(None, title).help("rename the file, for example to `spec/minimal.toml`"))
 }
 
 /// The extensions of rule files, in upper or lower case.

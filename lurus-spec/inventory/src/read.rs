@@ -47,7 +47,7 @@ impl<'a> Source<'a> {
             let title = format!("`{path}` has more than {MAX_BYTES} bytes");
             let start = Self::of(path, "").origin(0);
             let finding = Diagnostic::error(None, title).primary(start, "");
-            return Err(finding.help("split the file, or move what is no data out of `spec/`"));
+            return Err(finding.help("split the file, or move other content out of `spec/`"));
         }
         match std::str::from_utf8(&file.bytes) {
             Ok(text) => Ok(Self::of(path, text)),
@@ -58,7 +58,7 @@ impl<'a> Source<'a> {
                 let title = format!("`{path}` is not UTF-8");
                 let byte = after.first().copied().unwrap_or_default();
                 Err(Diagnostic::error(None, title)
-                    .primary(place, format!("the byte 0x{byte:02x} begins no character"))
+                    .primary(place, format!("the byte 0x{byte:02x} is not valid here"))
                     .help("save the file as UTF-8"))
             }
         }
@@ -105,7 +105,7 @@ impl<'a> Source<'a> {
                 mistakes.push(finding);
                 again = end;
             } else if self.has_odd_space(start) {
-                let title = "this is not an ordinary space: it was copied from a page";
+                let title = "this is not an ordinary space: it was probably pasted from a web page";
                 let finding = Diagnostic::error(None, title).primary(place, "");
                 mistakes.push(finding.help("type a space in its place"));
             } else {
@@ -144,7 +144,7 @@ impl<'a> Source<'a> {
             }
             byte += earlier.len();
         }
-        let title = format!("`{}` is there twice", shown(name(line)));
+        let title = format!("`{}` is defined twice", shown(name(line)));
         let mut finding = Diagnostic::error(None, title).primary(self.origin(at), "again");
         if let Some(first) = first {
             finding = finding.secondary(self.origin(first), "first here");

@@ -77,7 +77,7 @@ impl<'a> Reading<'a> {
         label: &str,
     ) -> Option<Located<String>> {
         let checked = if text.len() > MAX_TEXT {
-            Err(format!("a text has more than {MAX_TEXT} bytes"))
+            Err(format!("a string has more than {MAX_TEXT} bytes"))
         } else {
             text.parse::<T>().map_err(|error| error.to_string())
         };
@@ -159,7 +159,7 @@ impl<'a> Reading<'a> {
         known: &[&str],
         hint: Option<Hint>,
     ) {
-        let title = format!("`{}` is no key of {what}", shown(entry.key));
+        let title = format!("`{}` is not a key of {what}", shown(entry.key));
         let help = match hint {
             Some((keys, help)) if keys.contains(&entry.key) => help.to_owned(),
             Some(_) | None => match nearest(entry.key, known.iter().copied()) {
@@ -250,8 +250,8 @@ fn with_article(value: &DeValue<'_>) -> &'static str {
     match value {
         DeValue::String(_) => "a string",
         DeValue::Integer(_) => "a whole number",
-        DeValue::Float(_) => "a fraction",
-        DeValue::Boolean(_) => "a truth value",
+        DeValue::Float(_) => "a float",
+        DeValue::Boolean(_) => "a boolean",
         DeValue::Datetime(_) => "a date",
         DeValue::Array(_) => "an array",
         DeValue::Table(_) => "a table",

@@ -80,7 +80,7 @@ pub(crate) fn images(source: &Source<'_>) -> (Images, Vec<Diagnostic>) {
     for entry in source.entries(&root) {
         match entry.key {
             "images" => images.pins = reading.pins(&entry),
-            _ => reading.unknown(&entry, "a file of images", &["images"], Some(SITE_TABLES)),
+            _ => reading.unknown(&entry, "the images file", &["images"], Some(SITE_TABLES)),
         }
     }
     (images, reading.findings())
@@ -114,7 +114,7 @@ pub(crate) fn site(source: &Source<'_>) -> (Site, Vec<Diagnostic>) {
 const SITE_KEYS: [&str; 3] = ["networks", "hosts", "registry"];
 const SITE_TABLES: Hint = (
     &["hosts", "networks", "registry"],
-    "move it to the file of a site, such as `spec/minimal.toml`",
+    "move it to a site's file, such as `spec/minimal.toml`",
 );
 const IMAGE_TABLES: Hint = (
     &["images"],
@@ -177,8 +177,9 @@ impl Reading<'_> {
         let range = self.text::<Cidr>(field, what, CIDR.example)?;
         if range.value == "0.0.0.0/0" {
             let title = format!("{what} cannot be the whole internet");
-            let help = "write the range that the hosts share, such as `10.0.1.0/24`; add further ranges with `routed`, \
-                        and give a host its internet address with `public = \"203.0.113.7\"`";
+            let help = "write the range that the hosts share, such as `10.0.1.0/24`; add further \
+                        ranges with `routed`, and give a host its public address with `public = \
+                        \"203.0.113.7\"`";
             self.refuse(&range.origin, title, "", help);
             return None;
         }

@@ -47,8 +47,9 @@ impl Image {
         split_registry(&self.repository).0
     }
 
-    /// The registry and the path from which clients fetch the image, including the parts that clients add: `docker.io`
-    /// and `library/redis` for `redis`, `quay.io` and `coreos/etcd` for `quay.io/coreos/etcd`.
+    /// The registry and the path from which clients pull the image, including the parts that
+    /// clients add: `docker.io` and `library/redis` for `redis`, `quay.io` and `coreos/etcd` for
+    /// `quay.io/coreos/etcd`.
     #[must_use]
     pub fn location(&self) -> (&str, String) {
         match split_registry(&self.repository) {
@@ -241,7 +242,7 @@ fn check_tag(tag: &str) -> Result<(), String> {
     let is_inside = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-');
     if tag == "latest" {
         return Err(
-            "`latest` is another image tomorrow; write a version, as in `redis:7.2.5-alpine`"
+            "`latest` can change at any time; write a version, as in `redis:7.2.5-alpine`"
                 .to_string(),
         );
     }

@@ -38,7 +38,7 @@ fn check_instance_type(text: &str) -> Result<(), LiteralError> {
     }
 }
 
-/// The type of a disk, which determines how long a program waits until a write is safe.
+/// The type of a disk, which determines its fsync latency.
 ///
 /// Good: `ssd`, `nvme`, `hdd`, `network`. Bad: `SSD`, `cloud`, `essd`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

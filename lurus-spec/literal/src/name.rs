@@ -111,7 +111,7 @@ fn check_domain_name(text: &str) -> Result<(), LiteralError> {
     let last = text.rsplit('.').next().unwrap_or(text);
     if last.bytes().all(|byte| byte.is_ascii_digit()) {
         return refuse(
-            "its last label is a number, so that it reads as an address; write one such as `api.example.com`",
+            "its last label is a number, so it looks like an IP address; write one such as `api.example.com`",
         );
     }
     Ok(())

@@ -184,13 +184,15 @@ impl Literal for Ip {}
 fn parse_address(text: &str, example: &str) -> Result<Ip, String> {
     text.parse().map(Ip).map_err(|_: AddrParseError| {
         if text.matches(':').count() > 1 {
-            return format!("only IPv4 plans are supported; write one such as `{example}`");
+            return format!("only IPv4 is supported; write one such as `{example}`");
         }
         if text.contains(':') {
             return format!("it has a port; leave that out, as in `{example}`");
         }
         if text.contains('/') {
-            return format!("it has a prefix, as a network has; write one such as `{example}`");
+            return format!(
+                "it has a prefix length, like a network; write one such as `{example}`"
+            );
         }
         format!(
             "an IPv4 address is four numbers from 0 to 255 without leading zeros, as in `{example}`"

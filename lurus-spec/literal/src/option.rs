@@ -60,7 +60,7 @@ pub enum TargetFeature {
     Operators,
     /// A stack, which is a part of the cluster, can be started alone.
     Stacks,
-    /// A member that hangs is restarted, not only one whose process has ended.
+    /// A member that hangs is restarted, not only one whose process has exited.
     Liveness,
 }
 

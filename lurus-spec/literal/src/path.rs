@@ -60,7 +60,7 @@ fn check_path(text: &str) -> Result<(), LiteralError> {
     };
     if relative.is_empty() {
         return refuse(
-            "the root of a file system is nothing to write to or to mount; name a folder, as in `/data`",
+            "the root directory cannot be written to or mounted; name a folder, as in `/data`",
         );
     }
     let is_allowed =

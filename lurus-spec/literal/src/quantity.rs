@@ -60,7 +60,7 @@ pub(crate) fn parse(text: &str, units: &[Unit], example: &str) -> Result<u64, St
         .and_then(|number| number.checked_mul(*factor))
         .ok_or_else(|| {
             let largest = print(u64::MAX, units);
-            format!("it is over the largest, `{largest}`")
+            format!("it exceeds the maximum, `{largest}`")
         })
 }
 

@@ -49,7 +49,7 @@ fn check_registry_name(text: &str) -> Result<(), LiteralError> {
         return refuse("leave out what follows the host, as in `quay.io`");
     }
     if text == HUB_ONCE {
-        return refuse("write its name of today, `docker.io`");
+        return refuse("write its current name, `docker.io`");
     }
     check_host(text).map_err(|why| LiteralError::not_a("a registry", text, why))
 }
@@ -76,7 +76,7 @@ fn check_host(text: &str) -> Result<(), String> {
     match split_registry(&format!("{text}/x")) {
         (Some(registry), _) => check_registry(registry),
         (None, _) => Err(format!(
-            "clients take `{}` for a user of Docker Hub; write a host with a dot or a port, as in `registry.example.com`",
+            "clients read `{}` as a Docker Hub user; write a host with a dot or a port, as in `registry.example.com`",
             text.escape_debug(),
         )),
     }

@@ -26,8 +26,8 @@ fn check_address(text: &str) -> Result<(), LiteralError> {
         return Ok(());
     }
     let why = match (text.contains('@'), text.matches(':').count()) {
-        (true, _) => "write the user apart, as in `ssh_user = \"admin\"`",
-        (false, 1) => "write the port apart, as in `ssh_port = 2222`",
+        (true, _) => "write the user separately, as in `ssh_user = \"admin\"`",
+        (false, 1) => "write the port separately, as in `ssh_port = 2222`",
         (false, _) => {
             "write an IPv4 address or a DNS name in lower case, such as `203.0.113.7` or `node-1.example.com`"
         }

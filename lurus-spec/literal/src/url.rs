@@ -26,21 +26,21 @@ fn check_url(text: &str) -> Result<(), LiteralError> {
         .strip_prefix("https://")
         .or_else(|| text.strip_prefix("http://"))
     else {
-        return refuse("write it from its beginning, as in `https://wiki.example.com/runbook`");
+        return refuse("include the scheme, as in `https://wiki.example.com/runbook`");
     };
     let host = &rest[..rest.find(['/', '?', '#']).unwrap_or(rest.len())];
     if host.is_empty() {
         return refuse("it names no host; write one such as `https://wiki.example.com/runbook`");
     }
     if host.contains('@') {
-        return refuse("it names a user; a password has no place in a file that is committed");
+        return refuse("it contains a user name; credentials do not belong in a committed file");
     }
     if let Some(bad) = text
         .chars()
         .find(|c| !c.is_ascii_graphic() || "\"'`<>\\^{|}$".contains(*c))
     {
         return refuse(&format!(
-            "`{}` is not allowed; write it as `%` and two digits, as `%20` for a space",
+            "`{}` is not allowed; percent-encode it, such as `%20` for a space",
             bad.escape_debug()
         ));
     }

@@ -1,4 +1,4 @@
-//! How far each store is encrypted, and what stays plain.
+//! The encryption state of each store, and what remains unencrypted.
 //!
 //! In: facts and phrases. Out: blocks; none for a cluster without encryption.
 

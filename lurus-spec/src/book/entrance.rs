@@ -1,7 +1,7 @@
-//! The entrance of the book, in the folder of the cluster: which page is about what.
+//! The runbook's index, in the cluster's folder: which page is about what.
 //!
-//! In: facts and phrases. Out: blocks. The book was a single page once. Every place of it that links lead to is here, beside
-//! what took its place.
+//! In: facts and phrases. Out: blocks. Alerts and older links point to anchors of this page, so
+//! each anchor is here, next to a link to its page.
 
 use std::collections::BTreeSet;
 

@@ -24,6 +24,7 @@ pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>) -> Vec<Block> {
         let all = [links.clone(), planned, layout];
         *links = Markdown::joined(all, SEPARATOR);
     }
+    blocks.push(sentence(phrases.terms));
     blocks.push(sentence(phrases.typed));
     let wrong = chapter(anchor(ProcedureKind::Failure), phrases.wrong);
     blocks.push(wrong);
@@ -71,6 +72,10 @@ pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>) -> Vec<Block> {
     let mut declared = facts.checked.declarations.values();
     if declared.any(|declared| !declared.written_rules.is_empty()) {
         blocks.push(sentence(phrases.own_alerts));
+    }
+    if facts.checked.site.has_certificates() {
+        let rotate = format!("cargo xtask secrets rotate {folder} --on {target}");
+        blocks.push(sentence((phrases.certificate_expired)(&rotate)));
     }
     if part.has(ProcedureKind::Recovery) {
         let (title, says) = phrases.recovery;

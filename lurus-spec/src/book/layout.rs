@@ -1,4 +1,5 @@
-//! The page that all targets share: hosts, allowed connections, fault tolerance, and what comes back from backups.
+//! The page that all targets share: hosts, allowed connections, fault tolerance, and backup
+//! coverage.
 //!
 //! In: facts and phrases. Out: blocks.
 

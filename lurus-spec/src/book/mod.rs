@@ -1,10 +1,11 @@
-//! The book of a cluster: the runbook for operators, in English and in Chinese. The description can limit it to one
+//! The runbook of a cluster, in English and in Chinese. The description can limit it to one
 //! language.
 //!
-//! In: a checked cluster and its plans. Out: Markdown files and one SVG. An operator runs one target, at night, with one
-//! thing broken. So each target has its own pages: a front page that leads from an alert or a symptom to what to do, a page
-//! for each component, and one for planned work. The README of the cluster's folder leads there, also from links that are
-//! older than the pages.
+//! In: a checked cluster and its plans. Out: Markdown files and one SVG. An operator runs one
+//! target, at night, with one thing broken. So each target has its own pages: a front page that
+//! leads from an alert or a symptom to what to do, a page for each component, and one for planned
+//! maintenance. The README of the cluster's folder leads there, also from links that are older than
+//! the pages.
 //!
 //! It knows no product, and knows a target only through [`Target`]. Texts about a product come from its component. Both
 //! languages share one [`Facts`] and one list of pages; only the [`Phrases`] differ.
@@ -41,8 +42,8 @@ use component::Commands;
 use phrases::{CHINESE, ENGLISH, Phrases};
 use place::{Page, Sheet};
 
-/// A book in progress. Plans arrive one after another, and the parts that depend on each are written before the next
-/// one arrives.
+/// A runbook in progress. Plans arrive one after another, and the parts that depend on each are
+/// written before the next one arrives.
 pub struct Book<'a> {
     checked: &'a Checked<'a>,
     survival: Vec<SurvivalRow>,
@@ -81,7 +82,7 @@ impl<'a> Book<'a> {
         });
     }
 
-    /// Writes the book; empty if no plan has arrived.
+    /// Writes the runbook; empty if no plan has arrived.
     pub fn render(self) -> FileTree {
         let mut tree = FileTree::default();
         if self.parts.is_empty() {

@@ -1,4 +1,4 @@
-//! The texts of the book in each language: one catalogue of phrases for all chapters.
+//! The texts of the runbook in each language: one catalogue of phrases for all chapters.
 //!
 //! In: names and numbers. Out: phrases, as Markdown. A phrase that is missing in one language is a compile error. Texts
 //! about a product are not here but in its component.
@@ -55,6 +55,8 @@ pub(super) struct Phrases {
     pub(super) front: fn(&str, &str) -> String,
     /// How to read the commands.
     pub(super) typed: &'static str,
+    /// The terms that an operator cannot know from other tools.
+    pub(super) terms: &'static str,
     pub(super) wrong: &'static str,
     /// The introduction to the command that names what does not run.
     pub(super) status: &'static str,
@@ -62,6 +64,8 @@ pub(super) struct Phrases {
     pub(super) find: &'static str,
     /// For alerts that the team has written.
     pub(super) own_alerts: &'static str,
+    /// What to do when a certificate for TLS between members has expired, from the command that rotates secrets.
+    pub(super) certificate_expired: fn(&str) -> String,
 
     pub(super) planned: &'static str,
     pub(super) start: &'static str,

@@ -1,7 +1,8 @@
-//! Where each page of the book is, and how one page leads to another.
+//! Where each page of the runbook is, and how pages link to each other.
 //!
-//! In: a page and a place on another one. Out: a relative link. Texts of components and targets lead to chapters by short
-//! names, such as `[switch over](#switchover)`, and do not know on which page these are.
+//! In: a page and a place on another one. Out: a relative link. Texts of components and targets
+//! link to chapters by short names, such as `[switch over](#switchover)`, and do not know on which
+//! page these are.
 
 use crate::book::Facts;
 use crate::book::phrases::Phrases;

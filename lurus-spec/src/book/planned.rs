@@ -1,6 +1,7 @@
-//! What is done on purpose on a target: the start, changes, maintenance, more and fewer members, other addresses, secrets.
+//! Planned maintenance on a target: the first start, changes, switchover, scaling, new addresses,
+//! secret rotation.
 //!
-//! In: facts and phrases. Out: blocks. What concerns a single component stands on its page.
+//! In: facts and phrases. Out: blocks. Procedures for a single component are on its page.
 
 use crate::book::blocks::{chapter, names};
 use crate::book::phrases::{OrderStep, Phrases};

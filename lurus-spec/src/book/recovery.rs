@@ -1,6 +1,6 @@
-//! The chapter about lost data: what comes back, how old it is then, and how long that takes.
+//! The chapter about backup coverage: what can be restored, with which RPO and RTO.
 //!
-//! In: facts and phrases. Out: blocks. The commands that bring data back are procedures of its components.
+//! In: facts and phrases. Out: blocks. The restore commands are procedures of its components.
 
 use crate::book::Facts;
 use crate::book::blocks::{head, heading, names, sentence};

@@ -1,4 +1,4 @@
-//! The chapters about secrets: which there are, and how each gets a new value while the cluster runs.
+//! The chapters about secrets: which there are, and how each is rotated while the cluster runs.
 //!
 //! In: facts and phrases. Out: blocks. Components say how their secrets change.
 

@@ -14,15 +14,15 @@ use crate::report::{Code, Diagnostic, Label, LabelKind, Origin, Report, Severity
 pub(super) const KNOWN: Rule = Rule {
     code: "L0112",
     ensures: "Ensure every accepted warning names an existing rule and gives a reason.",
-    explain: r#"A warning that you cannot act on is accepted where its component is described, or on the cluster when it concerns the
+    explain: r#"A warning that you cannot act on can be accepted on its component, or on the cluster if it concerns the
 whole cluster:
 
     Etcd::new("etcd").accept("L0511", "a test site, which may be slow")
     cluster.accept("L0202", "the third data centre comes next year")
 
-From then on, commands no longer print the warning; `cargo xtask check --accepted` shows it with the reason. The code
-is the one in brackets in the warning. The reason is required, because later readers have to know whether it still
-holds. Errors are still reported: a cluster that cannot work does not work better when the error is hidden.
+From then on, commands no longer print the warning; `cargo xtask check --accepted` shows it with the reason. The code is
+the one in brackets in the warning. The reason is required, because later readers have to know whether it still applies.
+Errors cannot be accepted.
 
 Write the code as it appears in the warning, and the reason in a few words."#,
     source: "the meaning of `accept`",
@@ -172,7 +172,7 @@ fn known(view: &View<'_>, report: &mut Report) {
     for (of, accepted) in said(view.cluster) {
         let (code, origin) = (&accepted.code, &accepted.origin);
         if !codes.contains(code.as_str()) {
-            let otherwise = "write the code in brackets of the warning, such as `L0511`";
+            let otherwise = "write the code that the warning shows in brackets, such as `L0511`";
             report.push(
                 KNOWN
                     .error(format!("rule `{code}` does not exist"))

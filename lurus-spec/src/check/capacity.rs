@@ -13,10 +13,10 @@ use crate::words::listed;
 pub(super) const MEMORY: Rule = Rule {
     code: "L0501",
     ensures: "Ensure the memory limits of a host's members, plus what the system itself needs, fit into its memory.",
-    explain: r"A member may use its whole memory limit at any time: a database fills its buffers, or a store copies itself while it
-writes a snapshot. If the limits of a host's members exceed its memory, the kernel kills one of them under load,
-usually the largest: the database. The system, the engine and the page cache need memory too: a tenth of the host, and
-at least 1 GiB.
+    explain: r"A member may use its whole memory limit at any time: a database fills its buffers, or a store forks to
+write a snapshot. If the limits of a host's members exceed its memory, the OOM killer kills one of them under load,
+usually the largest: the database. The operating system, Docker and the page cache need memory too: a tenth of the host,
+and at least 1 GiB.
 
 Lower a limit with `.memory(…)` (the product then uses less), move a component to another host, or give the host more
 memory and write the new size in `spec/*.toml`.",
@@ -26,15 +26,16 @@ memory and write the new size in `spec/*.toml`.",
 
 pub(super) const SLOW_DISK: Rule = Rule {
     code: "L0511",
-    ensures: "Warn of spinning disks and network disks below programs that answer a write only after the disk has stored it.",
-    explain: r#"etcd and PostgreSQL answer a write only after their log is safe on the disk. On a spinning disk that takes ten
-milliseconds or more. On a network disk it depends on the network and on the disk's other users. Each transaction
-waits that long. etcd's leader also waits before it sends a heartbeat: when one write takes longer than the election
-timeout of a second, the members elect another leader. A program that keeps a lease in etcd, as Patroni's primary
-does, may then lose it. So a slow disk looks like an occasional failover under load, without a visible cause.
+    ensures: "Warn of spinning disks and network disks under programs that fsync every write.",
+    explain: r#"etcd and PostgreSQL acknowledge a write only after their write-ahead log (WAL) is flushed to disk. On a
+spinning disk that takes ten milliseconds or more. On a network disk it depends on the network and on the disk's other
+users. Each transaction waits that long. etcd's leader also waits before it sends a heartbeat: when one write takes
+longer than the election timeout of a second, the members elect another leader. A program that keeps a lease in etcd, as
+Patroni's primary does, may then lose it. So a slow disk looks like an occasional failover under load, without a visible
+cause.
 
 Place the component on hosts with `disk_kind = "nvme"` or `"ssd"`, or correct the `disk_kind` of the host in
-`spec/*.toml`. A cloud disk that is sold with a bounded latency may be declared as `ssd`, even if it is attached over
+`spec/*.toml`. A cloud disk that is sold with a guaranteed latency may be declared as `ssd`, even if it is attached over
 a network: it is enough that `fsync` always returns within a few milliseconds."#,
     source: "etcd, hardware recommendations: disks; PostgreSQL 16, reliability and the write-ahead log; etcd metric etcd_disk_wal_fsync_duration_seconds",
     check: Check::Described(slow_disk),
@@ -42,11 +43,11 @@ a network: it is enough that `fsync` always returns within a few milliseconds."#
 
 pub(super) const SHARED_DISK: Rule = Rule {
     code: "L0514",
-    ensures: "Warn of components that wait for the writes of a shared disk whose speed is not declared.",
-    explain: r#"etcd and PostgreSQL answer a write only after the disk confirms that it is safe (`fsync`). A disk confirms one write
-after the other: while PostgreSQL writes a checkpoint, etcd waits. A solid-state disk confirms thousands of writes per
-second, so the delay does not matter. On a slower disk, etcd's leader misses its heartbeats just when the database is
-busy, and the primary loses its lease although it is healthy.
+    ensures: "Warn of fsync-heavy components that share a disk whose kind is not declared.",
+    explain: r#"etcd and PostgreSQL acknowledge a write only after it is flushed to disk (`fsync`). Flushes queue up:
+while PostgreSQL writes a checkpoint, etcd waits. A solid-state disk handles thousands of flushes per second, so the
+delay does not matter. On a slower disk, etcd's leader misses its heartbeats just when the database is busy, and the
+primary loses its lease although it is healthy.
 
 Declare the disk with `disk_kind = "nvme"` or `"ssd"` for the host in `spec/*.toml`: then the components may share it.
 If it is neither, or if you do not know, place one of them on other hosts."#,
@@ -93,8 +94,10 @@ fn slow_disk(view: &View<'_>, report: &mut Report) {
             continue;
         };
         let names = listed(slow.iter().map(|(name, ..)| name));
-        let finding =
-            SLOW_DISK.warning(format!("`{}` waits for a slow disk on {names}", group.name));
+        let finding = SLOW_DISK.warning(format!(
+            "`{}` needs fast fsync, but has a slow disk on {names}",
+            group.name
+        ));
         let disks = slow.into_iter().take(SHOWN);
         let here = format!("`{}` is placed here", group.name);
         report.push(
@@ -124,7 +127,7 @@ fn shared_disk(view: &View<'_>, report: &mut Report) {
     for (groups, hosts) in unknown {
         let names = listed(hosts.iter().map(|host| &host.name));
         let finding = SHARED_DISK.warning(format!(
-            "{} share a disk whose speed is not declared, on {names}",
+            "{} share a disk of undeclared kind, on {names}",
             ticked(groups)
         ));
         let disks = hosts.into_iter().take(SHOWN).map(|host| {
@@ -173,14 +176,14 @@ fn finding(
     let limited = largest.map(|((group, origin), (members, memory))| {
         let memory = memory.in_whole_mib();
         let text = match members {
-            1 => format!("`{group}` takes {memory}"),
-            members => format!("{members} members of `{group}` take {memory}"),
+            1 => format!("`{group}` uses {memory}"),
+            members => format!("{members} members of `{group}` use {memory}"),
         };
         (origin, text)
     });
     at_each(finding, limited)
         .note(format!(
-            "limits of members: {}{rest}; kept for the system: {}",
+            "member limits: {}{rest}; reserved for the system: {}",
             limits.in_whole_mib(),
             system.in_whole_mib()
         ))

@@ -1,4 +1,5 @@
-//! Checks of the exceptions from encryption: stores with a state of their own, and programs that cannot speak TLS.
+//! Checks of the exceptions from encryption: stores with a state of their own, and programs that do
+//! not support TLS.
 
 use std::collections::BTreeSet;
 
@@ -11,11 +12,11 @@ use crate::report::{Diagnostic, Origin, Report};
 
 pub(super) const REFUSED: Rule = Rule {
     code: "L0704",
-    ensures: "Ensure a program that cannot speak TLS needs no store that requires it.",
-    explain: r"A store with `Encryption::Required` refuses plain connections, so such a program would never reach it.
+    ensures: "Ensure a program without TLS support does not depend on a store that requires TLS.",
+    explain: r"A store with `Encryption::Required` rejects plaintext connections, so such a program could never connect.
 
-Let this one store serve both kinds: `cluster.encryption_of(&store, Encryption::Accepted)`. All other clients still speak
-TLS to it. When the program has learnt TLS, remove both lines.",
+Let this one store accept both: `cluster.encryption_of(&store, Encryption::Accepted)`. All other clients still connect
+to it over TLS. Once the program supports TLS, remove both lines.",
     source: "PostgreSQL 16, pg_hba.conf: hostssl; Redis, TLS: port 0",
     check: Check::Described(refused),
 };
@@ -23,23 +24,24 @@ TLS to it. When the program has learnt TLS, remove both lines.",
 pub(super) const SERVES: Rule = Rule {
     code: "L0705",
     ensures: "Ensure `encryption_of` names a component of the cluster that can serve TLS.",
-    explain: r"`encryption_of` gives one store another state than the cluster. For any other component it would do nothing, while the
-description says that its traffic is encrypted.
+    explain: r"`encryption_of` overrides the cluster's encryption state for one store. For any other component it would do
+nothing, while the description says that its traffic is encrypted.
 
-Name the store itself, not its clients or a balancer in front of it. A component of your own serves TLS if its `speaks`
-returns `Speaks::Tls`.",
+Name the store itself, not its clients or a load balancer in front of it. A component of your own serves TLS if its
+`speaks` returns `Speaks::Tls`.",
     source: "docs/own-component.md",
     check: Check::Described(serves),
 };
 
 pub(super) const WITHOUT: Rule = Rule {
     code: "L0706",
-    ensures: "Ensure `without_tls` names a program of your own that would otherwise speak TLS.",
-    explain: r"`without_tls` gives a service or a component of your own the plain addresses of stores. Built-in products all speak TLS,
-and their files follow the state of each store: with plain addresses they would connect to the wrong ports.
+    ensures: "Ensure `without_tls` names a program of your own that would otherwise use TLS.",
+    explain: r"`without_tls` gives a service or a component of your own the plaintext addresses of stores. All built-in
+products support TLS, and their files follow the state of each store: with plaintext addresses they would connect to the
+wrong ports.
 
-To keep a store plain, write `cluster.encryption_of(&store, Encryption::Off)`. If the program uses no store that can serve
-TLS, remove the line.",
+To keep a store unencrypted, write `cluster.encryption_of(&store, Encryption::Off)`. If the program uses no store that
+can serve TLS, remove the line.",
     source: "docs/own-component.md",
     check: Check::Described(without),
 };
@@ -60,11 +62,11 @@ fn refused(view: &View<'_>, report: &mut Report) {
                 let handle = store.as_str().replace('-', "_");
                 report.push(
                     REFUSED
-                        .error(format!("`{name}` cannot speak TLS, but `{store}` requires it"))
-                        .primary(said.origin.clone(), format!("`{name}` speaks plain"))
+                        .error(format!("`{name}` does not support TLS, but `{store}` requires it"))
+                        .primary(said.origin.clone(), format!("`{name}` uses plaintext"))
                         .secondary(need.origin.clone(), format!("it needs `{store}`"))
-                        .secondary(state.origin.clone(), format!("`{store}` refuses plain connections"))
-                        .help(format!("let it serve both kinds: `cluster.encryption_of(&{handle}, Encryption::Accepted)`")),
+                        .secondary(state.origin.clone(), format!("`{store}` rejects plaintext connections"))
+                        .help(format!("let it accept both TLS and plaintext: `cluster.encryption_of(&{handle}, Encryption::Accepted)`")),
                 );
             }
         }
@@ -105,14 +107,14 @@ fn without(view: &View<'_>, report: &mut Report) {
         if kind != Service::KIND && BUILT_IN.iter().any(|own| own.manual.kind == kind) {
             report.push(
                 WITHOUT
-                    .error(format!("`{name}` is built in, and speaks TLS wherever a store does"))
+                    .error(format!("`{name}` is built in, and uses TLS wherever a store offers it"))
                     .primary(origin.clone(), "this is for programs of your own")
-                    .help("remove the line; to keep a store plain, write `cluster.encryption_of(&store, Encryption::Off)`"),
+                    .help("remove the line; to keep a store unencrypted, write `cluster.encryption_of(&store, Encryption::Off)`"),
             );
         } else if !would_speak || component.speaks() == Speaks::Plain {
             report.push(
                 WITHOUT
-                    .warning(format!("`{name}` speaks no TLS to a store anyway"))
+                    .warning(format!("`{name}` would not use TLS to a store anyway"))
                     .primary(origin.clone(), "this changes nothing")
                     .help("remove the line"),
             );

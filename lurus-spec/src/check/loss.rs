@@ -1,8 +1,9 @@
 //! Checks every claim `survives(…)` of a cluster.
 //!
-//! In: a described cluster with its declarations. Out: a finding for each component that a claimed loss stops, and the
-//! table of the losses that each component survives. Only the declared topology is checked: replication lag and the state of
-//! disks are not known here. This module must not know any product.
+//! In: a described cluster with its declarations. Out: a finding for each component that a claimed
+//! failure stops, and the table of the failures that each component survives. Only the declared
+//! topology is checked: replication lag and the state of disks are not known here. This module must
+//! not know any product.
 
 mod counterexample;
 mod table;
@@ -26,28 +27,28 @@ pub const RULES: &[Rule] = &[SURVIVES, ZONES_KNOWN, POSSIBLE];
 const SURVIVES: Rule = Rule {
     code: "L0204",
     ensures: "Ensure every claim `survives(…)` holds.",
-    explain: r"`cluster.survives(Loss::of(1).hosts())` claims that every component keeps serving whichever host is lost. The compiler
-tries every loss up to the claimed size. A component serves while each of its conditions holds, such as `a majority of
-servers`, and while everything that it needs serves. A component that needs an endpoint that is reached by role also
-needs the balancer in front of it.
+    explain: r"`cluster.survives(Loss::of(1).hosts())` claims that every component keeps serving whichever host is lost.
+The compiler tries every combination of failures up to the claimed size. A component serves while each of its conditions
+holds, such as `a majority of servers`, and while everything that it needs serves. A component that needs an endpoint
+that is reached by role also needs the load balancer in front of it.
 
-The finding names the smallest loss that breaks the claim, the members that are lost with it, and the other components
-that stop. To fix it, spread the members so that no host (or zone) carries more of them than may be lost, add members,
-or accept the component as a single point of failure: `Loss::of(1).hosts().except(&component)`. The book of the
-cluster lists the components that a claim leaves out. Components that need such a component have to be left out too,
-because they stop with it.
+The finding names the smallest failure that breaks the claim, the members that are lost with it, and the other
+components that stop. To fix it, spread the members so that no host (or zone) runs more of them than may be lost, add
+members, or accept the component as a single point of failure: `Loss::of(1).hosts().except(&component)`. The runbook
+lists the components that a claim leaves out. Components that need such a component have to be left out too, because
+they stop with it.
 
-A majority of three survives one loss, and a majority of five survives two. Two members survive none, because one of
-two is not a majority.
+A quorum of three survives one failure, and a quorum of five survives two. Two members survive none, because one of two
+is not a majority.
 
-The rule checks the declared topology. It promises nothing about lag, disks or bugs of a product.",
+The rule checks the declared topology. It promises nothing about replication lag, disk failures or software bugs.",
     source: "the components' survival rules; Raft (Ongaro 2014) for majorities; the Redis Cluster specification for masters and replicas",
     check: Check::Described(survives),
 };
 
 const ZONES_KNOWN: Rule = Rule {
     code: "L0206",
-    ensures: "Ensure a claim about zones can be checked: every host that carries a member has a zone.",
+    ensures: "Ensure a claim about zones can be checked: every host that runs a member has a zone.",
     explain: r#"`survives(Loss::of(1).zones())` claims that the cluster survives when all hosts of a zone are lost together. A host
 without a zone could be in any of them, so the claim cannot be checked. Write the zone of each host in `spec/*.toml`.
 Hosts that share a rack, a power feed or a building are in the same zone.
@@ -104,7 +105,7 @@ fn zones_known(view: &View<'_>, report: &mut Report) {
         let finding = at_each(finding, places)
             .secondary(claim.origin.clone(), "this is what the cluster claims");
         report.push(finding.help(format!(
-            "write `zone = \"a\"` at {}, with the name of its zone; or claim hosts, with `Loss::of({}).hosts()`",
+            "write `zone = \"a\"` for {}, with the name of its zone; or claim hosts, with `Loss::of({}).hosts()`",
             first.name, claim.value.count
         )));
     }

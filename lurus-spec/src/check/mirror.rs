@@ -9,16 +9,16 @@ use crate::words::listed;
 pub(super) const MIRRORS: Rule = Rule {
     code: "L0415",
     ensures: "Ensure every image has a valid name at the site's mirror, and warn of mirrors that no image uses.",
-    explain: r"If public registries cannot be reached, `[registry]` in the file of a site names the mirrors from which its images are
-fetched. At the mirror of every registry, the path of an image contains the name of its own registry. A path cannot
-contain a port, so an image of `registry.lan:5000` cannot be named there. A name also has at most 255 characters. An
-image without a valid name would be fetched from its own registry instead of the mirror.
+    explain: r"If public registries cannot be reached, `[registry]` in a site's inventory file names the mirrors from
+which its images are pulled. In the `mirror` for all registries, the path of an image contains the name of its own
+registry. A path cannot contain a port, so an image of `registry.lan:5000` cannot be named there. A name also has at
+most 255 characters. An image without a valid name would be pulled from its own registry instead of the mirror.
 
 A mirror has no effect if no image of `spec/images.toml` comes from its registry. Usually the name of the registry is
 mistyped, and the images that the mirror was meant for bypass it.
 
-Give the registry with the port its own mirror in `[registry.mirrors]`, or write the name of the registry as the
-images have it. The registry of an image such as `redis:7.2.5-alpine` is `docker.io`.",
+Give the registry with the port its own mirror in `[registry.mirrors]`, or write the name of the registry as it appears
+in the image names. The registry of an image such as `redis:7.2.5-alpine` is `docker.io`.",
     source: "distribution/reference: grammar of names; Harbor, proxy cache projects; observed: clients refuse a port inside a path",
     check: Check::Described(mirrors),
 };
@@ -34,7 +34,7 @@ fn mirrors(view: &View<'_>, report: &mut Report) {
         };
         let (registry, _) = pin.written.location();
         report.push(
-            MIRRORS.error(format!("image {} cannot be fetched from mirror {}", pin.written, mirror.value),
+            MIRRORS.error(format!("image {} cannot be pulled from mirror {}", pin.written, mirror.value),
             )
             .primary(mirror.origin.clone(), "the mirror")
             .primary(pin.origin.clone(), "the image")

@@ -13,14 +13,14 @@
 //! | names are unique labels, and short enough for the names that are derived from them | literals; `L0101`; the plan's `L1001` |
 //! | a text that its type refuses is reported, never ignored | `L0102` |
 //! | addresses lie in their network, are not the router's, and are unique | `L0103`, `L0104`; the plan's `L1001` |
-//! | networks do not overlap each other or the ranges of engines and pods | `L0105`; the plan's `L0905`, `L0910` |
+//! | networks do not overlap each other or the ranges of Docker and Kubernetes | `L0105`; the plan's `L0905`, `L0910` |
 //! | something answers at every address in a file | addresses come from [`Lowering`] and [`Symbol`] alone; `L0106`, `L0107`; the plan's `L1002` |
 //! | a host's address and port belong to one member, derived ports included | `L0301`, `L0304`; the plan's `L1001` |
 //! | a port is 1 to 65535, and not one that the system assigns automatically | [`Port`]; a derived one is a `Result` in [`GroupPort`]; `L0303` |
 //! | published ports can be reached | networks have no internal kind; the plan's `L1002` finds published ports that do not exist |
 //! | members never share a fixed port or a container name | a target writes one container for each member, with the member's name |
 //! | a balancer's servers are the placed members, and the lists of peers are the same everywhere | both are [`Lowering::peers`] of the declaration: no other list exists |
-//! | needs are met, and do not form a circle | `L0401`, `L0402`, `L0403`, `L0407` |
+//! | needs are met, and do not form a cycle | `L0401`, `L0402`, `L0403`, `L0407` |
 //! | databases and other objects in connection strings are created | `L0410` |
 //! | nothing waits for a long-running workload | `Kind::Service` has no field for it; tasks: the plan's `L1003` |
 //! | secrets are declared, used, and in variables only | `L0405`, `L0406`; the plan's `L1002`; the compiler does not know their values |
@@ -33,7 +33,7 @@
 //! | images are fetched only through the site's mirror | [`Inventory::image`] returns no other name; `L0415` |
 //! | text is written unchanged | one escape function for each format; the plan's `L1009` refuses characters that formats cannot carry |
 //! | quorums are odd and spread | `L0201`, `L0202`, `L0203` |
-//! | lost data comes back as the cluster claims | the plan's `L0213`; `L0214`–`L0217` |
+//! | lost data can be restored as the cluster claims | the plan's `L0213`; `L0214`–`L0217` |
 //! | data and its backups are not lost together | `L0218` |
 //! | no two clusters set up the same host | `L0115` |
 //! | a host has enough memory for its members | `L0501` |

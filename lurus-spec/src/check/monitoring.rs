@@ -18,39 +18,39 @@ use crate::report::{Diagnostic, Origin, Report};
 
 pub(super) const READABLE: Rule = Rule {
     code: "L1101",
-    ensures: "Ensure every expression of an alert, a recording or a panel is valid PromQL.",
-    explain: r"If an expression cannot be parsed, its whole rule file is not loaded, with every other alert in it: the server keeps
-using the old file, or does not start. A panel with such an expression shows an error.
+    ensures: "Ensure every expression of an alert, recording rule or panel is valid PromQL.",
+    explain: r"If an expression cannot be parsed, its whole rule file is not loaded, with every other alert in it: the
+server keeps using the old file, or does not start. A panel with such an expression shows an error.
 
 The finding names the first place where the text is not valid PromQL, and the reason. Types are checked as the server
-checks them: `rate` takes a range of time, `sum` does not. An expression whose value is a range of time or a text is
+checks them: `rate` takes a range vector, `sum` does not. An expression whose value is a range vector or a string is
 valid PromQL, but a rule with it never has a result.
 
-Functions and notations come and go with the releases of Prometheus: `holt_winters` left with 3.0. The image of
-Prometheus in `spec/images.toml` decides what is valid.",
+Functions and syntax change between Prometheus releases: `holt_winters` was removed in 3.0. The Prometheus image in
+`spec/images.toml` decides what is valid.",
     source: "Prometheus 3.13, querying basics, and promql/parser/parse.go",
     check: Check::Described(readable),
 };
 
 pub(super) const EXPORTED: Rule = Rule {
     code: "L1102",
-    ensures: "Ensure every series that an alert, a recording or a panel reads is exported by a job that is scraped.",
-    explain: r"An alert on a series that no job exports never fires, and looks exactly like an alert on a healthy system. The usual
-causes are a mistyped name, a name from another version of the exporter, and a renamed job.
+    ensures: "Ensure every series that an alert, recording rule or panel reads is exported by a job that is scraped.",
+    explain: r"An alert on a series that no job exports never fires, and looks exactly like an alert on a healthy system.
+The usual causes are a mistyped name, a name from another version of the exporter, and a renamed job.
 
-Each job has a catalogue: the series that the pinned version of its exporter was seen to export. A selector with
-`job=` is checked against that job's catalogue, one without it against all catalogues. Series that rules record count
-too.
+Each job has a catalogue: the series that the pinned version of its exporter was seen to export. A selector with `job=`
+is checked against that job's catalogue, one without it against all catalogues. The series of recording rules count too.
 
 A target may lack jobs that the others have, because its platform does the work of their component. If a rule in a
-team's file reads one of these jobs, the rule is left out on that target, with a warning; the other targets have the rule.",
+team's file reads one of these jobs, the rule is left out on that target, with a warning; the other targets have the
+rule.",
     source: "runs of the pinned exporters",
     check: Check::Described(exported),
 };
 
 pub(super) const LABELS: Rule = Rule {
     code: "L1103",
-    ensures: "Ensure every condition on a label uses a label that the series has.",
+    ensures: "Ensure every label matcher uses a label that the series has.",
     explain: r#"A series without a label behaves as if the label were empty. `haproxy_server_status{backend="pg"}` therefore selects
 nothing, because the label is called `proxy`: the alert never fires. Conversely, `up{env!="test"}` is true for every
 series without that label, so it filters nothing.
@@ -62,9 +62,9 @@ The catalogue of the job's exporter lists the labels of each series; `job`, `ins
 
 pub(super) const DOWN: Rule = Rule {
     code: "L1104",
-    ensures: "Ensure every job has an alert that fires when its targets do not answer.",
-    explain: r"When a target does not answer, its series disappear, so every alert on them goes silent just when the problem is
-greatest. Only `up` remains: the collector creates it itself, and its value is then 0.
+    ensures: "Ensure every job has an alert that fires when its targets are down.",
+    explain: r"When a target is down, its series disappear, so every alert on them goes silent just when the problem is
+greatest. Only `up` remains: Prometheus creates it itself, and its value is then 0.
 
 Give the job an alert with `Alert::down(…)`, or an alert on the series with which its exporter reports whether it
 reached its program, such as `redis_up`.",
@@ -75,9 +75,9 @@ reached its program, such as `redis_up`.",
 pub(super) const ONCE: Rule = Rule {
     code: "L1105",
     ensures: "Ensure jobs, rule groups, alerts of a group and recorded series are each declared once.",
-    explain: r"The server refuses two jobs with the same name. Two rule groups with the same name, or two alerts with the same name
-in one group, cannot be told apart by the person on call. Two recordings of the same series write the same samples
-twice if their expressions are equal, and contradictory samples if they differ.
+    explain: r"The server refuses two jobs with the same name. Two rule groups with the same name, or two alerts with the
+same name in one group, cannot be told apart by the person on call. Two recording rules for the same series write the
+same samples twice if their expressions are equal, and contradictory samples if they differ.
 
 Name them after their component: names of components are unique. An alert in a team's file needs a name that no
 component uses for an alert. Two alerts in a file may have the same name if their labels differ.",
@@ -208,7 +208,7 @@ fn readable(view: &View<'_>, report: &mut Report) {
         let is_rule = matches!(expression.what, What::Rule(..));
         if is_rule && !matches!(gives, Kind::Series | Kind::Number) {
             let title = format!("{} never has a result", expression.what);
-            let here = "this has no value at a single point in time";
+            let here = "this is not an instant vector or a scalar";
             report.push(
                 expression
                     .finding(&READABLE, 0, title, here)
@@ -221,7 +221,7 @@ fn readable(view: &View<'_>, report: &mut Report) {
                 break;
             };
             if !release.has(feature) {
-                let title = format!("{} needs another Prometheus", expression.what);
+                let title = format!("{} needs a different Prometheus version", expression.what);
                 let has_no = format!("{image} has no {}", feature.name);
                 let finding = expression.finding(&READABLE, feature.at, title, &has_no);
                 report.push(finding.help(match (feature.since, feature.until) {
@@ -351,7 +351,7 @@ fn labels(view: &View<'_>, report: &mut Report) {
                     );
                     let finding = expression.finding(&LABELS, matcher.at, title, "no such label");
                     let labels = families.iter().flat_map(|family| family.labels());
-                    let otherwise = "remove the condition, or use a label that the series has";
+                    let otherwise = "remove the matcher, or use a label that the series has";
                     report.push(finding.help(did_you_mean(&matcher.label, labels, otherwise)));
                 }
             }
@@ -433,7 +433,7 @@ fn named<'v>(view: &'v View<'_>) -> Vec<(String, &'v dyn Component)> {
             }
             for recording in &group.recordings {
                 push(format!(
-                    "recording {} of `{}`",
+                    "recording rule {} of `{}`",
                     recording.record, recording.expression
                 ));
             }

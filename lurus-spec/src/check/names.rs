@@ -32,15 +32,15 @@ const TAKEN: [&str; 9] = [
 pub(super) const NAMES: Rule = Rule {
     code: "L0101",
     ensures: "Ensure every name is unique, and all names that are derived from it are valid.",
-    explain: r"A component is identified by its name: its members, volumes, secrets, scopes and files are named after it. Two things
-with one name would write to the same volume or answer at the same address, and the second would silently replace the
-first.
+    explain: r"A component is identified by its name: its members, volumes, secrets, scopes and files are named after it.
+Two things with one name would write to the same volume or listen on the same address, and the second would silently
+replace the first.
 
-Members are named `<component>-<n>`, volumes `<member>-<volume>`, and secrets `<component>-<what>`. Each name must be
-a label of RFC 1123 of at most 63 characters (a set of pods: 52, because a hash of eleven is added). A secret is a
-variable as well, which cannot begin with a digit. So the names of clusters and components begin with a letter and
-have at most 40 characters. The text that `.prefix(…)` puts before a cluster's name has at most 16 characters. A
-cluster without a prefix cannot have a name that other software uses: `default`, `filter`, `docker`.
+Members are named `<component>-<n>`, volumes `<member>-<volume>`, and secrets `<component>-<what>`. Each name must be an
+RFC 1123 label of at most 63 characters (52 for a StatefulSet, because Kubernetes appends eleven). A secret is also an
+environment variable, which cannot begin with a digit. So the names of clusters and components begin with a letter and
+have at most 40 characters. The text that `.prefix(…)` puts before a cluster's name has at most 16 characters. A cluster
+without a prefix cannot have a name that other software uses: `default`, `filter`, `docker`.
 
 Give one of the two another name, or a shorter one. Renaming a component that is already running creates a new, empty
 one, because its volumes are named after it.",
@@ -50,12 +50,12 @@ one, because its volumes are named after it.",
 
 pub(super) const REFUSED: Rule = Rule {
     code: "L0102",
-    ensures: "Ensure every setter accepts the text that it was given.",
-    explain: r#"A setter such as `.memory("2GiB")` also accepts text, because a description may compute it. If the type refuses the
-text, nothing is set: without this finding, the default would be used silently. The finding says what the type
-expects.
+    ensures: "Ensure every setter accepts the value that it was given.",
+    explain: r#"A setter such as `.memory("2GiB")` also accepts text, because a description may compute it. If the text is
+not valid for the type, nothing is set: without this finding, the default would be used silently. The finding says what
+the type expects.
 
-Literals are checked while rustc runs, with the place underlined: `.memory(size!("2GiB"))`."#,
+Literals are checked at compile time, with the place underlined: `.memory(size!("2GiB"))`."#,
     source: "the grammar of each type, in its documentation",
     check: Check::Described(refused),
 };
@@ -172,7 +172,7 @@ fn prefix(view: &View<'_>, report: &mut Report) {
         ),
         Prefix::Nothing if TAKEN.contains(&name) || name.starts_with("kube-") => (
             format!("cluster `{cluster}` needs a prefix, because other software uses its name"),
-            "a namespace, a table of the packet filter or a project already has this name",
+            "a namespace, an nftables table or a Compose project already has this name",
             "give the cluster another name, or a prefix: `.prefix(\"acme\")`".to_owned(),
         ),
         Prefix::Lurus | Prefix::Word(_) | Prefix::Nothing => return,
@@ -185,7 +185,7 @@ fn stem(report: &mut Report, what: &str, name: &Setting<Name>) -> bool {
     let text = name.value.as_str();
     let length = text.len();
     let why = if begins_with_digit(&name.value) {
-        "begins with a digit, but the variables of its secrets cannot".to_owned()
+        "begins with a digit, but the environment variables of its secrets cannot".to_owned()
     } else if length > STEM_MAX {
         format!("has {length} characters, and at most {STEM_MAX} are allowed")
     } else {

@@ -19,18 +19,19 @@ use super::accept;
 pub(super) const APART: Rule = Rule {
     code: "L0115",
     ensures: "Ensure two clusters do not run on the same machines.",
-    explain: r#"Each cluster sets up its hosts as if it were alone there. Both write `/etc/nftables.conf`, the second file replaces the first, and
-the packet filter of one cluster drops what only the other lets in. Their members may also listen on the same ports, and together
-need more memory than the host has.
+    explain: r#"Each cluster sets up its hosts as if it were alone there. Both write `/etc/nftables.conf`, the second file
+replaces the first, and the firewall of one cluster drops traffic that only the other allows. Their members may also
+listen on the same ports, and together need more memory than the host has.
 
-Describe everything on these hosts as one cluster: it can have components that have nothing to do with each other. Or place the
-clusters on different hosts. If the file of a site was copied, give the hosts in it their own addresses.
+Describe everything on these hosts as one cluster: it can have components that have nothing to do with each other. Or
+place the clusters on different hosts. If a site's inventory file was copied, give the hosts in it their own addresses.
 
-A virtual IP address leads to one of the hosts that claim it, so each cluster needs its own.
+A virtual IP address points to one of the hosts that claim it, so each cluster needs its own.
 
-A cluster that only ever runs on a single engine may name the hosts of another one. Call `.development()` on it. Two clusters may
-run in one Kubernetes, but only if you set up its hosts yourself: what Lurus writes for K3S has a packet filter for one cluster. Sites
-whose hosts have different names may have equal addresses if they are separate networks. Accept the warning in these cases:
+A cluster that only ever runs on local Docker may name the hosts of another one. Call `.development()` on it. Two
+clusters may run in one Kubernetes cluster, but only if you set up its hosts yourself: what Lurus writes for K3S has
+firewall rules for one cluster. Sites whose hosts have different names may have equal addresses if they are separate
+networks. Accept the warning in these cases:
 
     cluster.accept("L0115", "each site is a network of its own")"#,
     source: "nft(8): a packet is dropped if any base chain of a hook drops it",
@@ -175,20 +176,20 @@ fn on_same_hosts(cluster: &Cluster, other: &Cluster, hosts: &BTreeSet<&HostName>
         true => (
             APART.warning(title),
             format!(
-                "{merge}; if both run in a Kubernetes whose hosts you set up yourself, accept this warning"
+                "{merge}; if both run in a Kubernetes cluster whose hosts you set up yourself, accept this warning"
             ),
         ),
         false => (
             APART.error(title),
             format!(
-                "{merge}; if `{second_name}` runs only on a single engine, write `.development()` after `Cluster::new(\"{second_name}\", …)`"
+                "{merge}; if `{second_name}` runs only on local Docker, write `.development()` after `Cluster::new(\"{second_name}\", …)`"
             ),
         ),
     };
     finding
         .primary(second.origin.clone(), format!("is on {}", listed(hosts)))
         .secondary(first.origin.clone(), "is there too")
-        .note("the packet filter of each drops what only the other lets in")
+        .note("the firewall of each drops traffic that only the other allows")
         .help(help)
 }
 
@@ -203,7 +204,7 @@ fn taken(
     let (title, help, is_one) = match (here.host, there.host) {
         (Some(host), Some(same)) => (
             format!("two sites have a host with the address {ip}"),
-            "write the addresses that the hosts of each site have",
+            "give the hosts of each site their real addresses",
             host.name == same.name,
         ),
         (_, _) => (

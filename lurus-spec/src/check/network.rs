@@ -12,15 +12,15 @@ use crate::words::listed;
 
 pub(super) const ADDRESSES: Rule = Rule {
     code: "L0103",
-    ensures: "Ensure every address lies in its network and is not the network's, the broadcast or the router's address.",
-    explain: r"A host with an address outside its network cannot be reached: its neighbours send the packets for it to their router.
-The first address of a network identifies the network and the last one is its broadcast address, so neither can belong
-to a host. A host with the router's address cuts off every other host from other networks. A container with that
-address does not start (`Address already in use`).
+    ensures: "Ensure every address lies in its network and is not the network, broadcast or gateway address.",
+    explain: r"A host with an address outside its network cannot be reached: its neighbours send the packets for it to
+their router. The first address of a network identifies the network and the last one is its broadcast address, so
+neither can belong to a host. A host with the router's address cuts off every other host from other networks. A
+container with that address does not start (`Address already in use`).
 
-Write an address of the network that no router has. If the network's `cidr` or `gateway` is wrong instead, correct
-that. A network without a router needs no `gateway`. Further ranges of a network go into its `routed`, and the internet
-address of a rented server into `public` of that host.",
+Write an unused address in the network. If the network's `cidr` or `gateway` is wrong instead, correct that. A network
+without a router needs no `gateway`. Further ranges of a network go into its `routed`, and the public address of a
+hosted server into `public` of that host.",
     source: "RFC 950; RFC 3021 for networks of two addresses; Docker Engine refuses a container on the gateway's address",
     check: Check::Described(addresses),
 };
@@ -28,9 +28,9 @@ address of a rented server into `public` of that host.",
 pub(super) const ADDRESS_ONCE: Rule = Rule {
     code: "L0104",
     ensures: "Ensure every address is used once, and no host has two addresses on one network.",
-    explain: r"When two machines have the same address, the one that answered last is reached: connections break now and then,
-although both machines seem healthy. A second address on one network would be ignored, because a member listens on one
-address per network.
+    explain: r"When two machines have the same address, traffic goes to whichever answered ARP last: connections break
+intermittently, although both machines seem healthy. A second address on one network would be ignored, because a member
+listens on one address per network.
 
 Give each host one address of its own on each network.",
     source: "RFC 5227 (address conflicts)",
@@ -40,11 +40,12 @@ Give each host one address of its own on each network.",
 pub(super) const OVERLAP: Rule = Rule {
     code: "L0105",
     ensures: "Ensure networks do not overlap.",
-    explain: r"When an address lies in two networks, there are two routes to it, and a host takes the first one that it finds.
+    explain: r"When an address lies in two networks, there are two routes to it, and a host takes the first one that it
+finds.
 
 Give each network its own address range. Any private range works, including those of 172.16.0.0/12 and 192.168.0.0/16
-from which engines take networks for containers: on the hosts of a cluster, engines get a different range, which
-`L0910` checks.",
+from which Docker allocates container networks: on a cluster's hosts, Docker gets a different range, which `L0910`
+checks.",
     source: "RFC 1812, 5.2.4.3: of several routes to an address the most specific one is taken",
     check: Check::Described(overlap),
 };
@@ -74,7 +75,7 @@ Use the handles from the module of the site that was passed to `Cluster::new`.",
 
 pub(super) const OPERATORS: Rule = Rule {
     code: "L0108",
-    ensures: "Ensure operators connect from networks that packets can come from, so that a firewall does not lock them out.",
+    ensures: "Ensure operator networks are valid source ranges, so that the firewall does not lock operators out.",
     explain: r"If `.operators(…)` names networks, the firewall of every host accepts SSH from these networks only. Packets from other
 machines never come from 127.0.0.0/8, 0.0.0.0/8, 169.254.0.0/16 or the addresses from 224.0.0.0 upwards. After such a
 firewall is loaded, operators cannot log in again.
@@ -87,13 +88,13 @@ everyone.",
 
 pub(super) const OPENED: Rule = Rule {
     code: "L0114",
-    ensures: "Ensure a component is opened to a network only if it has clients, and the network is one that packets can come from.",
-    explain: r#"`.open_to("10.9.0.0/16")` lets people and programs outside the cluster connect to the port that clients of a component use. A
-component without such a port, such as a task, has nothing to open. Packets from other machines never come from
-127.0.0.0/8, 0.0.0.0/8, 169.254.0.0/16 or the addresses from 224.0.0.0 upwards.
+    ensures: "Ensure a component is opened to a network only if it has clients, and the network is a valid source range.",
+    explain: r#"`.open_to("10.9.0.0/16")` lets people and programs outside the cluster connect to the port that clients of
+a component use. A component without such a port, such as a task, has nothing to open. Packets from other machines never
+come from 127.0.0.0/8, 0.0.0.0/8, 169.254.0.0/16 or the addresses from 224.0.0.0 upwards.
 
 Name the network of the clients, on the component that they connect to. For PostgreSQL that is usually `HaProxy` or
-`PgBouncer`, because they lead to the current primary."#,
+`PgBouncer`, because they route to the current primary."#,
     source: "the meaning of an endpoint; RFC 6890 (special-purpose addresses), RFC 5771 (multicast)",
     check: Check::Described(opened),
 };
@@ -167,7 +168,10 @@ fn addresses(view: &View<'_>, report: &mut Report) {
                         "network {} cannot be the whole internet",
                         network.name
                     ))
-                    .primary(network.cidr_origin.clone(), "0.0.0.0/0 holds every address")
+                    .primary(
+                        network.cidr_origin.clone(),
+                        "0.0.0.0/0 contains every address",
+                    )
                     .help(format!("write the range that the hosts share; {ELSEWHERE}")),
             );
         }
@@ -202,14 +206,14 @@ fn addresses(view: &View<'_>, report: &mut Report) {
                         origin.clone(),
                         format!("no client can connect to {nowhere}"),
                     )
-                    .help("write the internet address that `ip -4 address` shows on the host"),
+                    .help("write the public address that `ip -4 address` shows on the host"),
             );
         }
     }
 }
 
 /// How to describe an address that is outside the range of a network.
-const ELSEWHERE: &str = "add a further range to the network with `routed`, or write an internet address as `public` of its host";
+const ELSEWHERE: &str = "add a further range to the network with `routed`, or write a public address as `public` of its host";
 
 /// The finding with the addresses of a network.
 fn beside_range(finding: Diagnostic, network: &Network) -> Diagnostic {
@@ -271,7 +275,7 @@ fn misplaced(network: &Network, ip: Ip) -> Option<String> {
         ))
     } else if !is_small && ip == cidr.broadcast() {
         Some(format!(
-            "is the last address of network {name}, which is for broadcasts"
+            "is the last address of network {name}, its broadcast address"
         ))
     } else {
         None

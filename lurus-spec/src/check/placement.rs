@@ -11,12 +11,13 @@ use crate::words::listed;
 pub(super) const QUORUM_SIZE: Rule = Rule {
     code: "L0201",
     ensures: "Ensure a quorum has 3, 5 or 7 members, or a single one in a development cluster.",
-    explain: r"Members that vote keep working while a majority of them is alive. A majority of 3 is 2, and a majority of 4 is 3: the
-fourth member is one more that can fail, but the group does not survive more failures. Two members are worse than one,
-because both must be alive. With more than seven, every write waits for a majority of many disks, without any benefit.
+    explain: r"A quorum keeps working while a majority of them is alive. A majority of 3 is 2, and a majority of 4 is 3:
+the fourth member is one more that can fail, but the group does not survive more failures. Two members are worse than
+one, because both must be alive. With more than seven, every write waits for a majority of many disks, without any
+benefit.
 
-Place the component on 3 hosts (one may be lost), on 5 (two) or on 7 (three). A single member loses everything with
-its host; if that is acceptable, call `.development()` on the cluster.",
+Place the component on 3 hosts (one may be lost), on 5 (two) or on 7 (three). A single member is lost with its host; if
+that is acceptable, call `.development()` on the cluster.",
     source: "etcd, FAQ: why an odd number of members, and what is the maximum; Raft (Ongaro 2014)",
     check: Check::Described(quorum_size),
 };
@@ -24,10 +25,10 @@ its host; if that is acceptable, call `.development()` on the cluster.",
 pub(super) const QUORUM_SPREAD: Rule = Rule {
     code: "L0202",
     ensures: "Ensure the members of a quorum run on different hosts, and warn when one of three zones holds their majority.",
-    explain: r"Two voters on one host are lost together, so a group of three may not survive the loss of a single host. The same
-applies to zones, if hosts declare theirs: when one zone holds a majority of the members, its loss stops the others as
-well. If a site has two zones, one of them always holds a majority, so there is no warning. The book of the cluster
-then shows that no zone may be lost. A third zone, even with one small host, would change that.
+    explain: r"Two voters on one host are lost together, so a group of three may not survive the loss of a single host.
+The same applies to zones, if hosts declare theirs: when one zone holds a majority of the members, its loss stops the
+others as well. If a site has two zones, one of them always holds a majority, so there is no warning. The runbook then
+shows that no zone may be lost. A third zone, even with one small host, would change that.
 
 Use a different host for every member, and hosts in three zones where there are three.",
     source: "etcd, FAQ: failure tolerance; Raft (Ongaro 2014)",
@@ -64,7 +65,7 @@ fn quorum_size(view: &View<'_>, report: &mut Report) {
             1 => "losing its host stops it".to_owned(),
             2 => "both must be alive".to_owned(),
             4 | 6 => format!(
-                "a majority is {}, so the extra member does not help to survive another loss",
+                "a majority is {}, so the extra member does not help to survive another failure",
                 count / 2 + 1
             ),
             _ => "every write waits for a majority of them".to_owned(),

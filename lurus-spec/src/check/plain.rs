@@ -1,4 +1,4 @@
-//! The connections between hosts that are not encrypted, for findings and for the book.
+//! The connections between hosts that are not encrypted, for findings and for the runbook.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -10,7 +10,7 @@ use crate::report::Report;
 
 pub(super) const ANSWERED: Rule = Rule {
     code: "L0906",
-    ensures: "Ensure no component needs one that a target leaves to its platform, unless the platform answers in its place.",
+    ensures: "Ensure no component needs one that a target leaves to its platform, unless the platform serves its clients.",
     explain: r#"If a target's platform already does a component's job, the target leaves the component out: `k3s` has no Consul,
 because Kubernetes knows where each service runs. Programs that ask through the platform keep working: clients of a
 role, and members that elect a leader. But a program that was given the address of the component itself, to use its
@@ -37,16 +37,16 @@ Remove the line."#,
 
 pub(super) const LED: Rule = Rule {
     code: "L0908",
-    ensures: "Ensure a platform that leads clients to roles knows which member holds each role that is needed.",
-    explain: r#"If the platform leads clients to the member that holds a role, the balancer of the description is left out. That works
-for a member that the description names, and for members that elect a leader through the platform, because the
-platform sees which one has the lock. Any other role can only be found by asking the members: if they use a store of
-their own, the platform does not learn the result of their election.
+    ensures: "Ensure a platform that routes clients by role knows which member holds each role that is needed.",
+    explain: r#"If the platform routes clients to the member that holds a role, the load balancer in the description is
+left out. That works for a member that the description names, and for members that elect a leader through the platform,
+because the platform sees which one holds the leader lock. Any other role can only be found by asking the members: if
+they use a store of their own, the platform does not learn the result of their election.
 
-Let the members elect through the platform, or keep the balancer on that target:
+Let the members elect through the platform, or keep the load balancer on that target:
 
     cluster.keep(&haproxy, "k3s");"#,
-    source: "Kubernetes: a Service leads to the pods of its selector or to its Endpoints; Patroni 3.2: only members that elect through Kubernetes objects update these",
+    source: "Kubernetes: a Service routes to the pods of its selector or to its Endpoints; Patroni 3.2: only members that elect through Kubernetes objects update these",
     check: Check::Described(led),
 };
 
@@ -77,10 +77,10 @@ fn led(view: &View<'_>, report: &mut Report) {
             let finding = LED.error(format!("`{target}` does not know which member is `{}` of `{}`", wanted.endpoint, wanted.component),
             )
             .primary(need.origin.clone(), format!("`{}` needs it", name_of(*component)))
-            .note("the balancer is left out on this target, and the members do not report their roles to the platform");
+            .note("the load balancer is left out on this target, and the members do not report their roles to the platform");
             report.push(finding.help(match balancer {
                 Some(balancer) => keep(name_of(balancer.as_ref()), target),
-                None => format!("add a balancer in front of `{}`", wanted.component),
+                None => format!("add a load balancer in front of `{}`", wanted.component),
             }));
         }
     }
@@ -108,9 +108,9 @@ fn answered(view: &View<'_>, report: &mut Report) {
                 .error(format!(
                     "`{name}` needs `{endpoint}` of `{left}`, which `{target}` leaves to its platform"
                 ))
-                .primary(origin.clone(), "nothing answers there")
+                .primary(origin.clone(), "nothing listens there")
                 .note(format!(
-                    "the platform {does}, but does not answer clients of `{left}`"
+                    "the platform {does}, but does not serve clients of `{left}`"
                 ))
                 .help(keep(left, target)),
         );

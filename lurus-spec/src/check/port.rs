@@ -13,12 +13,12 @@ use crate::words::listed;
 pub(super) const ONE_LISTENER: Rule = Rule {
     code: "L0301",
     ensures: "Ensure only one member listens on each port of a host's address, derived ports included.",
-    explain: r"When two programs bind the same port of one address, the second does not start (`Address already in use`). Which one
-is second depends on the order in which the host starts them. Ports that a product derives count as well: the bus of a
-Redis node uses the node's port plus 10000.
+    explain: r"When two programs bind the same port of one address, the second does not start (`Address already in use`).
+Which one is second depends on the order in which the host starts them. Ports that a product derives count as well: the
+cluster bus of a Redis node uses the node's port plus 10000.
 
-Set another port on one of the two components, or place it on other hosts or another network. The finding points at
-both settings. If it points at a component's name instead, the port is the product's default.",
+Set another port on one of the two components, or place it on other hosts or another network. The finding points at both
+settings. If it points at a component's name instead, the port is the product's default.",
     source: "POSIX, bind(): EADDRINUSE; the Redis Cluster specification for the bus",
     check: Check::Described(one_listener),
 };
@@ -26,9 +26,9 @@ both settings. If it points at a component's name instead, the port is the produ
 pub(super) const RESERVED: Rule = Rule {
     code: "L0303",
     ensures: "Ensure no port is in a range that the system assigns automatically.",
-    explain: r"Linux gives outgoing connections a local port of 32768 to 60999 (`net.ipv4.ip_local_port_range`). If a connection
-happens to get a server's port, that server cannot restart until the connection ends. This is rare and hard to explain
-when it happens. Kubernetes assigns 30000 to 32767 to services of type NodePort, on every host.
+    explain: r"Linux gives outgoing connections an ephemeral port from 32768 to 60999 (`net.ipv4.ip_local_port_range`). If
+a connection happens to get a server's port, that server cannot restart until the connection ends. This is rare and hard
+to explain when it happens. Kubernetes assigns 30000 to 32767 to services of type NodePort, on every host.
 
 Choose a port below 30000, or list the port in `net.ipv4.ip_local_reserved_ports` on every host of the component.",
     source: "Linux, Documentation/networking/ip-sysctl; Kubernetes, --service-node-port-range",

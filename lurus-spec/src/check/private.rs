@@ -1,4 +1,5 @@
-//! Checks of networks that outsiders could reach: unencrypted traffic on them, and members that listen on internet addresses.
+//! Checks of networks that outsiders could reach: unencrypted traffic on them, and members that
+//! listen on public addresses.
 
 use std::collections::BTreeMap;
 
@@ -14,12 +15,13 @@ use crate::words::listed;
 pub(super) const IN_CLEAR: Rule = Rule {
     code: "L0702",
     ensures: "Warn of unencrypted traffic between hosts, over a network that is not declared private.",
-    explain: r"Between hosts, everyone on the same network or on the way can read plain traffic, passwords included: a neighbour in
-a shared cloud network, a switch, a tunnel that is not encrypted. On a single host, other machines cannot.
+    explain: r"Between hosts, everyone on the same network or along the path can read plaintext traffic, passwords
+included: a neighbour in a shared cloud network, a switch, a tunnel that is not encrypted. On a single host, other
+machines cannot.
 
 `.encryption(Encryption::Required)` on the cluster encrypts the traffic to every store and between its members, and
-`cargo xtask rollout` turns it on while clients write. Some traffic stays plain: requests from the edge to services and
-between services, most metrics, alerts, the gossip of Alertmanager, and that of components `without_tls`.
+`cargo xtask rollout` turns it on without downtime. Some traffic stays unencrypted: requests from the edge to services
+and between services, most metrics, alerts, Alertmanager's gossip, and that of components `without_tls`.
 
 If only the hosts of this cluster and the people who run them are on the network, and the links between its parts are
 encrypted or your own, declare it: `cluster.trusts(networks::DATA)`. Otherwise put the members on a private network
@@ -30,15 +32,15 @@ encrypted or your own, declare it: `cluster.trusts(networks::DATA)`. Otherwise p
 
 pub(super) const PUBLIC: Rule = Rule {
     code: "L0703",
-    ensures: "Warn of members that listen on internet addresses but serve no users there.",
-    explain: r"When a database, a metrics store or an admin page listens on an internet address, one mistake in a packet filter
-exposes it to everyone: a rule that is flushed during troubleshooting, or an engine that publishes ports ahead of the
-filter. Such addresses are scanned all the time, and open services are taken over within hours.
+    ensures: "Warn of members that listen on public addresses but serve no outside users.",
+    explain: r"When a database, a metrics store or an admin page listens on a public address, one mistake in the firewall
+exposes it to everyone: a rule that is flushed during troubleshooting, or Docker publishing ports ahead of the firewall
+rules. Such addresses are scanned all the time, and open services are taken over within hours.
 
 Give the hosts an address on a private network and let the component listen there, with `.network(…)`: addresses of
 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16 and 100.64.0.0/10 cannot be reached from outside. If the range only looks
-public and is not routed anywhere, declare that with `cluster.trusts(networks::…)`. Components that serve users, such
-as Nginx, may listen on internet addresses.",
+public and is not routed anywhere, declare that with `cluster.trusts(networks::…)`. Components that serve users, such as
+Nginx, may listen on public addresses.",
     source: "RFC 1918; RFC 6598; CIS Docker Benchmark 5.14: bind incoming traffic to a specific host interface",
     check: Check::Described(public),
 };
@@ -74,7 +76,7 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
                 Kind::LogsIn => format!("`{from}` logs in to `{to}` on another host"),
                 Kind::Asks => format!("`{from}` connects to `{to}` on another host"),
                 Kind::Agrees => format!("members of `{from}` connect to each other"),
-                Kind::Scrapes => format!("`{from}` reads the metrics of `{to}`"),
+                Kind::Scrapes => format!("`{from}` scrapes `{to}`"),
             };
             (said.origin, format!("{what} without encryption"))
         });
@@ -87,7 +89,7 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
             .map(|Plain { kind, from, to, .. }| match kind {
                 Kind::LogsIn | Kind::Asks => format!("`{from}` to `{to}`"),
                 Kind::Agrees => format!("`{from}` among its members"),
-                Kind::Scrapes => format!("the metrics that `{from}` reads"),
+                Kind::Scrapes => format!("the metrics that `{from}` scrapes"),
             })
             .collect();
         stays.dedup();
@@ -147,7 +149,7 @@ fn public(view: &View<'_>, report: &mut Report) {
             at_each(finding, places)
                 .secondary(
                     network.cidr_origin.clone(),
-                    format!("{} is an internet address range", network.cidr),
+                    format!("{} is a public address range", network.cidr),
                 )
                 .help("move it to another network of its hosts, with `.network(…)`"),
         );

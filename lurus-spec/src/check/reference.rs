@@ -18,7 +18,7 @@ pub(super) use own::DECLARED;
 
 pub(super) const NEEDS: Rule = Rule {
     code: "L0401",
-    ensures: "Ensure every endpoint that a component needs or stands in front of exists in the cluster.",
+    ensures: "Ensure every endpoint that a component needs or proxies exists in the cluster.",
     explain: r"`redis.addresses()` is a reference to an endpoint of the component `redis`. The reference is a value, so it can be
 stored and passed to a component of another cluster, or of a cluster to which `redis` was never added. Then there is
 nothing to connect to: the program would start with an empty list of addresses.
@@ -42,12 +42,12 @@ Create it where the others are created, with `.database("orders")`, or use the n
 
 pub(super) const FRONTED: Rule = Rule {
     code: "L0402",
-    ensures: "Ensure a balancer stands in front of every endpoint that is needed and reached by role.",
-    explain: r"An endpoint such as the primary of a replicated database moves from member to member. A client that knows only the
-members does not know which one has the role now, so half of its writes fail after a failover. Clients have to connect
-to a balancer that asks the members which of them has the role.
+    ensures: "Ensure every needed endpoint that is reached by role has a load balancer in front of it.",
+    explain: r"An endpoint such as the primary of a replicated database moves from member to member. A client that knows
+only the members does not know which one has the role now, so half of its writes fail after a failover. Clients have to
+connect to a load balancer that asks the members which of them has the role.
 
-Add a balancer that stands in front of the endpoint to the cluster.",
+Add a load balancer for the endpoint, such as `HaProxy`.",
     source: "Patroni, REST API: health checks by role are meant for a load balancer",
     check: Check::Described(fronted),
 };
@@ -167,10 +167,10 @@ fn fronted(view: &View<'_>, report: &mut Report) {
                 let here = format!("`{}` needs it", name_of(*component));
                 report.push(
                     FRONTED
-                        .error(format!("`{endpoint}` of `{other}` has no balancer in front of it"))
+                        .error(format!("`{endpoint}` of `{other}` has no load balancer in front of it"))
                         .primary(need.origin.clone(), here)
                         .note("one member at a time has this role, and only the members know which one it is")
-                        .help(format!("add a balancer in front of `{other}`, such as `HaProxy`")),
+                        .help(format!("add a load balancer in front of `{other}`, such as `HaProxy`")),
                 );
             }
         }

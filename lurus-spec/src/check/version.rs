@@ -14,9 +14,9 @@ use crate::versions::{Fault, Need, Program, Version};
 pub(super) const NEEDS: Rule = Rule {
     code: "L0803",
     ensures: "Ensure every program supports the settings in its generated files.",
-    explain: r"Some settings were introduced with a certain release of a program. An older release stops at them, or ignores them and
-reports that only in its log. For example, prepared statements in transaction mode were introduced with PgBouncer
-1.21; before that, the statements of most drivers fail on any connection that did not prepare them.
+    explain: r"Some settings were introduced with a certain release of a program. An older release fails on them, or
+ignores them and reports that only in its log. For example, prepared statements in transaction mode were introduced with
+PgBouncer 1.21; before that, the statements of most drivers fail on any connection that did not prepare them.
 
 Pin the release that the finding names, or a newer one. `cargo xtask pins` shows what is known about each image. An
 image whose tag does not begin with a version is not checked.",
@@ -26,16 +26,16 @@ image whose tag does not begin with a version is not checked.",
 
 pub(super) const FAULTS: Rule = Rule {
     code: "L0804",
-    ensures: "Warn of releases that are known to lose data, stop or let strangers in, in a cluster like this one.",
-    explain: r#"Programs have bugs, and most are fixed in a later release of the same line. The compiler knows the bugs that affect
-its own clusters, given the configuration that it writes and the places from which the packet filter lets clients
-reach the program. The finding says what would happen, and which release is the first without the bug.
+    ensures: "Warn of releases with known data-loss, availability or security bugs that affect this cluster.",
+    explain: r#"Programs have bugs, and most are fixed in a later release of the same release series. The compiler knows
+the bugs that affect its own clusters, given the configuration that it writes and the clients that the firewall allows.
+The finding says what would happen, and which release is the first without the bug.
 
-Write that release, or the newer one that the help names, into `spec/images.toml`, and run `cargo xtask diff`: it
-shows what the change costs and in which order the hosts get it. If a new release has to wait,
-`cluster.accept("L0804", "…")` silences the warning and records your reason.
+Write that release, or the newer one that the help names, into `spec/images.toml`, and run `cargo xtask diff`: it shows
+what the change costs and in which order the hosts get it. If a new release has to wait, `cluster.accept("L0804", "…")`
+silences the warning and records your reason.
 
-`cargo xtask pins` shows all images, with the source of each bug and the end of support of each release line."#,
+`cargo xtask pins` shows all images, with the source of each bug and the end of life of each release series."#,
     source: "the release notes and security advisories of each program; `cargo xtask pins` names them",
     check: Check::Described(faults),
 };
@@ -43,12 +43,12 @@ shows what the change costs and in which order the hosts get it. If a new releas
 pub(super) const EXISTS: Rule = Rule {
     code: "L0805",
     ensures: "Warn of releases that probably do not exist.",
-    explain: r#"A dot in the wrong place makes another release: `nginx:1.309` for `nginx:1.30.9`. Hosts notice it when they pull the image,
-after the files have been reviewed.
+    explain: r#"A dot in the wrong place makes another release: `nginx:1.309` for `nginx:1.30.9`. Hosts notice it when
+they pull the image, after the files have been reviewed.
 
-The compiler knows some releases of each program. It doubts a number that is more than twice as large as the largest that it
-knows at that place, so it has nothing against the releases of the next years. If the release exists, silence the warning
-with `cluster.accept("L0805", "…")`."#,
+The compiler knows some releases of each program. It warns if a part of the version is more than twice the largest that
+it knows in that position, so releases of the next few years pass. If the release exists, silence the warning with
+`cluster.accept("L0805", "…")`."#,
     source: "the table of releases; `cargo xtask pins` shows it",
     check: Check::Described(exists),
 };
@@ -156,7 +156,7 @@ fn exists(view: &View<'_>, report: &mut Report) {
     for run in runs(view) {
         if run.program.doubts(&run.version) {
             let title = format!("{} probably does not exist", run.pin.written);
-            let newer = "newer than any release that this Lurus knows: a typing error?";
+            let newer = "newer than any release that this Lurus knows: a typo?";
             report.push(
                 EXISTS
                     .warning(title)
@@ -183,8 +183,8 @@ fn faults(view: &View<'_>, report: &mut Report) {
             continue;
         };
         let title = match others.len() {
-            0 => format!("{} has a known fault", run.pin.written),
-            more => format!("{} has {} known faults", run.pin.written, more + 1),
+            0 => format!("{} has a known bug", run.pin.written),
+            more => format!("{} has {} known bugs", run.pin.written, more + 1),
         };
         let here = format!("it {} ({})", worst.does, fixed(worst));
         let mut finding = FAULTS
@@ -202,7 +202,7 @@ fn faults(view: &View<'_>, report: &mut Report) {
             };
             finding = finding.help(if major(&first) == major(run.program.good) {
                 let instead = instead(&run);
-                format!("{instead}; {first} is the first release without such a fault")
+                format!("{instead}; {first} is the first release without such a bug")
             } else {
                 // Data may not fit another major version.
                 let written = &run.pin.written;

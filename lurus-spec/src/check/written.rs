@@ -38,9 +38,9 @@ Files end with `.yml`, `.yaml` or `.rules`, and may be in subfolders."#,
 pub(super) const TOLD: Rule = Rule {
     code: "L1107",
     ensures: "Ensure every alert that a team wrote reaches a receiver and has a summary.",
-    explain: r"Alerts reach receivers by their label `severity`, which is `info`, `warning` or `critical`. An alert with another
-severity, or with none, appears only on the page of Alertmanager. The person on call reads the annotation `summary`
-first; an alert without one says no more than its name.",
+    explain: r"Alerts reach receivers by their label `severity`, which is `info`, `warning` or `critical`. An alert with
+another severity, or with none, appears only in Alertmanager's web interface. The person on call reads the annotation
+`summary` first; an alert without one says no more than its name.",
     source: "the generated routes of Alertmanager",
     check: Check::Described(told),
 };

@@ -13,7 +13,7 @@ use crate::plan::{Platform, PlatformService};
 use crate::report::Origin;
 use crate::words::{Language, Words};
 
-/// A described cluster: an inventory, the components on it, and the losses that it must survive.
+/// A described cluster: an inventory, the components on it, and the failures that it must survive.
 #[derive(Debug)]
 pub struct Cluster {
     /// The cluster's name: the folder under `generated/`, and the base of project, scope and cluster names.
@@ -22,7 +22,7 @@ pub struct Cluster {
     pub formerly: Option<Setting<Name>>,
     /// The prefix before that name wherever other clusters have names too, if the description sets one.
     pub prefix: Option<Setting<Prefix>>,
-    /// The languages of its book; empty means all languages.
+    /// The languages of its runbook; empty means all languages.
     pub languages: Vec<Setting<Language>>,
     /// Networks, hosts and images.
     pub inventory: Inventory,
@@ -30,15 +30,15 @@ pub struct Cluster {
     pub network: Option<Setting<NetworkRef>>,
     /// Networks that are treated as private.
     pub trusted: Vec<Setting<NetworkRef>>,
-    /// How far the traffic to stores is encrypted.
+    /// The encryption state of traffic to stores.
     pub encryption: Option<Setting<Encryption>>,
-    /// The components for which that differs.
+    /// The components with a different state.
     pub encryption_of: BTreeMap<Name, Setting<Encryption>>,
-    /// The components that cannot speak TLS.
+    /// The components that do not support TLS.
     pub without_tls: Vec<Setting<Name>>,
-    /// The losses that the cluster must survive.
+    /// The failures that the cluster must survive.
     pub survives: Vec<Setting<Loss>>,
-    /// What comes back after data was lost.
+    /// The recovery objectives (RPO and RTO).
     pub recovers: Vec<Setting<Recovery>>,
     /// Secrets that do not belong to one component: tokens of outside services, and secrets that several components
     /// share.
@@ -100,9 +100,10 @@ impl Cluster {
         }
     }
 
-    /// Renames a running cluster without losing its data: pass the first name that it had, and its machines keep using
-    /// it. Compose projects and their volumes, Kubernetes namespaces and claims, the scopes of its databases and the
-    /// label of its metrics keep that name. Its folder under `generated/`, its book and the commands use the new name.
+    /// Renames a running cluster without losing its data: pass the first name that it had, and its
+    /// machines keep using it. Compose projects and their volumes, Kubernetes namespaces and volume
+    /// claims, the scopes of its databases and the label of its metrics keep that name. Its folder
+    /// under `generated/`, its runbook and the commands use the new name.
     ///
     /// Default: the cluster was never renamed.
     #[must_use]
@@ -131,9 +132,9 @@ impl Cluster {
         self.formerly.as_ref().unwrap_or(&self.name)
     }
 
-    /// Sets the prefix that is put before the cluster's name wherever other clusters have names too. With
-    /// `.prefix("acme")` the cluster `shop` is `acme-shop` on engines and in Kubernetes, and its labels and its files
-    /// on hosts begin with `acme`.
+    /// Sets the prefix that is put before the cluster's name wherever it shares a namespace with
+    /// other clusters. With `.prefix("acme")` the cluster `shop` is `acme-shop` in Docker and in
+    /// Kubernetes, and its labels and its files on hosts begin with `acme`.
     ///
     /// Default: `lurus`. Choose the prefix before the first start. Volumes and namespaces are found by it, so changing
     /// it later starts a new, empty cluster.
@@ -163,9 +164,10 @@ impl Cluster {
         }
     }
 
-    /// Writes the book in this language: `.book(Language::English)`. Call it again to add another language.
+    /// Writes the runbook in this language: `.book(Language::English)`. Call it again to add
+    /// another language.
     ///
-    /// Default: all languages. A book in a single language is written to `README.md`.
+    /// Default: all languages. A runbook in a single language is written to `README.md`.
     #[must_use]
     #[track_caller]
     pub fn book(mut self, language: Language) -> Self {
@@ -193,9 +195,9 @@ impl Cluster {
         self
     }
 
-    /// Encrypts the traffic to every store and between its members, with certificates of the cluster's own authority:
-    /// `.encryption(Encryption::Required)`. With `Encryption::Accepted`, stores also serve clients that speak plain.
-    /// `cargo xtask rollout` changes it while clients write.
+    /// Encrypts the traffic to every store and between its members, with certificates from the
+    /// cluster's own CA: `.encryption(Encryption::Required)`. With `Encryption::Accepted`, stores
+    /// also accept plaintext clients. `cargo xtask rollout` changes it without downtime.
     ///
     /// Default: `Encryption::Off`.
     #[must_use]
@@ -205,7 +207,8 @@ impl Cluster {
         self
     }
 
-    /// Makes an exception from [`Cluster::encryption`] for one store: `cluster.encryption_of(&cache, Encryption::Accepted)`.
+    /// Overrides [`Cluster::encryption`] for one store: `cluster.encryption_of(&cache,
+    /// Encryption::Accepted)`.
     #[track_caller]
     pub fn encryption_of(&mut self, store: &impl ComponentRef, state: Encryption) -> &mut Self {
         let state = Setting::new(state, Origin::caller());
@@ -213,8 +216,8 @@ impl Cluster {
         self
     }
 
-    /// Says that a program cannot speak TLS: `cluster.without_tls(&legacy)`. It gets the plain addresses of stores, so these
-    /// must not require encryption.
+    /// Declares that a program does not support TLS: `cluster.without_tls(&legacy)`. It gets the
+    /// plaintext addresses of stores, so these must not require encryption.
     #[track_caller]
     pub fn without_tls(&mut self, component: &impl ComponentRef) -> &mut Self {
         let name = Setting::new(component.name().clone(), Origin::caller());
@@ -245,8 +248,8 @@ impl Cluster {
         said.map_or(Encryption::Off, |said| said.value)
     }
 
-    /// Requires that every component keeps serving after this loss. The compiler tries every such loss. Can be called
-    /// more than once, for hosts and for zones.
+    /// Requires that every component keeps serving after this failure. The compiler tries every
+    /// combination. Can be called more than once, for hosts and for zones.
     #[must_use]
     #[track_caller]
     pub fn survives(mut self, loss: Loss) -> Self {
@@ -254,10 +257,11 @@ impl Cluster {
         self
     }
 
-    /// Claims that lost data comes back, how old it is then, and how long that takes:
-    /// `Recovery::to(&backups).losing("1m").within("30m")`. The compiler checks that every volume with data has a backup
-    /// that holds the claim, or a reason why its data may be lost. Can be called more than once, for components with
-    /// different needs.
+    /// Claims that lost data can be restored, with an RPO (how much recent data may be lost) and an
+    /// RTO (how long the restore may take): `Recovery::to(&backups).losing("1m").within("30m")`.
+    /// The compiler checks that every volume with data has a backup that meets the claim, or a
+    /// reason why its data may be lost. Can be called more than once, for components with different
+    /// needs.
     #[must_use]
     #[track_caller]
     pub fn recovers(mut self, mut recovery: Recovery) -> Self {
@@ -334,7 +338,7 @@ impl Cluster {
     /// line of text. The command `secrets` lists it as missing until an operator enters it.
     #[track_caller]
     pub fn secret(&mut self, name: impl Into<Input<SecretName>>) -> &mut Self {
-        let from = Words::new("the outside service that wants it", "使用该密钥的外部服务");
+        let from = Words::new("the outside service that issued it", "使用该密钥的外部服务");
         self.secret_from(name, from)
     }
 
@@ -364,10 +368,11 @@ impl Cluster {
 
     /// Leaves out a component or a feature on a target that cannot provide it.
     ///
-    /// With a component, `cluster.omit(&vip, "local")`, the cluster is checked and written for that target as if the
-    /// component had never been added. With a feature, `cluster.omit(TargetFeature::Liveness, "hosts")`, the settings
-    /// that need the feature have no effect on that target, and the book says so. A feature must be omitted only when
-    /// no other target of the cluster provides it either (`L0920`).
+    /// With a component, `cluster.omit(&vip, "local")`, the cluster is checked and written for that
+    /// target as if the component had never been added. With a feature,
+    /// `cluster.omit(TargetFeature::Liveness, "hosts")`, the settings that need the feature have no
+    /// effect on that target, and the runbook says so. A feature must be omitted only when no other
+    /// target of the cluster provides it either (`L0920`).
     #[track_caller]
     pub fn omit(&mut self, what: impl Into<Omitted>, target: impl Into<Input<Name>>) -> &mut Self {
         if let Some(target) = self.checked("omit", target) {

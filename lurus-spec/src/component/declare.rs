@@ -1,7 +1,8 @@
 //! What a component declares about itself before anything is lowered.
 //!
-//! In: a component's settings and the inventory. Out: groups of members, endpoints, needs, secrets and survival rules.
-//! The checks, the loss analysis, the network flows and the start order are computed from them.
+//! In: a component's settings and the inventory. Out: groups of members, endpoints, needs, secrets
+//! and survival rules. The checks, the fault tolerance analysis, the network flows and the start
+//! order are computed from them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,7 +35,8 @@ pub struct Site<'a> {
     pub development: bool,
     /// True when something collects metrics. Without a collector, exporters only waste memory.
     pub monitored: bool,
-    /// True when a component exports the results that are written to files on hosts, such as how a task ended.
+    /// True when a component exports the results that are written to files on hosts, such as the
+    /// result of a task.
     pub hosts_told: bool,
     /// The description, for questions about other components.
     pub(crate) described: &'a Cluster,
@@ -60,21 +62,21 @@ pub struct Declaration {
     pub endpoints: Vec<Endpoint>,
     /// The endpoints that it connects to. It cannot work without them, except for those in `optional`.
     pub needs: Vec<Need>,
-    /// The endpoints in `needs` that it can work without. Endpoints that only optional [values](Component::values) lead
-    /// to are added automatically.
+    /// The endpoints in `needs` that it can work without. Endpoints that only optional
+    /// [values](Component::values) refer to are added automatically.
     pub optional: BTreeSet<EndpointRef>,
-    /// Endpoints of other components that it stands in front of, as a proxy does.
+    /// Endpoints of other components that it proxies.
     pub fronts: Vec<Front>,
     /// The names that it serves to users, for components that stand between users and services.
     pub edge: Option<Edge>,
-    /// The names of `edge` that also stand for every name below them.
+    /// The names of `edge` that also match every subdomain.
     pub edge_below: BTreeSet<DomainName>,
     /// Its own users at other components, for logging in there.
     pub accounts: Vec<Account>,
     /// Endpoints of other components whose addresses its programs look up only once, at start. The members behind them
     /// keep their addresses.
     pub pins: Vec<EndpointRef>,
-    /// Addresses that move between hosts together with the member that serves them.
+    /// Virtual IP addresses, which move between hosts with the member that serves them.
     pub floating: Vec<Floating>,
     /// Connections into the component from outside the cluster.
     pub ingress: Vec<Ingress>,
@@ -106,10 +108,10 @@ pub struct Declaration {
     /// When it still serves: all of these conditions must hold. If the list is empty, every serving group needs one
     /// live member.
     pub survival: Vec<Survival>,
-    /// What to type so that one of these conditions survives more, if it is not more members: "write `.replicas(3)` on the stream". By
-    /// the condition's name in English.
+    /// Advice for a condition whose fault tolerance is not raised by more members: "write
+    /// `.replicas(3)` on the stream". Keyed by the condition's English name.
     pub remedies: BTreeMap<String, String>,
-    /// What it can do with TLS. It is filled from [`Component::speaks`] and [`Cluster::without_tls`].
+    /// Its TLS support. It is filled from [`Component::speaks`] and [`Cluster::without_tls`].
     pub speaks: Speaks,
     /// Whether its members present a client certificate to the stores in `needs` that use TLS. They get one from
     /// [`Lowering::certified`](crate::component::Lowering::certified) or
@@ -117,15 +119,15 @@ pub struct Declaration {
     pub presents_certificate: bool,
 }
 
-/// What the programs of a component can do with TLS.
+/// The TLS support of a component's programs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Speaks {
-    /// Nothing: they get the plain addresses of others, and cannot use a store that requires encryption.
+    /// None: they get plaintext addresses, and cannot use a store that requires encryption.
     Plain,
     /// They connect with TLS where their addresses say so, and serve without it.
     #[default]
     TlsAsClient,
-    /// They also serve it, as far as [`Site::encryption`] says.
+    /// They also serve TLS, according to [`Site::encryption`].
     Tls,
 }
 
@@ -140,21 +142,22 @@ pub struct Group {
     pub quorum: Option<Quorum>,
     /// Ports on which the members of the group reach each other.
     pub peer_ports: Vec<PortName>,
-    /// Ports that speak nothing but TLS. Probes and scrapes of these use HTTPS.
+    /// TLS-only ports. Probes and scrapes of these use HTTPS.
     pub tls_ports: Vec<PortName>,
-    /// Each plain port and its twin for TLS, while both are open. Whoever may reach one may reach the other, so that clients of the
-    /// neighbouring state get through.
+    /// Each plaintext port and its TLS counterpart, while both are open. A client that may reach
+    /// one may reach the other, so that clients in the neighbouring encryption state can connect.
     pub twin_ports: Vec<[PortName; 2]>,
     /// Ports that listen for datagrams (UDP) besides connections (TCP).
     pub datagrams: Vec<PortName>,
     /// Ports on which its programs always listen, regardless of their configuration. Clients still connect to the ports
     /// of the members.
     pub inside: BTreeMap<PortName, Port>,
-    /// True for a task, which runs to its end instead of serving.
+    /// True for a task, which runs to completion instead of serving.
     pub task: bool,
     /// True for a task that runs on a schedule instead of once.
     pub scheduled: bool,
-    /// True when its members answer a write only after it is on disk. A slow disk then makes a slow member.
+    /// True when its members acknowledge a write only after fsync. A slow disk then makes a slow
+    /// member.
     pub flushes: bool,
     /// How to check over the network that a member serves; `None` when no port answers.
     pub ready: Option<Probe>,
@@ -166,9 +169,9 @@ pub struct Group {
     pub of_hosts: bool,
     /// How to give the group more members, for advice in findings.
     pub more: More,
-    /// True when other members must address its members by a name with a dot in it, on every target. Some programs,
-    /// such as Erlang, treat names without a dot differently. IP addresses have dots anyway; on a single engine,
-    /// members are otherwise addressed by a single word.
+    /// True when other members must address its members by a name with a dot in it, on every
+    /// target. Some programs, such as Erlang, treat names without a dot differently. IP addresses
+    /// have dots anyway; on local Docker, members are otherwise addressed by a single word.
     pub full_names: bool,
 }
 
@@ -207,7 +210,7 @@ pub struct GroupMember {
     pub memory: Size,
     /// Where the memory limit was set; the place of the component if it was not set.
     pub memory_origin: Origin,
-    /// The member that this one is a copy of. The two must not share a host.
+    /// The member that this one replicates. The two must not share a host.
     pub copy_of: Option<Name>,
     /// Where its placement was written.
     pub origin: Origin,
@@ -235,8 +238,8 @@ pub struct Need {
     pub origin: Origin,
 }
 
-/// A component that stands in front of an endpoint that is reached by role. Clients of that endpoint connect to the
-/// component instead.
+/// A component that proxies an endpoint that is reached by role. Clients of that endpoint connect
+/// to the component instead.
 #[derive(Clone, Debug)]
 pub struct Front {
     /// The endpoint behind the component.
@@ -261,7 +264,7 @@ pub struct SecretDeclaration {
 /// A condition for a component to serve: at least this many of these members are alive.
 #[derive(Clone, Debug)]
 pub struct Survival {
-    /// The name of what is counted, for findings and the book: `a majority of etcd members`.
+    /// The name of what is counted, for findings and the runbook: `a majority of etcd members`.
     pub what: Words,
     /// The members that are counted.
     pub of: Vec<Name>,
@@ -322,7 +325,7 @@ impl<'a> Site<'a> {
         self.described.encryption_at(component)
     }
 
-    /// Whether any component serves TLS with certificates of the cluster's authority.
+    /// Whether any component serves TLS with certificates from the cluster's CA.
     pub fn has_certificates(&self) -> bool {
         let mut all = self.components().into_iter();
         all.any(|component| self.encryption(name_of(component)).is_served())
@@ -335,7 +338,8 @@ impl<'a> Site<'a> {
         here.filter(keeps).map(name_of).next()
     }
 
-    /// What becomes of the data of a component; `None` if there is no such component, or if it says nothing.
+    /// What happens to the data of a component; `None` if there is no such component, or if it says
+    /// nothing.
     pub fn data_of(&self, component: &Name) -> Option<Data> {
         let mut here = self.components().into_iter();
         here.find(|other| name_of(*other) == component)?.data(self)
@@ -499,7 +503,7 @@ impl Group {
         self.members.iter().map(|member| member.name.clone())
     }
 
-    /// The hosts that carry at least one member.
+    /// The hosts that run at least one member.
     pub fn hosts(&self) -> BTreeSet<HostRef> {
         self.members.iter().map(|member| member.host).collect()
     }

@@ -21,7 +21,7 @@ pub struct Edge {
     pub names: Vec<ServedName>,
     /// The number of servers that are tried for one request.
     pub tries: u32,
-    /// How long running requests may continue after a stop.
+    /// How long in-flight requests may continue after a stop.
     pub drain: Duration,
     /// How long browsers must use only HTTPS for these names; `None` to send no such header.
     pub hsts: Option<Duration>,

@@ -43,7 +43,8 @@ pub struct Endpoint {
     pub hands_on: Vec<HandedOn>,
     /// How the traffic between clients and the endpoint is protected.
     pub transport: Transport,
-    /// The port for clients that cannot speak TLS, while it is served and another one than that of `served`.
+    /// The port for clients without TLS support, while it is open and differs from that of
+    /// `served`.
     pub plain_port: Option<PortName>,
     /// How a platform that routes clients to roles can find the member that holds this role; `None` when only a proxy
     /// in front can find out.
@@ -85,7 +86,8 @@ pub enum Transport {
     Encrypted,
     /// Encrypted, and the server must present a valid certificate for its name.
     Verified {
-        /// The file on each host with the certificate authorities; `None` to use those that the client's image trusts.
+        /// The file on each host with the CA certificates; `None` to use those that the client's
+        /// image trusts.
         authorities: Option<AbsPath>,
     },
 }
@@ -101,7 +103,7 @@ impl Transport {
         }
     }
 
-    /// Whether it is TLS with certificates of the cluster's own authority.
+    /// Whether it is TLS with certificates from the cluster's own CA.
     pub fn is_of_cluster(&self) -> bool {
         matches!(self, Self::Verified { authorities: Some(file) } if file.as_str() == Tls::AUTHORITY)
     }
@@ -148,8 +150,9 @@ impl Endpoint {
         }
     }
 
-    /// The endpoint as its clients use it in this state, if the program serves TLS at `tls_port` and plain at the port that it was
-    /// made with. Where both share a port, set `transport` to [`Transport::of`] instead.
+    /// The endpoint as its clients use it in this state, if the program serves TLS at `tls_port`
+    /// and plaintext at its original port. Where both share a port, set `transport` to
+    /// [`Transport::of`] instead.
     #[must_use]
     pub fn with_tls_port(mut self, state: Encryption, tls_port: impl Into<PortName>) -> Self {
         if let (true, Served::ByGroup { port, .. }) = (state.is_used(), &mut self.served) {

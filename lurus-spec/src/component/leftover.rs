@@ -7,7 +7,7 @@ pub struct Leftover {
     pub option: &'static str,
     /// Whether it has data, which is not found under another name.
     pub has_data: bool,
-    /// What becomes of it, and what to type to end it, as a part of a sentence. The arguments are the value that is gone, and all
-    /// values that are described now.
+    /// What happens to it, and what to type to remove it, as a part of a sentence. The arguments
+    /// are the value that is gone, and all values that are described now.
     pub told: fn(&str, &[&str]) -> String,
 }

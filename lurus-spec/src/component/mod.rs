@@ -78,7 +78,8 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
         &[]
     }
 
-    /// Finds what a change of one of its settings costs, where that depends on the old and the new value.
+    /// Computes what a change of one of its settings costs, where that depends on the old and the
+    /// new value.
     fn change_costs(&self) -> ChangeCosts {
         |_, _, _| None
     }
@@ -112,7 +113,7 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
         None
     }
 
-    /// What its programs can do with TLS.
+    /// The TLS support of its programs.
     fn speaks(&self) -> Speaks {
         Speaks::TlsAsClient
     }
@@ -124,32 +125,35 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
         self.meta().refused.iter().chain(of_values).collect()
     }
 
-    /// The values that the author gave this component. The checks verify that everything they ask for by name exists.
-    /// An endpoint that only [optional](Value::optional) values lead to may fail without stopping the component.
+    /// The values that the author gave this component. The checks verify that everything they ask
+    /// for by name exists. An endpoint that only [optional](Value::optional) values refer to may
+    /// fail without stopping the component.
     fn values(&self) -> Vec<&Value> {
         Vec::new()
     }
 
-    /// What becomes of its data when its volumes are lost; `None` if it has no volumes, or if nobody thought about it: the
-    /// claim [`Cluster::recovers`](crate::component::Cluster::recovers) refuses volumes of such a component.
+    /// What happens to its data when its volumes are lost; `None` if it has no volumes, or if it
+    /// does not say: the claim [`Cluster::recovers`](crate::component::Cluster::recovers) refuses
+    /// volumes of such a component.
     fn data(&self, _site: &Site<'_>) -> Option<Data> {
         None
     }
 
-    /// What comes back alone, such as `streams`, if the program that copies its data also takes `restore PATTERN`, which puts what matches
-    /// and is missing into a store that is in use. `None` if only all of the data comes back.
+    /// What can be restored selectively, such as `streams`, if its backup program also accepts
+    /// `restore PATTERN`, which restores missing items that match into a live store. `None` if only
+    /// a full restore is possible.
     fn comes_back_alone(&self) -> Option<Words> {
         None
     }
 
-    /// The components whose data it copies.
+    /// The components whose data it backs up.
     fn backs_up(&self) -> Vec<&Name> {
         Vec::new()
     }
 
-    /// What it promises for the data of one of the components that it [backs up](Component::backs_up): how much is lost at
-    /// most, and how long it takes until the data is back. [`Promise`] says how to compute both. `None` if it does not copy
-    /// this component.
+    /// The RPO and RTO that it achieves for one of the components that it [backs
+    /// up](Component::backs_up). [`Promise`] says how to compute both. `None` if it does not back
+    /// up this component.
     ///
     /// The claim [`Cluster::recovers`](crate::component::Cluster::recovers) is checked against it.
     fn promises(&self, _site: &Site<'_>, _store: &Name) -> Option<Promise> {
@@ -176,8 +180,8 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
         Vec::new()
     }
 
-    /// What operators do with it while it runs: the chapters of the book about checks, failures, switchover and
-    /// failback, in both languages.
+    /// What operators do with it while it runs: the runbook chapters about health checks, failures,
+    /// switchover and failback, in both languages.
     ///
     /// Write them for someone on call at night who has never read them before:
     ///
@@ -189,7 +193,8 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
     /// - Commands name members and addresses of this cluster, from [`Lowering::members`] and [`Lowering::peers`], so that
     ///   they can be pasted. Run each command on the real program first; `expect` is the output that it printed. Write values
     ///   that only a running cluster knows as a word in capitals.
-    /// - Describe one member of each kind, so that a cluster of a thousand hosts does not get a longer book.
+    /// - Describe one member of each kind, so that a cluster of a thousand hosts does not get a
+    ///   longer runbook.
     ///
     /// [`ProcedureKind::Check`]: crate::plan::ProcedureKind::Check
     /// [`ProcedureKind::Failure`]: crate::plan::ProcedureKind::Failure
@@ -199,8 +204,9 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
         Vec::new()
     }
 
-    /// How to see whether it still runs as described, for `cargo xtask status`: whatever people can change by hand while it
-    /// runs, such as roles, streams and settings. Files, images and containers are compared without its help.
+    /// How to detect drift, for `cargo xtask status`: whatever people can change by hand while it
+    /// runs, such as roles, streams and settings. Files, images and containers are compared without
+    /// its help.
     fn comparisons(&self, _lowering: &Lowering<'_>) -> Vec<Comparison> {
         Vec::new()
     }
@@ -211,8 +217,9 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
         Encrypted::default()
     }
 
-    /// How its secrets get new values while it runs, for `cargo xtask secrets rotate`. A secret that is not here is given to
-    /// everything that reads it by recreating it, first the members of this component, then all others.
+    /// How its secrets are rotated while it runs, for `cargo xtask secrets rotate`. For a secret
+    /// that is not listed, every member that reads it is recreated: first those of this component,
+    /// then all others.
     fn rotations(&self, _lowering: &Lowering<'_>) -> Vec<Rotation> {
         Vec::new()
     }

@@ -31,7 +31,7 @@ impl std::str::FromStr for Place {
     type Err = LiteralError;
 
     fn from_str(text: &str) -> Result<Self, LiteralError> {
-        let what = "a place outside of the cluster";
+        let what = "a destination outside the cluster";
         let refuse = |why: &str| Err(LiteralError::not_a(what, text, why));
         if let Ok(ip) = text.parse::<Ip>() {
             return Ok(Self::Network(Cidr::containing(ip, 32)));

@@ -1,39 +1,41 @@
-//! What a component that keeps backups promises for the data of another.
+//! The RPO and RTO that a backup component achieves for another component.
 //!
-//! In: schedules and sizes that the component knows. Out: figures for the checks of a claim and for the book. They are
-//! computed; drills measure them.
+//! In: schedules and sizes that the component knows. Out: figures for the checks of a claim and for
+//! the runbook. They are computed; restore tests measure them.
 
 use crate::literal::{Duration, Size};
 use crate::model::{HostRef, Setting};
 
-/// What a component that keeps backups promises for the data of another component.
+/// The RPO and RTO that a backup component achieves for another component.
 #[derive(Clone, Debug)]
 pub struct Promise {
-    /// The most that is missing afterwards: everything that was written for so long before the loss. Its place is that of
-    /// the option that decides it, or of the component if the option has its default.
+    /// The RPO: writes from at most this long before the failure are lost. Its place is that of the
+    /// option that decides it, or of the component if the option has its default.
     ///
-    /// For a log that is sent all the time, this is the longest time until a part of it is sent. For copies by schedule, it is
-    /// the [longest pause](crate::plan::Schedule::longest_pause) between two runs plus the time limit of a run.
+    /// For continuous WAL archiving, this is the longest time until a segment is archived. For
+    /// scheduled backups, it is the [longest pause](crate::plan::Schedule::longest_pause) between
+    /// two runs plus the time limit of a run.
     pub losing: Setting<Duration>,
     /// The name of that option, for the help of findings: `archives`.
     pub decided_by: &'static str,
-    /// How long it takes until the data is back, once somebody begins: see [`Promise::time_for`].
+    /// The RTO: how long a restore takes once it has been started: see [`Promise::time_for`].
     pub back_within: Duration,
-    /// The hosts of the cluster that keep the copies; empty if the copies are kept outside.
+    /// The cluster's hosts that store the backups; empty if they are stored outside.
     pub hosts: Vec<HostRef>,
-    /// Where people keep a copy of the pass outside the cluster, as the author said it.
+    /// Where the backup passphrase is stored outside the cluster, in the author's words.
     pub pass: Option<String>,
 }
 
 impl Promise {
-    /// The metrics in which a component that keeps backups reports the last drill of each store, in seconds: how much was
-    /// missing, and how long it took.
+    /// The metrics in which a backup component reports the last restore test of each store, in
+    /// seconds: the measured data loss and the restore time.
     pub const MEASURED: [&str; 2] = [
         "backup_restore_lost_seconds",
         "backup_restore_duration_seconds",
     ];
 
-    /// How long it takes to bring this much data back, in whole minutes: one minute to begin, and then 50 MiB a second.
+    /// How long it takes to restore this much data, in whole minutes: one minute to start, and then
+    /// 50 MiB per second.
     ///
     /// ```
     /// use lurus_spec::component::Promise;

@@ -62,17 +62,17 @@ pub enum Part {
         encrypted: &'static str,
         /// The text for an endpoint whose certificate is verified.
         verified: &'static str,
-        /// The text before the path of the file with the certificate authorities, if there is such a file.
+        /// The text before the path of the CA file, if there is such a file.
         authorities: &'static str,
     },
-    /// A text only for those who speak TLS to the endpoint.
+    /// A text only for clients that connect to the endpoint over TLS.
     WithTls {
         /// The endpoint.
         endpoint: EndpointRef,
         /// The text.
         text: &'static str,
     },
-    /// The file with the authorities that verify the endpoint; empty if there is none.
+    /// The CA file that verifies the endpoint; empty if there is none.
     Authority(EndpointRef),
     /// `scheme://user:password@address:port` for each of the [`Part::Addresses`], joined by commas. User and password
     /// are left out if the endpoint has no login.

@@ -20,17 +20,17 @@ literal! {
 }
 
 fn check_certificate_name(text: &str) -> Result<(), LiteralError> {
-    let refuse = |why: &str| Err(LiteralError::not_a("a certificate's name", text, why));
+    let refuse = |why: &str| Err(LiteralError::not_a("a certificate name", text, why));
     let domain = text.strip_prefix("*.").unwrap_or(text);
     if domain.contains('*') {
-        return refuse("a star stands for the first label and nothing else, as in `*.example.com`");
+        return refuse("a wildcard can only be the whole first label, as in `*.example.com`");
     }
     if let Err(error) = domain.parse::<DomainName>() {
         return refuse(error.message());
     }
     if domain.len() < text.len() && !domain.contains('.') {
         return refuse(
-            "no authority signs a star for a top-level domain; write one such as `*.example.com`",
+            "no CA issues a wildcard for a top-level domain; write one such as `*.example.com`",
         );
     }
     Ok(())

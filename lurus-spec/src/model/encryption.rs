@@ -1,21 +1,23 @@
-//! How far the traffic between members is encrypted.
+//! The encryption state of traffic between members.
 
 use std::fmt;
 
-/// How far the traffic to a store and between its members is encrypted.
+/// The encryption state of traffic to a store and between its members.
 ///
 /// The states are steps: members and clients of two neighbouring states work together, so a running cluster takes one step at a time,
 /// up or down. `cargo xtask rollout` takes all steps between what runs and what is described.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Encryption {
-    /// Everything is plain.
+    /// All traffic is plaintext.
     #[default]
     Off,
-    /// Servers have certificates and serve both kinds, and nobody relies on it yet. Write it only if you deploy without `rollout`.
+    /// Servers have certificates and accept both TLS and plaintext, but no client uses TLS yet.
+    /// Write it only if you deploy without `rollout`.
     Offered,
-    /// Members and their clients speak TLS and verify names. Servers still serve those who speak plain.
+    /// Members and their clients use TLS and verify host names. Servers still accept plaintext
+    /// clients.
     Accepted,
-    /// Servers refuse plain connections.
+    /// Servers reject plaintext connections.
     Required,
 }
 
@@ -43,12 +45,12 @@ impl Encryption {
         self >= Self::Offered
     }
 
-    /// Whether clients and peers speak TLS.
+    /// Whether clients and peers use TLS.
     pub fn is_used(self) -> bool {
         self >= Self::Accepted
     }
 
-    /// Whether servers serve plain connections.
+    /// Whether servers accept plaintext connections.
     pub fn allows_plain(self) -> bool {
         self < Self::Required
     }

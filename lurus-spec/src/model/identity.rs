@@ -1,4 +1,4 @@
-//! The names that identify a cluster where other clusters have names too: on an engine, on a host, in Kubernetes.
+//! The names that identify a cluster among other clusters: in Docker, on a host, in Kubernetes.
 //!
 //! In: the name of a cluster and the prefix from its description. Out: names of projects, namespaces, labels, files and
 //! variables. Running services carry these names and volumes are found by them, so they must not change. Build them
@@ -8,7 +8,7 @@ use std::fmt;
 
 use crate::literal::Name;
 
-/// The prefix before the name of a cluster wherever other clusters have names too.
+/// The prefix of a cluster's name wherever it shares a namespace with other clusters.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Prefix {
     /// `lurus`, the default. Running clusters use it.
@@ -30,8 +30,8 @@ pub struct Identity<'a> {
 }
 
 impl<'a> Identity<'a> {
-    /// The name for the cluster as a whole: its compose project, its namespace, its packet filter and its files on
-    /// hosts. `lurus-shop`, or `shop` without a prefix.
+    /// The name for the cluster as a whole: its compose project, its namespace, its firewall table
+    /// and its files on hosts. `lurus-shop`, or `shop` without a prefix.
     pub fn project(self) -> String {
         match self.prefix {
             Prefix::Lurus | Prefix::Word(_) => format!("{}-{}", self.word(), self.cluster),

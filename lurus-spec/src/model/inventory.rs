@@ -38,8 +38,8 @@ impl Inventory {
         }
     }
 
-    /// Makes the site fetch its images from mirrors. An image that cannot have a name at its mirror keeps its original
-    /// name, and a check reports it.
+    /// Makes the site pull its images from mirrors. An image that cannot have a name at its mirror
+    /// keeps its original name, and a check reports it.
     #[must_use]
     pub fn behind(mut self, mirrors: Mirrors) -> Self {
         for pin in &mut self.images {
@@ -128,12 +128,12 @@ pub struct Network {
     pub name: Name,
     /// Its addresses.
     pub cidr: Cidr,
-    /// The address of its router. Without one, it is the first usable address, which only the bridge that stands for the
-    /// network on a single machine takes; see [`Network::router`].
+    /// The address of its router. Without one, it is the first usable address, which only the
+    /// network's bridge on local Docker uses; see [`Network::router`].
     pub gateway: Ip,
     /// Whether the description names a router.
     pub has_gateway: bool,
-    /// Its addresses at other places, such as in a second data centre, which routers join to it.
+    /// Its address ranges at other locations, such as a second data centre, which are routed to it.
     pub routed: Vec<Cidr>,
     /// Where it was declared.
     pub origin: Origin,
@@ -175,7 +175,7 @@ impl Network {
         self.has_gateway.then_some(self.gateway)
     }
 
-    /// All its addresses, at every place.
+    /// All its addresses, at every location.
     pub fn ranges(&self) -> impl Iterator<Item = Cidr> {
         std::iter::once(self.cidr).chain(self.routed.iter().copied())
     }
@@ -193,7 +193,7 @@ pub struct Host {
     pub name: HostName,
     /// Its addresses, in the order in which they were written.
     pub addresses: Vec<Address>,
-    /// Its processor cores, at least 1.
+    /// Its CPU cores, at least 1.
     pub cores: u32,
     /// Its memory.
     pub memory: Size,
@@ -205,7 +205,8 @@ pub struct Host {
     pub disk_kind: Option<Setting<DiskKind>>,
     /// The failure domain that it shares with other hosts, such as a rack or a power feed.
     pub zone: Option<Name>,
-    /// An internet address on one of its interfaces, outside the site's networks. The edge also listens there.
+    /// A public address on one of its interfaces, outside the site's networks. The edge also
+    /// listens there.
     pub public: Option<Setting<Ip>>,
     /// The address at which ssh reaches it.
     pub ssh_address: Option<Setting<SshAddress>>,
@@ -289,7 +290,7 @@ impl Host {
         self
     }
 
-    /// Sets the internet address on which the edge of this host also listens.
+    /// Sets the public address on which the edge of this host also listens.
     #[must_use]
     #[track_caller]
     pub fn public(mut self, ip: Ip) -> Self {
@@ -382,7 +383,7 @@ pub struct Address {
 pub struct ImagePin {
     /// The name, such as `redis`.
     pub name: Name,
-    /// The image that members fetch: the one at the site's mirror, if there is a mirror.
+    /// The image that members pull: the one at the site's mirror, if there is a mirror.
     pub image: Image,
     /// The image as it was written in the inventory.
     pub written: Image,
@@ -417,7 +418,7 @@ macro_rules! handle {
             /// When the text is not a label as defined in RFC 1123. In a constant, this is a compile error.
             #[must_use]
             pub const fn new(name: &'static str) -> Self {
-                assert!(is_label(name), "a name is a label of RFC 1123, such as `node-1`");
+                assert!(is_label(name), "a name must be an RFC 1123 label, such as `node-1`");
                 Self(name)
             }
 

@@ -1,4 +1,4 @@
-//! The losses that a cluster must survive.
+//! The failures that a cluster must survive.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -33,7 +33,7 @@ pub struct Loss {
     pub domain: FailureDomain,
     /// The only domain that is lost, if the claim names one.
     pub named: Option<String>,
-    /// Components that may fail: accepted single points of failure, listed in the cluster's book.
+    /// Components that may fail: accepted single points of failure, listed in the runbook.
     pub except: BTreeSet<Name>,
 }
 
@@ -50,8 +50,9 @@ impl Loss {
         }
     }
 
-    /// The loss of the zone with this name, and of no other: `Loss::zone("b")`. Two data centres cannot both be lost, but one of
-    /// them may be able to go on without the other.
+    /// The loss of the zone with this name, and of no other: `Loss::zone("b")`. A cluster in two
+    /// data centres cannot survive the loss of either one, but it may survive the loss of a
+    /// particular one.
     pub fn zone(name: impl Into<String>) -> Self {
         Self {
             named: Some(name.into()),

@@ -1,4 +1,4 @@
-//! The mirrors from which a site fetches images when it cannot reach the public registries.
+//! The mirrors from which a site pulls images when it cannot reach the public registries.
 //!
 //! In: the mirrors that a site names. Out: the name of an image at its mirror. This module does not know which images
 //! exist.

@@ -1,4 +1,4 @@
-//! What a cluster gets back after data was lost, how old it is then, and how long that takes.
+//! Recovery objectives: what can be restored, with which RPO and RTO.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -7,7 +7,7 @@ use crate::literal::{Duration, Input, Name};
 use crate::model::{ComponentRef, Refused, Setting, accept};
 use crate::report::Origin;
 
-/// A claim about lost data: it comes back from the backups of a component.
+/// A claim that lost data can be restored from a component's backups.
 ///
 /// ```
 /// use lurus_spec::name;
@@ -26,9 +26,9 @@ pub struct Recovery {
     pub backups: Name,
     /// The components whose data it is about; empty for all that no other claim names.
     pub of: Vec<Setting<Name>>,
-    /// How much may be missing: everything that was written for so long before the loss.
+    /// The RPO: writes from at most this long before the failure may be lost.
     pub losing: Option<Setting<Duration>>,
-    /// How long it takes until the data is back.
+    /// The RTO: how long a restore may take.
     pub within: Option<Setting<Duration>>,
     /// Components whose data may be lost, each with the reason.
     pub except: BTreeMap<Name, Setting<String>>,
@@ -38,7 +38,7 @@ pub struct Recovery {
 
 #[lurus_macros::manual]
 impl Recovery {
-    /// Data comes back from the backups that this component keeps.
+    /// Data is restored from this component's backups.
     pub fn to(backups: &impl ComponentRef) -> Self {
         Self {
             backups: backups.name().clone(),
@@ -60,7 +60,8 @@ impl Recovery {
         self
     }
 
-    /// How much may be missing then: everything that was written for so long before the loss.
+    /// Sets the recovery point objective (RPO): writes from at most this long before the failure
+    /// may be lost.
     #[must_use]
     #[track_caller]
     pub fn losing(mut self, longest: impl Into<Input<Duration>>) -> Self {
@@ -70,7 +71,8 @@ impl Recovery {
         self
     }
 
-    /// How long it takes until the data is back, once somebody begins.
+    /// Sets the recovery time objective (RTO): how long a restore may take once it has been
+    /// started.
     #[must_use]
     #[track_caller]
     pub fn within(mut self, longest: impl Into<Input<Duration>>) -> Self {
@@ -80,7 +82,7 @@ impl Recovery {
         self
     }
 
-    /// Accepts that the data of a component may be lost, and records the reason for the book.
+    /// Accepts that the data of a component may be lost, and records the reason for the runbook.
     #[must_use]
     #[track_caller]
     pub fn except(mut self, component: &impl ComponentRef, reason: impl Into<String>) -> Self {
@@ -89,8 +91,8 @@ impl Recovery {
         self
     }
 
-    /// The claim that the data of a component comes back from the backups of another one: the claim that names the component,
-    /// or else the one about everything that no claim names.
+    /// The claim that the data of a component can be restored from the backups of another one: the
+    /// claim that names the component, or else the one about everything that no claim names.
     pub fn about<'r>(
         claims: &'r [Setting<Self>],
         component: &Name,

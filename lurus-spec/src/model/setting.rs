@@ -136,8 +136,9 @@ impl Meta {
         accept(&mut self.refused, option, given, origin.clone())
     }
 
-    /// Returns a valid value. Of a text that was rejected it records why, and returns the value that it probably means, if there is
-    /// one. No files are written then, but what refers to the value finds it, and is not reported as well.
+    /// Returns a valid value. For a rejected text, it records the reason, and returns the value
+    /// that it probably means, if there is one. No files are written then, but what refers to the
+    /// value finds it, and is not reported as well.
     pub fn take<T: FromStr>(
         &mut self,
         option: &'static str,
@@ -278,7 +279,8 @@ impl OptionDoc {
     }
 }
 
-/// One setting that an author made on a component, as data for the book, for `diff` and for findings.
+/// One setting that an author made on a component, as data for the runbook, for `diff` and for
+/// findings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SettingRecord {
     /// The option's name.
@@ -298,12 +300,12 @@ pub struct SettingRecord {
 pub struct ChangeCost {
     /// The cost.
     pub cost: OptionCost,
-    /// What happens otherwise than one may expect, and what to do about it.
+    /// A surprising effect of the change, and what to do about it.
     pub told: Option<&'static str>,
 }
 
-/// Finds what a change costs, from the name of the option, its old value and its new one. A value is `None` if it is not set.
-/// Returns `None` if the change costs what the manual says.
+/// Computes what a change costs, from the name of the option, its old value and its new one. A
+/// value is `None` if it is not set. Returns `None` if the change costs what the manual says.
 pub type ChangeCosts = fn(&str, Option<&str>, Option<&str>) -> Option<ChangeCost>;
 
 /// A typed reference to a component, returned by `Cluster::add`.
@@ -383,7 +385,7 @@ pub const COMMON_OPTIONS: [OptionDoc; 6] = [
         entrusted: false,
         call: Some(".on([hosts::NODE_1, hosts::NODE_2])"),
         values: &[],
-        doc: "Hosts that carry it, in order: the n-th member lives on the n-th host.",
+        doc: "The hosts that it runs on, in order: the n-th member runs on the n-th host.",
     },
     OptionDoc {
         name: "network",
@@ -405,7 +407,7 @@ pub const COMMON_OPTIONS: [OptionDoc; 6] = [
         entrusted: false,
         call: None,
         values: &[],
-        doc: "The part of the cluster that it starts with; each part starts alone. Pods have its name in a label, so they are recreated when it changes.",
+        doc: "The stack that it belongs to: a part of the cluster that can be started on its own. Pods have the stack's name in a label, so they are recreated when it changes.",
     },
     OptionDoc {
         name: "image",
@@ -438,7 +440,7 @@ pub const COMMON_OPTIONS: [OptionDoc; 6] = [
         entrusted: false,
         call: Some(r#".open_to("10.9.0.0/16")"#),
         values: &[],
-        doc: "A network outside the cluster whose people and programs may connect to the port that its clients use. Each call adds one. On a single engine, everything is open to its own machine alone.",
+        doc: "A network outside the cluster that may connect to its client port. Each call adds one. On local Docker, ports are open to that machine only.",
     },
 ];
 

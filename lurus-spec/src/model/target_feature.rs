@@ -12,31 +12,31 @@ use crate::words::Words;
 pub fn lacking(feature: TargetFeature) -> Words {
     match feature {
         TargetFeature::Hosts => Words::new(
-            "everything is on one machine: no host and no zone is lost alone, and nobody has an address of the IP plan",
+            "everything runs on one machine: no host or zone can fail on its own, and the inventory's addresses are not used",
             "全部成员在同一台机器上：不会单独失去某台主机或某个可用区，也没有成员使用 IP 规划中的地址",
         ),
         TargetFeature::Placement => Words::new(
-            "a member without data is on any host of its group: the n-th need not be on the n-th host",
+            "a stateless member may run on any host of its group, not necessarily the n-th on the n-th host",
             "没有数据的成员可以在其分组的任意一台主机上：第 n 个成员不一定在第 n 台主机上",
         ),
         TargetFeature::Networks => Words::new(
-            "members are on one network of the platform's own, and listen on none of the site's",
+            "members are on the platform's own network, not on the site's networks",
             "成员都在平台自己的网络中，不在站点的任何网络上监听",
         ),
         TargetFeature::Callers => Words::new(
-            "nobody looks at the addresses of those who connect from outside of the cluster",
+            "the source addresses of connections from outside the cluster are not checked",
             "不检查从集群外部发起连接的来源地址",
         ),
         TargetFeature::Operators => Words::new(
-            "who may log in to a host is not said there: its own packet filter stays as it is",
-            "不限制谁可以登录主机：主机自身的包过滤规则保持原样",
+            "SSH access is not restricted: the host's own firewall is left as it is",
+            "不限制谁可以登录主机：主机自身的防火墙规则保持原样",
         ),
         TargetFeature::Stacks => Words::new(
-            "everything starts together: no stack starts alone",
+            "everything starts together: a stack cannot be started on its own",
             "全部服务一起启动：任何 stack 都不能单独启动",
         ),
         TargetFeature::Liveness => Words::new(
-            "a member that hangs is left alone until its process ends",
+            "a member that hangs is not restarted until its process exits",
             "失去响应的成员在其进程退出之前不会被重启",
         ),
     }

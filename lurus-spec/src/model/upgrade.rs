@@ -29,8 +29,8 @@ pub enum VersionStep {
     NeverBack,
     /// From a release before this one, to no later minor number than that of this release.
     Through([u32; 3]),
-    /// To a later major number only if the tag has the former one after this text, because the image then has the programs
-    /// of both: `-from16`.
+    /// To a later major number only if the tag has the former one after this text, because the
+    /// image then has the binaries of both: `-from16`.
     Beside(&'static str),
     /// To any version. The image is only the base of another one, which has a limit of its own.
     Base,

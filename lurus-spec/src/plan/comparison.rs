@@ -1,4 +1,4 @@
-//! How to see whether a running component still is what the description says.
+//! How to detect drift: whether a running component still matches the description.
 //!
 //! In: a component's knowledge of its product. Out: a command for a member, which names every difference. The target turns it
 //! into a line for a shell.
@@ -8,11 +8,12 @@ use crate::words::Words;
 
 /// A command that compares what runs with what is described, and changes nothing.
 ///
-/// It ends with 0 if it could compare, whether there are differences or not. For each difference it prints one line, such as
-/// `role reporting is not there`. A tab may follow, and then a command for a shell in the same member that ends the difference.
-/// A command that would delete something that people made is one that they can read and type, and is never run for them.
+/// It exits with 0 if it could compare, whether there are differences or not. For each difference
+/// it prints one line, such as `role reporting is not there`. A tab may follow, and then a command
+/// for a shell in the same member that fixes the difference. A command that would delete something
+/// that people made is one that they can read and type, and is never run for them.
 ///
-/// If it could not compare, it ends with another code, and its last line says why.
+/// If it could not compare, it exits with another code, and its last line says why.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Comparison {
     /// What is compared: `databases and roles`.

@@ -38,18 +38,18 @@ pub enum Cost {
 /// Steps across a component, in a form that a program can carry out.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Steps {
-    /// The same for whoever does them by hand.
+    /// The same steps in words, for doing them by hand.
     pub says: Words,
     /// A command for one running member, before anything else, as a shell reads it.
     pub first: Option<String>,
-    /// Whether members start anew then, one after the other, those that others follow last.
+    /// Whether a rolling restart follows, primary last.
     pub renews: bool,
     /// A command for one running member at the end.
     pub last: Option<String>,
 }
 
 impl Steps {
-    /// Members start anew, one after the other, those that others follow last.
+    /// A rolling restart, primary last.
     pub fn renewed(says: Words) -> Self {
         Self {
             says,

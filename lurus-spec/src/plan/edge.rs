@@ -25,7 +25,7 @@ pub struct Edge {
     pub names: Vec<ServedName>,
     /// How many servers are tried for one request.
     pub tries: u32,
-    /// How long running requests may continue after a stop.
+    /// How long in-flight requests may continue after a stop.
     pub drain: Duration,
     /// How long browsers must use only HTTPS for these names; `None` if no such header is sent.
     pub hsts: Option<Duration>,
@@ -38,7 +38,7 @@ pub struct Edge {
 pub struct ServedName {
     /// The name.
     pub name: DomainName,
-    /// Whether it also stands for every name below it.
+    /// Whether it also matches every subdomain.
     pub below: bool,
     /// Its certificate: the name of the files that the operator provides.
     pub certificate: Name,
@@ -55,7 +55,7 @@ pub struct Route {
     pub path: String,
     /// The server that answers.
     pub to: Destination,
-    /// The longest silence between two pieces of a request or of an answer.
+    /// The idle timeout: the longest pause within a request or a response.
     pub patience: Duration,
     /// Where it was described.
     pub origin: Origin,
@@ -78,7 +78,7 @@ pub enum Destination {
 }
 
 impl Edge {
-    /// Every group to which a route leads, with the port that it leads to.
+    /// Every group that a route points to, with its port.
     pub fn groups(&self) -> BTreeSet<(&Name, &PortName)> {
         let routes = self.names.iter().flat_map(|name| &name.routes);
         routes

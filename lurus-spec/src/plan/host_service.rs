@@ -47,7 +47,7 @@ pub struct KernelSetting {
     pub why: &'static str,
 }
 
-/// An address that moves between several hosts and leads to a group that listens on it.
+/// A virtual IP address, which moves between the hosts of the group that listens on it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Floating {
     /// The address.

@@ -19,14 +19,16 @@
 //! A member **of its host** reports on that host, for example how full its disks are. It stays on its host and on the
 //! host's own network, even where other members can move. When the host is lost, it is not moved elsewhere.
 //!
-//! The kind of a workload says when it runs. A [`Kind::Service`] runs until it is stopped, and restarts when it crashes
-//! or the host boots. A [`Kind::Task`] runs to its end and is retried when it fails; running it again at any time gives
-//! the same result. A [`Kind::Scheduled`] runs to its end at the times of its [`Schedule`], not when it is added,
-//! changed or restarted. It runs only once at a time in the whole cluster. Missed runs are made up for. Failed runs are
-//! not retried, because it is unknown how far they came.
+//! The kind of a workload says when it runs. A [`Kind::Service`] runs until it is stopped, and
+//! restarts when it crashes or the host boots. A [`Kind::Task`] runs to completion and is retried
+//! when it fails; running it again at any time gives the same result. A [`Kind::Scheduled`] runs to
+//! completion at the times of its [`Schedule`], not when it is added, changed or restarted. It runs
+//! only once at a time in the whole cluster. Missed runs are caught up. Failed runs are not
+//! retried, because it is unknown how far they got.
 //!
-//! No member waits for another long-running workload: each retries automatically, so hosts may boot in any order.
-//! `needs` sets the order in the book and of rollouts; it is not a start condition.
+//! No member waits for another long-running workload: each retries automatically, so hosts may boot
+//! in any order. `needs` sets the order in the runbook and of rollouts; it is not a start
+//! condition.
 //!
 //! A **file** belongs to one directory, which is mounted read-only as a whole at one path. Each file, command, variable
 //! and volume states the cost of changing it ([`Cost`]). Commands, variables and mounts are part of the container, so
@@ -50,8 +52,9 @@
 //! **Provided** files come from the operator, such as certificates with their keys. The plan contains their names,
 //! never their content.
 //!
-//! Members that speak **TLS** to one another get the certificate of the cluster's authority, and servers one of their own with its
-//! key. These are provided files too, but `cargo xtask secrets` makes them.
+//! Members that use **TLS** among themselves get the cluster's CA certificate, and servers also get
+//! their own certificate and key. These are provided files too, but `cargo xtask secrets` creates
+//! them.
 //!
 //! A **secret** appears only in variables, never in a file or a command. Files that need a secret refer to its
 //! variable.
@@ -167,7 +170,7 @@ pub struct Plan {
     pub egress_networks: Vec<EgressNetwork>,
     /// Secrets, sorted by name.
     pub secrets: Vec<Secret>,
-    /// The settings of each component, for `diff` and the book.
+    /// The settings of each component, for `diff` and the runbook.
     pub settings: BTreeMap<Name, Vec<SettingRecord>>,
     /// Settings that the target does not support, and components that the description omits there, sorted by the
     /// missing feature.
@@ -178,11 +181,12 @@ pub struct Plan {
     pub order: Vec<StartStep>,
     /// The operating procedures of each component, with the addresses of this plan.
     pub operations: BTreeMap<Name, Vec<Procedure>>,
-    /// How to see whether each running component still is as described.
+    /// How to detect drift in each running component.
     pub comparisons: BTreeMap<Name, Vec<Comparison>>,
     /// The components whose own metrics have [`Comparison::SERIES`], so that their hosts need not ask them.
     pub tell_differences: BTreeSet<Name>,
-    /// How secrets of a running cluster get new values. Whatever reads a secret that is not here is recreated with the new one.
+    /// How secrets of a running cluster are rotated. Whatever reads a secret that is not here is
+    /// recreated with the new one.
     pub rotations: BTreeMap<SecretName, Rotation>,
     /// How far each component that can serve TLS does so.
     pub encrypted: BTreeMap<Name, Encrypted>,

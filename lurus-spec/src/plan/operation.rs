@@ -1,7 +1,8 @@
 //! Operating procedures of a component: checks, and steps for failures and maintenance.
 //!
-//! In: a component's knowledge of its product, with the names and addresses of its own members. Out: procedures for the
-//! book of the cluster. A step says what to do on which member; the target turns it into a command.
+//! In: a component's knowledge of its product, with the names and addresses of its own members.
+//! Out: procedures for the runbook. A step says what to do on which member; the target turns it
+//! into a command.
 
 use crate::literal::Name;
 use crate::plan::{PortName, Text};
@@ -40,34 +41,34 @@ pub struct Procedure {
     pub id: String,
     /// Its heading: `The primary is lost`.
     pub title: Words,
-    /// What happens automatically, how long it takes, and what is at risk; whole sentences.
+    /// What happens automatically, how long it takes, and what is at risk; full sentences.
     pub explains: Words,
     /// The steps, in order; empty if there is nothing to do.
     pub steps: Vec<Instruction>,
 }
 
-/// The purpose of a procedure. The book has a chapter for each, in this order. Without backups, it has none about
-/// [`Recovery`](Self::Recovery).
+/// The purpose of a procedure. The runbook has a chapter for each, in this order. Without backups,
+/// it has none about [`Recovery`](Self::Recovery).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ProcedureKind {
-    /// Checking that it works: after a deployment, and before and after each other procedure.
+    /// A health check: after a deployment, and before and after every other procedure.
     Check,
     /// A kind of member has failed, or has lost its data.
     Failure,
-    /// Data is gone that no member has any more: it comes back from a backup.
+    /// Restoring data that no member has any more from a backup.
     Recovery,
-    /// Giving a role to another member on purpose, before its host is taken down.
+    /// A planned handover of a role to another member, before its host is taken down.
     Switchover,
-    /// Giving roles back to where they were, after a failure.
+    /// Moving roles back after a failover.
     FailBack,
-    /// Giving a component more or fewer members, where that takes more than another description.
+    /// Adding or removing members, where that takes more than a change of the description.
     Resize,
     /// Giving members other addresses, where their peers remember the old ones.
     Move,
 }
 
 impl ProcedureKind {
-    /// Every kind, in the order of the book.
+    /// Every kind, in the order of the runbook.
     pub const ALL: [Self; 7] = [
         Self::Check,
         Self::Failure,
@@ -101,7 +102,8 @@ pub struct Instruction {
     pub acts: Vec<(Name, Act)>,
     /// The expected output as the program prints it, with `…` for omitted text.
     pub expect: Option<String>,
-    /// What a program in the foreground prints before somebody interrupts it; `None` if it ends by itself.
+    /// What a program in the foreground prints before somebody interrupts it; `None` if it exits by
+    /// itself.
     pub until: Option<String>,
 }
 
@@ -121,16 +123,16 @@ pub enum Act {
     Start,
     /// Stops it and starts it again.
     Restart,
-    /// Runs a task again, and waits for its end.
+    /// Runs a task again, and waits for it to finish.
     Repeat,
-    /// Shows when a task with a schedule ran last and how that ended, and when it runs next.
+    /// Shows when a task with a schedule ran last and with which result, and when it runs next.
     LastRun,
     /// Suspends the schedule of a task.
     Pause,
-    /// Resumes the schedule; skipped runs are not made up for.
+    /// Resumes the schedule; skipped runs are not caught up.
     Resume,
-    /// Gives up the runs of a task on a host that is off, where they keep the next ones waiting. Only a platform that moves tasks
-    /// has such runs.
+    /// Abandons a task's runs on a host that is down, if they block the next runs. Only a platform
+    /// that moves tasks has such runs.
     GiveUp,
     /// Deletes the volumes of a stopped member, with all data in them.
     Erase,
@@ -139,8 +141,8 @@ pub enum Act {
     Forget,
     /// Runs a stopped member with another command, in the foreground, until it is interrupted.
     Instead(Vec<Text>),
-    /// Forwards a port of it to the operator's own machine, until the command is interrupted. On a single engine, the port is
-    /// there already.
+    /// Forwards a port of it to the operator's own machine, until the command is interrupted. On
+    /// local Docker, the port is there already.
     Visit(PortName),
 }
 
@@ -160,8 +162,8 @@ impl Procedure {
         }
     }
 
-    /// What to do about a member that starts without its data, on another disk or on another host. For members that do not get
-    /// their data back by themselves, or where somebody has to check that they did.
+    /// What to do about a member that starts without its data, on another disk or on another host.
+    /// For members that do not resync automatically, or where somebody has to check that they did.
     pub fn volume_lost(explains: impl Into<Words>) -> Self {
         let title = Words::new("A member has lost its volume", "一个成员丢失了数据卷");
         Self::new(ProcedureKind::Failure, title, explains).id(VOLUME_LOST)
@@ -219,7 +221,7 @@ impl Instruction {
         Self::say(says).and(member, act)
     }
 
-    /// Shows the log of a member that has ended.
+    /// Shows the log of a member that has exited.
     pub fn read_why(member: &Name) -> Self {
         let says = Words::new("Read the log to find the cause:", "查看日志以确定原因：");
         Self::act(says, member, Act::Logs)
@@ -240,15 +242,19 @@ impl Instruction {
     }
 
     pub(crate) fn start_after_work(member: &Name) -> Self {
-        let says = Words::new("Start it again after the work:", "维护完成后启动它：");
+        let says = Words::new(
+            "Start it again after the maintenance:",
+            "维护完成后启动它：",
+        );
         Self::act(says, member, Act::Start)
     }
 
-    /// Leads to the pages of a member, on the operator's own machine.
+    /// Opens a tunnel from the operator's own machine to a member's web interface.
     pub fn visit(member: &Name, port: impl Into<PortName>, number: u16) -> Self {
         let says = Words::new(
             format!(
-                "Its pages are at <http://127.0.0.1:{number}> of your own machine, as long as this runs. End it with Ctrl-C:"
+                "While this command runs, the web interface is at <http://127.0.0.1:{number}> on \
+                 your own machine. Stop it with Ctrl-C:"
             ),
             format!(
                 "以下命令运行期间，可在本机通过 <http://127.0.0.1:{number}> 打开其页面，按 Ctrl-C 结束："

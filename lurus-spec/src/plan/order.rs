@@ -1,7 +1,8 @@
 //! The order in which components are started and changed.
 //!
-//! In: dependencies between components, and which components monitor others. Out: every component once, after its
-//! dependencies. The book prints this order, `diff` sorts changes by it, and the end-to-end test on hosts follows it.
+//! In: dependencies between components, and which components monitor others. Out: every component
+//! once, after its dependencies. The runbook prints this order, `diff` sorts changes by it, and the
+//! end-to-end test on hosts follows it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

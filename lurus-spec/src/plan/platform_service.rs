@@ -9,7 +9,7 @@ use crate::words::Words;
 /// of its platform in [`Target::duties`](crate::targets::Target::duties).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PlatformService {
-    /// One address always leads to a host that can serve.
+    /// One address always points to a host that can serve.
     VirtualAddress,
     /// Clients of a role reach the member that holds it.
     Balancing,
@@ -26,7 +26,7 @@ impl PlatformService {
     pub fn says(self) -> Words {
         match self {
             Self::VirtualAddress => Words::new(
-                "sends users to a working host",
+                "routes users to a healthy host",
                 "把用户引导到可提供服务的主机",
             ),
             Self::Balancing => Words::new(
@@ -38,7 +38,7 @@ impl PlatformService {
                 "记录各服务实例的位置与状态",
             ),
             Self::Election => Words::new(
-                "stores the leader elections of other components",
+                "stores the leader locks of other components",
                 "保存其他组件的选主信息",
             ),
             Self::Edge => Words::new("routes requests by name and path", "按域名和路径转发请求"),

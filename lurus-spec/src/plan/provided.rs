@@ -38,8 +38,8 @@ impl Content {
     pub const CHAIN: &str = "tls.crt";
     /// The key of the certificate.
     pub const KEY: &str = "tls.key";
-    /// The series in which a host tells when each certificate that it was given expires, in seconds since 1970. Its label
-    /// `certificate` has the name of the certificate.
+    /// The series in which a host reports when each certificate that it was given expires, in
+    /// seconds since 1970. Its label `certificate` has the name of the certificate.
     pub const EXPIRY: &str = "certificate_expiry_timestamp_seconds";
 
     /// The files, each by its name.

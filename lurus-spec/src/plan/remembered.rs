@@ -6,8 +6,9 @@ use crate::words::Words;
 
 /// The steps needed when members get another address or port while their peers have the old one on disk.
 ///
-/// In the texts, `OLD_PEER` stands for the old address and port of a member, and `NEW_PEER` for the new ones. In the
-/// book the reader replaces them; a comparison of two descriptions fills them in.
+/// In the texts, `OLD_PEER` stands for the old address and port of a member, and `NEW_PEER` for the
+/// new ones. In the runbook the reader replaces them; a comparison of two descriptions fills them
+/// in.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Remembered {
     /// The port that peers use for a member.

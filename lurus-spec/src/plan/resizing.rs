@@ -48,7 +48,7 @@ pub struct Membership {
 /// How a member without data joins.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Joining {
-    /// Takes off the list what an interrupted try has left there.
+    /// Removes from the list what an interrupted attempt has left there.
     pub forget: Order,
     /// Puts it on the list.
     pub admit: Order,

@@ -1,15 +1,16 @@
-//! How a secret of a running cluster gets a new value.
+//! How a secret of a running cluster is rotated.
 //!
-//! In: a component's knowledge of its product. Out: steps that keep its clients connected, or that say how long they are not.
-//! The book prints them, and `cargo xtask secrets rotate` follows them.
+//! In: a component's knowledge of its product. Out: steps that keep its clients connected, or that
+//! say how long they are not. The runbook prints them, and `cargo xtask secrets rotate` follows
+//! them.
 
 use crate::literal::{Name, SecretName};
 use crate::words::Words;
 
 /// The steps by which a secret changes while everything runs.
 ///
-/// Each step may be repeated: whoever was interrupted begins again with the first one. The old value is kept until the last step
-/// has ended.
+/// Every step is idempotent: an interrupted rotation starts again from the first one. The old value
+/// is kept until the last step has finished.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rotation {
     /// The secret.
@@ -23,8 +24,9 @@ pub struct Rotation {
 /// One step of a [`Rotation`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RotationStep {
-    /// Runs a command in each of these members, one after the other. It reads the new value from the first line of its input,
-    /// and the old one from the second. It ends with 0 if the member has done it, or had done it before.
+    /// Runs a command in each of these members, one at a time. It reads the new value from the
+    /// first line of its input, and the old one from the second. It exits with 0 if the member has
+    /// done it, or had done it before.
     Tell {
         /// What it does: `Let every member accept both passwords`.
         says: Words,
@@ -33,14 +35,15 @@ pub enum RotationStep {
         /// The command, word by word, without a shell.
         command: Vec<String>,
     },
-    /// Recreates these members with the new value, one after the other, each once the one before it is ready.
+    /// Recreates these members with the new value in a rolling restart: each waits until the
+    /// previous one is ready.
     Recreate {
         /// What it does: `Give the new password to the members`.
         says: Words,
         /// The members.
         members: Vec<Name>,
     },
-    /// Recreates every member that reads the secret and that no `Recreate` of this rotation names, in the order of the cluster,
-    /// one after the other.
+    /// Recreates every member that reads the secret and that no `Recreate` of this rotation names,
+    /// in the order of the cluster, one at a time.
     RecreateClients,
 }

@@ -1,6 +1,7 @@
 //! Runbooks as text: whoever corrects a sentence edits a template.
 //!
-//! In: a template for each language, and the data that fills both. Out: procedures. A runbook looks like the book that operators read:
+//! In: a template for each language, and the data that fills both. Out: procedures. A template
+//! looks like the page that operators read:
 //!
 //! ````markdown
 //! ## failure server-fails: A server fails

@@ -16,8 +16,9 @@ use crate::report::nearest;
 
 /// When a task starts: at a time of day, on some days of the week, at a fixed interval, or by a `cron` line.
 ///
-/// Good: `03:00`, `03:00 Asia/Shanghai`, `sunday 04:30`, `mon-fri 18:00 Europe/Berlin`, `every 15m`, `0 3 1 * *`.
-/// Bad: `3am`, `every 7m` (an hour has no whole number of them), `0 3 30 2 *` (never), `0 3 1 * 1` (`cron` takes either day).
+/// Good: `03:00`, `03:00 Asia/Shanghai`, `sunday 04:30`, `mon-fri 18:00 Europe/Berlin`, `every
+/// 15m`, `0 3 1 * *`. Bad: `3am`, `every 7m` (does not divide an hour), `0 3 30 2 *` (never), `0 3
+/// 1 * 1` (`cron` takes either day).
 ///
 /// Without a time zone, the time is UTC. In a zone with daylight saving time, one hour of the night is skipped on one
 /// day of the year and repeated on another. A task in that hour is skipped, and may run twice: see [`Schedule::gap`].
@@ -82,7 +83,8 @@ pub fn told_by_tasks(cluster: Identity<'_>) -> AbsPath {
     checked(&format!("/var/lib/{}", cluster.project()))
 }
 
-/// The series in [`told_by_tasks`]: how the last run of the task in its label `task` ended, 0 for success.
+/// The series in [`told_by_tasks`]: the exit status of the last run of the task in its label
+/// `task`, 0 for success.
 pub const EXIT_STATUS: &str = "task_exit_status";
 
 /// The default time zone.
@@ -96,8 +98,8 @@ const ZONES: &str = include_str!("time_zones.txt");
 const CITIES: &str = include_str!("cities.tsv");
 
 /// What an author can write.
-const FORMS: &str = "write a time such as `03:00`, `sunday 03:00`, `every 15m` or the five fields of `cron`, and a time zone after it \
-                     where it is not UTC";
+const FORMS: &str = "write a time such as `03:00`, `sunday 03:00`, `every 15m` or the five fields \
+                     of `cron`, followed by a time zone unless it is UTC";
 
 /// The name of a part of a time, its range, and names for its values.
 type Part = (&'static str, RangeInclusive<u8>, &'static [&'static str]);
@@ -271,7 +273,7 @@ fn read(text: &str) -> Result<Schedule, String> {
     };
     if days != Choice::Any && weekdays != Choice::Any {
         return Err(
-            "`cron` takes a day that fits either of the two, not both; leave the day of the month or the day of the week `*`"
+            "`cron` runs on days that match either field, not both; set the day of the month or the day of the week to `*`"
                 .to_owned(),
         );
     }
@@ -288,7 +290,7 @@ fn read(text: &str) -> Result<Schedule, String> {
         gap: None,
     };
     (schedule.shortest, schedule.longest) =
-        pauses(&schedule).ok_or("no month has that day, so it never comes")?;
+        pauses(&schedule).ok_or("no month has that day, so it would never run")?;
     schedule.gap = gap(&schedule);
     Ok(schedule)
 }
@@ -391,7 +393,11 @@ fn every(span: &str) -> Result<(Choice, Choice), String> {
     if !span.as_millis().is_multiple_of(60_000) || !divides(minutes, MINUTES_OF_DAY) {
         Err(())
     } else if divides(minutes, 60) {
-        let minutes = if minutes == 1 { Choice::Any } else { steps(59, minutes) };
+        let minutes = if minutes == 1 {
+            Choice::Any
+        } else {
+            steps(59, minutes)
+        };
         Ok((Choice::Any, minutes))
     } else if minutes.is_multiple_of(60) {
         Ok((steps(23, minutes / 60), Choice::one(0)))
@@ -400,8 +406,8 @@ fn every(span: &str) -> Result<(Choice, Choice), String> {
     }
     .map_err(|()| {
         format!(
-            "neither an hour nor a day has a whole number of {span}; write minutes that divide an hour or hours that divide a \
-             day, such as `every 15m` or `every 6h`"
+            "{span} does not divide an hour or a day evenly; write minutes that divide an hour or \
+             hours that divide a day, such as `every 15m` or `every 6h`"
         )
     })
 }
@@ -426,15 +432,14 @@ fn choice(text: &str, part: &Part) -> Result<Choice, String> {
             }
             None => (number(span, part)?, number(span, part)?),
         };
-        let step: usize = step.parse().ok().filter(|step| *step > 0).ok_or_else(|| {
-            format!(
-                "`{}` has no step that is a number from 1 on",
-                item.escape_debug()
-            )
-        })?;
+        let step: usize = step
+            .parse()
+            .ok()
+            .filter(|step| *step > 0)
+            .ok_or_else(|| format!("`{}` needs a step of 1 or more", item.escape_debug()))?;
         if first > last {
             return Err(format!(
-                "`{span}` begins after its end; write the two parts with a comma between"
+                "the range `{span}` starts after its end; write two ranges, separated by a comma"
             ));
         }
         numbers.extend((first..=last).step_by(step));
@@ -455,7 +460,7 @@ fn number(text: &str, (what, all, names): &Part) -> Result<u8, String> {
     named.or_else(written).ok_or_else(|| {
         let text = text.escape_debug();
         format!(
-            "`{text}` is no {what}; write a number from {} to {}",
+            "`{text}` is not a valid {what}; write a number from {} to {}",
             all.start(),
             all.end()
         )

@@ -17,7 +17,7 @@ pub enum Symbol {
     OwnName,
     /// The member's number in its group, from 1.
     OwnIndex,
-    /// The name of the host that carries the member.
+    /// The name of the host that runs the member.
     OwnHost,
     /// The name or address at which peers and clients reach the member.
     OwnAddress,

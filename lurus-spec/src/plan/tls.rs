@@ -1,4 +1,5 @@
-//! Certificates of the cluster's own authority, and how a running component takes a step of [`Encryption`].
+//! Certificates from the cluster's own CA, and how a running component takes a step of
+//! [`Encryption`].
 //!
 //! In: what a component knows about its product. Out: which files its members need, never their content, and commands for a rollout.
 
@@ -6,7 +7,8 @@ use crate::literal::Name;
 use crate::model::Encryption;
 use crate::plan::{Cost, PortName};
 
-/// What the members of a workload need to speak TLS. Each finds its files in [`Tls::MOUNT`], readable by every user.
+/// What the members of a workload need to use TLS. Each finds its files in [`Tls::MOUNT`], readable
+/// by every user.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Tls {
     /// The cost of a change of [`Tls::AUTHORITY`].
@@ -20,14 +22,15 @@ pub struct Tls {
 pub struct Serves {
     /// The cost of replacing [`Tls::CHAIN`] and [`Tls::KEY`].
     pub renewal: Cost,
-    /// Workloads that pass connections on without ending TLS. Clients verify their names, so the certificate has these too.
+    /// Workloads that pass connections on without terminating TLS. Clients verify their names, so
+    /// the certificate has these too.
     pub fronts: Vec<Name>,
     /// Further names that the program asks for.
     pub names: Vec<String>,
     /// Whether members advertise each other's addresses. Clients verify those against the host name that they first connected to,
     /// so each certificate has the host names of all members.
     pub advertises: bool,
-    /// The ports that speak nothing but TLS.
+    /// The TLS-only ports.
     pub ports: Vec<PortName>,
     /// Other ports that serve the certificate. After a renewal, these are verified as well as [`Serves::ports`].
     pub other_ports: Vec<(PortName, Handshake)>,
@@ -47,7 +50,7 @@ pub enum Handshake {
 impl Tls {
     /// Where members find the files.
     pub const MOUNT: &str = "/etc/cluster-tls";
-    /// The certificates of the authorities that members trust: one, or two while the authority is replaced.
+    /// The CA certificates that members trust: one, or two during a CA rotation.
     pub const AUTHORITY: &str = "/etc/cluster-tls/ca.crt";
     /// The member's certificate, for servers and for clients.
     pub const CHAIN: &str = "/etc/cluster-tls/tls.crt";
@@ -92,8 +95,8 @@ impl Tls {
 
 /// The state of a component that can serve TLS, and what it takes to get there from a neighbouring one.
 ///
-/// In each step, all members start anew, one after the other. The commands are for what they cannot change alone. They run in
-/// members with the files of either state, and may be repeated.
+/// Each step is a rolling restart of all members. The commands are for what they cannot change
+/// alone. They run in members with the files of either state, and may be repeated.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Encrypted {
     /// The state in this plan.
@@ -102,8 +105,9 @@ pub struct Encrypted {
     pub rising: Vec<Order>,
     /// Before the first member leaves the state above.
     pub falling: Vec<Order>,
-    /// Before [`Encryption::Required`]: each prints a line for every client that still speaks plain, with its address and what else
-    /// is known of it. Empty if the program cannot tell.
+    /// Before [`Encryption::Required`]: each prints a line for every client that still connects
+    /// without TLS, with its address and what else is known of it. Empty if the program cannot
+    /// tell.
     pub plain_clients: Vec<Order>,
     /// Whether members refuse clients without a certificate. The rollout that turns this on updates the clients first.
     pub authenticates_clients: bool,

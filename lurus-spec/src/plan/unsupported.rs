@@ -1,7 +1,7 @@
 //! Settings of a description that a target does not support.
 //!
-//! In: settings that need features that the target does not have. Out: a list for findings and for the book. It knows
-//! no product and no target.
+//! In: settings that need features that the target does not have. Out: a list for findings and for
+//! the runbook. It knows no product and no target.
 
 use std::fmt;
 

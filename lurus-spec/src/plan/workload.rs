@@ -25,7 +25,7 @@ pub struct Workload {
     pub stack: Name,
     /// A short description for readers of generated files.
     pub summary: Words,
-    /// Whether it runs until stopped or to its end.
+    /// Whether it runs until stopped or to completion.
     pub kind: Kind,
     /// The members, by index.
     pub members: Vec<Member>,
@@ -59,7 +59,7 @@ pub struct Workload {
     pub shared_volumes: Vec<SharedVolume>,
     /// Directories of files that the operator provides.
     pub provided: Vec<Provided>,
-    /// The certificates with which members speak TLS inside the cluster; `None` if they speak none.
+    /// The certificates for TLS inside the cluster; `None` if its members do not use TLS.
     pub tls: Option<Tls>,
     /// Directories of the host that the program reads.
     pub host_paths: Vec<HostPath>,
@@ -75,8 +75,8 @@ pub struct Workload {
     /// How long other members need to catch up after a member is ready. The next member must not be stopped before
     /// that.
     pub settles: Duration,
-    /// A command that succeeds inside the member that others follow. Of members that are replaced, it is the last, so that others
-    /// take over only once. `None` if there is no such member.
+    /// A command that succeeds inside the primary or leader. A rolling restart replaces it last, so
+    /// that there is only one failover. `None` if there is no such member.
     pub leads: Option<Vec<Text>>,
     /// A command that prints the name of each critical alert that fires, one per line. `None` if the program does not watch others.
     pub alarms: Option<Vec<Text>>,
@@ -109,7 +109,8 @@ pub struct Workload {
     pub resizing: Option<Resizing>,
     /// The same for a rollout; `None` if they need a person.
     pub membership: Option<Membership>,
-    /// How each member gets back into its running group after it has lost its data; empty if an ordinary start does that.
+    /// How each member rejoins its running group after it has lost its data; empty if an ordinary
+    /// start does that.
     pub rejoins: BTreeMap<Name, super::Joining>,
     /// Roles of its members to which the platform routes clients automatically.
     pub roles: Vec<Role>,
@@ -176,12 +177,12 @@ impl Workload {
 pub enum Kind {
     /// Runs until it is stopped.
     Service,
-    /// Runs to its end after the named workloads have started; may be run again.
+    /// Runs to completion after the named workloads have started; may be run again.
     Task {
         /// Workloads that the task works on.
         after: Vec<Name>,
     },
-    /// Runs to its end on a schedule.
+    /// Runs to completion on a schedule.
     Scheduled(Box<Runs>),
 }
 
@@ -194,7 +195,7 @@ pub struct CpuFeatures {
     pub otherwise: &'static str,
 }
 
-/// Files from which an image is built.
+/// The build context of an image: its Dockerfile and other files.
 #[derive(Clone, Debug)]
 pub struct Build {
     /// The file that describes the build.
@@ -305,7 +306,7 @@ impl fmt::Display for HostDir {
 pub struct Health {
     /// The command and its arguments.
     pub command: Vec<Text>,
-    /// Time between two runs; on an engine at least ten seconds.
+    /// Time between two runs; in Docker at least ten seconds.
     pub interval: Duration,
     /// Longest time of one run.
     pub timeout: Duration,

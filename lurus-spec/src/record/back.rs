@@ -1,4 +1,5 @@
-//! Finds changes of images after which an earlier version does not read the data any more.
+//! Finds image changes that cannot be rolled back, because the earlier version can no longer read
+//! the data.
 //!
 //! In: a change between two descriptions. Out: why there is no way back. It knows no product.
 
@@ -6,7 +7,7 @@ use super::{Change, Record, Subject};
 use crate::model::VersionStep;
 
 impl Record {
-    /// Why an image cannot go back after this change; `None` if it can.
+    /// Why this image change cannot be rolled back; `None` if it can.
     pub fn no_way_back(&self, change: &Change) -> Option<&'static str> {
         let Subject::Image(name) = &change.subject else {
             return None;

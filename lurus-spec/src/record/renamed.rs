@@ -101,7 +101,7 @@ impl Record {
             let address = addresses.and_then(|addresses| addresses.first());
             Change {
                 origin: address.and_then(|said| said.origin.clone()),
-                instead: Some(format!("it has the same addresses and members, so it is taken for the same machine; before you copy its files, make sure that `ssh {after}` reaches it; its metrics begin anew under that name")),
+                instead: Some(format!("it has the same addresses and members, so it is treated as the same machine; before you copy its files, make sure that `ssh {after}` reaches it; its metrics start new series under that name")),
                 ..named(subject, before, after)
             }
         });

@@ -1,4 +1,4 @@
-//! The book in Chinese.
+//! The runbook in Chinese.
 
 use super::{OrderStep, Phrases};
 use crate::model::FailureDomain;
@@ -39,12 +39,18 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
 
     front: |cluster, target| format!("{target} 上的 {cluster}"),
     typed: "所有命令均在仓库根目录下执行。大写单词（例如 `MEMBER_ID`）需要替换为实际值；输出中的 `…` 表示省略的内容。",
-    wrong: "出现问题时",
-    status: "以下命令列出未运行的成员以及其他与描述不符之处，并给出修复命令：",
+    terms: "`spec/` 中的*描述*定义了本集群，*部署目标*是集群运行的环境。*组件*是集群中有名称的一部分，例如一个数据库；*成员*是组件的一个实例，通常是一个容器；*存储*是保存数据的组件。",
+    wrong: "故障排查",
+    status: "以下命令列出未运行的成员以及配置漂移（与描述不符之处），并给出修复命令：",
     find: "然后在下面查找您看到的现象或告警名称。每个组件的页面都以检查开头。成员进程退出后会在数秒内重启，主机重启后也是如此；手动停止的成员会保持停止。",
     own_alerts: "不在此列表中的告警来自您自己的规则，位于 `spec/` 中。",
+    certificate_expired: |rotate| {
+        format!(
+            "**证书过期**（成员之间的 TLS）：运行 `{rotate} --certificates`。如果过期的是 CA 证书，改用 `--authority`。上面的 `status` 命令会指出是哪一种。"
+        )
+    },
 
-    planned: "计划内的工作",
+    planned: "计划内维护",
     start: "启动",
     platform_says: |start, front| {
         format!("[逐步设置主机并启动集群]({start})。出现问题时，请看[手册首页]({front})。")
@@ -126,16 +132,16 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
     no_recovery_claim: "描述中没有声明数据恢复目标。下表列出当前备份所能达到的程度。",
     comes_back_says: |[lost, took]| {
         format!(
-            "以下组件的数据可以从备份中恢复。计算值根据备份计划和数据量得出。恢复演练会在不影响运行中集群的情况下还原备份，并测量实际值（单位为秒）：`{lost}` 和 `{took}`。"
+            "以下组件的数据可以从备份中恢复。RPO（恢复点目标）是最多丢失多长时间的数据，RTO（恢复时间目标）是恢复所需的最长时间。计算值根据备份计划和数据量得出。恢复演练会在不影响运行中集群的情况下还原备份，并测量实际值（单位为秒）：`{lost}` 和 `{took}`。"
         )
     },
     comes_back_head: [
         "组件",
         "恢复来源",
-        "最多丢失（声明值）",
-        "最多丢失（计算值）",
-        "恢复用时（声明值）",
-        "恢复用时（计算值）",
+        "RPO（声明值）",
+        "RPO（计算值）",
+        "RTO（声明值）",
+        "RTO（计算值）",
     ],
     copies_on: |backups, hosts, beside| {
         let beside = beside.map_or_else(String::new, |names| {
@@ -178,8 +184,8 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
     },
 
     recovery: (
-        "找回丢失的数据",
-        "误删或误改的数据，以及所有成员同时丢失的数据，可以从备份中恢复。如果只有一个成员丢失了数据，不要使用备份：它会从其他成员复制，见[故障处理](#failure)。开始之前，先记下出错的时间。在数据找回并经人确认之前，保留现有的所有数据，包括已损坏的数据。",
+        "从备份恢复",
+        "误删或误改的数据，以及所有成员同时丢失的数据，可以从备份中恢复。PostgreSQL 的时间点恢复（PITR）会重放 WAL 归档（预写日志），直到您指定的时间。如果只有一个成员丢失了数据，不要使用备份：它会从其他成员复制，见[故障排查](#failure)。开始之前，先记下出错的时间。在数据找回并经人确认之前，保留现有的所有数据，包括已损坏的数据。",
     ),
     switchover: (
         "手动切换",
@@ -187,7 +193,7 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
     ),
     fail_back: (
         "回切",
-        "故障恢复后，即使一切正常，有些角色也可能不在原来的成员上。此时再次发生故障，影响会比第一次更大，因此应把角色切换回去。",
+        "故障转移之后，即使一切正常，有些角色也可能不在原来的成员上。此时再次发生故障，影响会比第一次更大，因此应把角色切换回去。",
     ),
     resize: (
         "增加与移除成员",
@@ -200,10 +206,10 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
     kind: |kind| match kind {
         ProcedureKind::Check => "检查",
         ProcedureKind::Failure => "故障",
-        ProcedureKind::Recovery => "数据丢失",
+        ProcedureKind::Recovery => "恢复",
         ProcedureKind::Switchover => "维护",
-        ProcedureKind::FailBack => "故障之后",
-        ProcedureKind::Resize => "规模",
+        ProcedureKind::FailBack => "回切",
+        ProcedureKind::Resize => "扩缩容",
         ProcedureKind::Move => "新地址",
     },
     stop: "。",
@@ -238,13 +244,13 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
     },
     given_head: ["行", "从何处获取"],
 
-    change_secret: "更换密钥",
+    change_secret: "轮换密钥",
     change_secret_says: |cluster| {
         format!(
             "`cargo xtask secrets rotate` 会生成新值，并交给所有使用该密钥的成员。开始之前，它会列出每个步骤以及客户端受到的影响，并请您确认。最后一步完成之前，旧值一直保留在 `generated/{cluster}/.env` 中：如果命令中断，重新运行即可继续。如果新值由第三方提供，或者您想自行指定，请先将其写入该文件。`NAME` 替换为密钥的环境变量；省略则更换全部密钥："
         )
     },
-    change_secret_plainly: "使用该密钥的成员会逐个以新值重新启动，所属组件的成员在先。全部重启之前，使用旧值和新值的成员可能会互相拒绝。",
+    change_secret_plainly: "使用该密钥的成员通过滚动重启换上新值，所属组件的成员在先。全部重启之前，使用旧值和新值的成员可能会互相拒绝。",
     change_secret_otherwise: "以下密钥按各自的步骤更换：",
     change_of: |variable, explains| format!("{variable}：{explains}"),
     change_step: |number, says, members| match members {

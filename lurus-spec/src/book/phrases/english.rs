@@ -1,4 +1,4 @@
-//! The book in English.
+//! The runbook in English.
 
 use super::{OrderStep, Phrases, lost};
 use crate::plan::ProcedureKind;
@@ -20,12 +20,12 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
             counted(hosts, "host")
         )
     },
-    parts: "The book for operators has a part for each target, with the commands that work there:",
+    parts: "The runbook has a section for each target (a place where the cluster can run), with the commands for that target:",
     chapter: "chapter",
     target: "target",
     layout_link: |layout| {
         format!(
-            "[Hosts, connections, fault tolerance, and what comes back from backups]({layout}) are the same on each target."
+            "[Hosts, connections, fault tolerance and backup coverage]({layout}) are the same on each target."
         )
     },
     picture: |cluster| format!("The topology of {cluster}"),
@@ -43,23 +43,30 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
 
     front: |cluster, target| format!("{cluster} on {target}"),
     typed: "Run all commands in the root of the repository. Replace words in capitals, such as `MEMBER_ID`, with your own values. `…` in an output stands for omitted text.",
-    wrong: "Something is wrong",
-    status: "This names members that do not run and everything else that is not as described, with the commands that put it right:",
-    find: "Then look for what you see, or for the name of the alert. The page of each component begins with its check. A member whose process ends is restarted within seconds, also after a reboot of its host; one that was stopped by hand stays stopped.",
+    terms: "The *description* in `spec/` defines this cluster, and a *target* is a place where it runs. A *component* is one named part of it, such as a database. A *member* is one instance of a component, usually a container. A *store* is a component that holds data.",
+    wrong: "Troubleshooting",
+    status: "Start here. This command reports members that are down, and drift (anything that differs \
+     from the description), with the commands that fix them:",
+    find: "Then find your symptom or the name of the alert below. Each component's page begins with its health check. A member that crashes is restarted within seconds, and also after its host reboots; one that was stopped by hand stays stopped.",
     own_alerts: "Alerts that are not in this list come from your own rules, in `spec/`.",
+    certificate_expired: |rotate| {
+        format!(
+            "**Certificate expired** (TLS between members): run `{rotate} --certificates`. If the CA certificate has expired, use `--authority` instead. The `status` command above says which."
+        )
+    },
 
-    planned: "Planned work",
+    planned: "Planned maintenance",
     start: "Start",
     platform_says: |start, front| {
         format!(
-            "[Set up the hosts and start the cluster]({start}), step by step. If something is wrong, see the [front page of the book]({front})."
+            "[Set up the hosts and start the cluster]({start}), step by step. If something is wrong, see the [runbook's front page]({front})."
         )
     },
     steps_of: |components| format!("Steps: {components}."),
     left_to_platform: "The platform replaces these components, so they are not deployed:",
     left_one: |component, does| format!("{component}: the platform {does}."),
 
-    unsupported: "Settings without effect here",
+    unsupported: "Settings that have no effect here",
     unmet_says: "All targets share one description, but not every target supports all of it. These settings have no effect here, so a test here does not cover them.",
     left_out: |component| format!("{component} is not deployed: it does not support this target"),
     whole: "all settings",
@@ -73,13 +80,13 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
     encryption: "Encryption",
     encryption_head: ["store", "state", "meaning"],
     encryption_means: [
-        "everything is plain",
-        "it serves TLS, but its members and clients still speak plain",
-        "its members and clients speak TLS; it still serves plain connections",
-        "it refuses plain connections",
+        "all traffic is plaintext",
+        "it accepts TLS, but its members and clients still use plaintext",
+        "its members and clients use TLS; it still accepts plaintext connections",
+        "it rejects plaintext connections",
     ],
-    nothing_plain: "No connection between the hosts is plain.",
-    plain_says: "These connections between hosts are plain. Everyone on their network can read them.",
+    nothing_plain: "All connections between hosts are encrypted.",
+    plain_says: "These connections between hosts are not encrypted. Anyone on their network can read them.",
     plain_head: ["network", "from", "to", "carries"],
     plain_kinds: [
         "passwords and data",
@@ -89,12 +96,12 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
     ],
 
     flows: "Allowed connections",
-    flows_says: "These are all connections inside the cluster. The packet filters are generated from this table.",
+    flows_says: "These are all connections inside the cluster. The firewall rules are generated from this table.",
     flows_head: ["from", "to"],
     peers: "its peers",
     anyone: "anyone outside",
     everywhere: "any address outside",
-    by_platform: |target| format!("on {target}: anyone outside, by way of the platform"),
+    by_platform: |target| format!("on {target}: anyone outside, through the platform"),
     network: |network| format!("the network {network}"),
 
     survival: "Fault tolerance",
@@ -107,11 +114,11 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
         "needs",
         "hosts it can lose",
         "zones it can lose",
-        "smallest loss that stops it",
+        "smallest failure that stops it",
         "components that stop with it",
     ],
     serves_with: |what, at_least, of| format!("{what}: {at_least} of {of}"),
-    goes_on_without: |names| format!("goes on without {names}"),
+    goes_on_without: |names| format!("keeps running without {names}"),
     stopped_by: |hosts, cause, what, [left, of, at_least]| {
         let plural = if hosts.len() == 1 { "" } else { "s" };
         let stops = cause.map_or_else(String::new, |cause| format!(", which stops {cause}"));
@@ -128,41 +135,41 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
     nothing_else: "nothing else",
     accepted: |claim, components| format!("{claim}; these components may stop: {components}"),
 
-    no_backups: "The cluster keeps no backups: data that is deleted by mistake, or lost on all its members, does not come back.",
-    comes_back: "What comes back",
-    no_recovery_claim: "The description claims nothing about lost data. The table shows what the current backups can do.",
+    no_backups: "The cluster has no backups: data that is deleted by mistake, or lost on all its members, cannot be restored.",
+    comes_back: "Backup coverage",
+    no_recovery_claim: "The description declares no recovery objectives. The table shows what the current backups achieve.",
     comes_back_says: |[lost, took]| {
         format!(
-            "Backups bring back the data of these components. The computed figures follow from schedules and from the size of the data. Drills restore copies beside the running cluster and measure the real figures, in seconds: `{lost}` and `{took}`."
+            "The data of these components can be restored from backups. The RPO (recovery point objective) is how much recent data may be lost; the RTO (recovery time objective) is how long a restore may take. The estimates follow from the schedules and the size of the data. Restore tests run alongside the cluster and measure the real figures, in seconds: `{lost}` and `{took}`."
         )
     },
     comes_back_head: [
         "component",
-        "comes back from",
-        "loses at most, as claimed",
-        "loses at most, as computed",
-        "is back within, as claimed",
-        "is back within, as computed",
+        "restored from",
+        "RPO, declared",
+        "RPO, estimated",
+        "RTO, declared",
+        "RTO, estimated",
     ],
     copies_on: |backups, hosts, beside| {
         let beside = beside.map_or_else(String::new, |names| {
             format!(" Members of {names} run there too, so they are lost at the same time.")
         });
         format!(
-            "**{backups}** keeps the copies on {hosts}. Their loss costs the past, not the data: members on other hosts still have the newest state, but no earlier state comes back until there are new copies.{beside}"
+            "**{backups}** stores the backups on {hosts}. If they are lost, members on other hosts still have the current data, but no earlier state can be restored until there are new backups.{beside}"
         )
     },
     copies_outside: |backups| {
         format!(
-            "**{backups}** keeps the copies outside the cluster, so they survive the loss of all its hosts."
+            "**{backups}** stores the backups outside the cluster, so they survive the loss of all its hosts."
         )
     },
     pass_kept: |backups, place| match place {
         Some(place) => format!(
-            "The copies of **{backups}** are encrypted. Their pass is also kept outside the cluster: {place}. Without it, nothing comes back."
+            "The backups in **{backups}** are encrypted. Their passphrase is also stored outside the cluster: {place}. Without it, nothing can be restored."
         ),
         None => format!(
-            "The copies of **{backups}** are encrypted, but the description does not say where their pass is kept outside the cluster. If it is lost with the cluster, nothing comes back."
+            "The backups in **{backups}** are encrypted, but the description does not say where their passphrase is stored outside the cluster. If it is lost with the cluster, nothing can be restored."
         ),
     },
     may_be_lost: "This data has no backup and may be lost:",
@@ -170,7 +177,7 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
     not_copied: |names| format!("The data of these components has no backup: {names}."),
 
     order: "Deployment order",
-    order_says: "Hosts may boot in any order: members retry until their dependencies are ready. For the first deployment, start the components in the order below. Start all members of a component together, because some become healthy only with their peers. Start a component when the components that it comes after are healthy and their checks pass; components that do not depend on each other may start together. Apply changes in the same order, but one host at a time. Remove components in the reverse order. Monitoring comes last, because its checks pass only when everything else runs. Before the first users arrive, run a load test with realistic traffic and make sure that no alert fires.",
+    order_says: "Hosts may boot in any order: members retry until their dependencies are ready. For the first deployment, start the components in the order below. Start all members of a component together, because some become healthy only with their peers. Start a component when its dependencies are healthy and their checks pass; components that do not depend on each other may start together. Apply changes in the same order, but one host at a time. Remove components in the reverse order. Monitoring comes last, because its checks pass only when everything else runs. Before the first users arrive, run a load test with realistic traffic and make sure that no alert fires.",
     order_one: |step| {
         let OrderStep {
             component,
@@ -192,20 +199,20 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
     },
 
     recovery: (
-        "Get lost data back",
-        "Backups bring back what was deleted or changed by mistake, and what was lost on all members at once. If a single member has lost its data, use no backup: it copies the data of the others, as [the failures](#failure) describe. Before you begin, write down the time of the mistake. Keep all data that is still there, even damaged data, until the lost data is back and somebody has checked it.",
+        "Restore from backup",
+        "Restore a backup when data was deleted or changed by mistake, or was lost on all members at once. For PostgreSQL, point-in-time recovery (PITR) replays the archived write-ahead log (WAL) up to a time that you choose. If only one member has lost its data, do not restore: it resyncs from the others, as described under [troubleshooting](#failure). Before you begin, write down when the mistake happened. Keep all remaining data, even if it is damaged, until the restore is complete and verified.",
     ),
     switchover: (
-        "Switch over",
-        "Before maintenance on a host, move the leader roles of its members to other hosts. Then stop the members, do the work and start them again. Continue with the next host only after every check has passed for a minute.",
+        "Switchover",
+        "Before maintenance on a host, switch its primaries and leaders over to other hosts. Then stop the members, do the work and start them again. Continue with the next host only after every check has passed for a minute.",
     ),
     fail_back: (
-        "Fail back",
-        "After a failure, everything may work again while some roles are still on the wrong members. The next failure would then do more damage than the first, so move the roles back.",
+        "Failback",
+        "After a failover, the cluster may be healthy again while some roles are still on the wrong members. The next failure would then do more damage than the first, so move the roles back.",
     ),
     resize: (
         "Add and remove members",
-        "Change the description, and read `cargo xtask diff` before you apply it: it says what members need when they join or leave. Take the steps here in addition to the [usual ones](#start).",
+        "Change the description, and read `cargo xtask diff` before you apply it: it says what members need when they join or leave. Follow the steps here in addition to the [usual ones](#start).",
     ),
     moving: (
         "Change host addresses",
@@ -214,29 +221,29 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
     kind: |kind| match kind {
         ProcedureKind::Check => "Check",
         ProcedureKind::Failure => "Failure",
-        ProcedureKind::Recovery => "Lost data",
+        ProcedureKind::Recovery => "Restore",
         ProcedureKind::Switchover => "Maintenance",
-        ProcedureKind::FailBack => "After a failure",
-        ProcedureKind::Resize => "Size",
+        ProcedureKind::FailBack => "Failback",
+        ProcedureKind::Resize => "Scaling",
         ProcedureKind::Move => "New address",
     },
     stop: ".",
     prints: [
-        "It prints:",
-        "Each prints:",
-        "It prints, among other lines:",
-        "Each prints, among other lines:",
+        "Expected output:",
+        "Expected output of each:",
+        "The output includes:",
+        "The output of each includes:",
     ],
     prints_words: [
-        |words| format!(" It prints {words}:"),
-        |words| format!(" Each prints {words}:"),
-        |words| format!(" It prints {words}, among other lines:"),
-        |words| format!(" Each prints {words}, among other lines:"),
+        |words| format!(" Expect {words}:"),
+        |words| format!(" Expect {words} from each:"),
+        |words| format!(" The output includes {words}:"),
+        |words| format!(" The output of each includes {words}:"),
     ],
     prints_nothing: " Expect no output:",
     times: |words, number| format!("{words} {number} times"),
-    pages_at: |address| format!("Its pages are at <{address}>."),
-    stops_too: |components| format!("If it stops, these stop too: {components}."),
+    pages_at: |address| format!("Its web interface is at <{address}>."),
+    stops_too: |components| format!("If it is down, so are: {components}."),
 
     secrets: "Secrets",
     secrets_says: |cluster| {
@@ -252,20 +259,20 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
     },
     given_head: ["line", "where to get it"],
 
-    change_secret: "Change a secret",
+    change_secret: "Rotate a secret",
     change_secret_says: |cluster| {
         format!(
-            "`cargo xtask secrets rotate` makes a new value and gives it to every member that reads the secret. First it prints the steps and what clients notice, and asks. The old value stays in `generated/{cluster}/.env` until the last step has ended: if the command is interrupted, run it again, and it goes on. If others issue the value, or if you want to choose it, write it into that file first. Replace `NAME` with the variable of the secret, or leave it out to change all of them:"
+            "`cargo xtask secrets rotate` generates a new value and deploys it to every member that uses the secret. It first prints the steps and their impact on clients, and asks for confirmation. The old value stays in `generated/{cluster}/.env` until the last step has finished: if the command is interrupted, run it again to resume. If a third party issues the value, or you want to choose it, write it into that file first. Replace `NAME` with the secret's variable, or leave it out to rotate all secrets:"
         )
     },
-    change_secret_plainly: "The members that read the secret start again with the new value, one after the other, those of its owner first. Until all have started, members with the old value and members with the new one may refuse each other.",
-    change_secret_otherwise: "These secrets change in steps of their own:",
+    change_secret_plainly: "The members that use the secret get the new value in a rolling restart, beginning with the component that owns it. Until it is complete, members with the old value and members with the new one may reject each other.",
+    change_secret_otherwise: "These secrets have their own rotation procedure:",
     change_of: |variable, explains| format!("{variable}: {explains}"),
     change_step: |number, says, members| match members {
         "" => format!(" ({number}) {says}."),
         members => format!(" ({number}) {says}: {members}."),
     },
-    change_clients: "Give it to everything else that uses it",
+    change_clients: "Deploy it to everything else that uses it",
 };
 
 fn counted(number: usize, what: &str) -> String {

@@ -1,4 +1,5 @@
-//! Findings about claims that do not hold: the loss, the condition that breaks, the places of its members, and the fix.
+//! Findings about claims that do not hold: the failure, the condition that breaks, the places of
+//! its members, and the fix.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -47,7 +48,7 @@ pub(super) fn stopped<'a>(
         format!("`{component}`")
     };
     let title = if lost.is_empty() {
-        format!("{stops} cannot serve even when nothing is lost")
+        format!("{stops} is unavailable even without a failure")
     } else {
         format!("losing {} stops {stops}", domains(kind, lost))
     };
@@ -64,7 +65,7 @@ pub(super) fn stopped<'a>(
     finding = finding
         .secondary(claim.origin.clone(), "this is what the cluster claims")
         .note(format!(
-            "`{component}` serves with {}: {}",
+            "`{component}` needs {}: {}",
             condition.what,
             what_is_left(condition, lost)
         ));
@@ -202,7 +203,7 @@ fn help<'a>(
 ) -> String {
     let (count, kind) = (claim.count, claim.domain);
     let accept = format!(
-        "accept the loss, with `{}` in the claim",
+        "accept the downtime, with `{}` in the claim",
         except_call(component)
     );
     let mut declared = view.declared.iter();

@@ -1,4 +1,4 @@
-//! The table of the losses that each component survives, independent of the cluster's claims.
+//! The table of the failures that each component survives, independent of the cluster's claims.
 
 use super::left;
 use super::topology::{Condition, Domain, Topology};
@@ -7,7 +7,7 @@ use crate::literal::Name;
 use crate::model::FailureDomain;
 use crate::words::Words;
 
-/// The losses that each component of a checked cluster survives, by component.
+/// The failures that each component of a checked cluster survives, by component.
 pub fn survival_table(checked: &Checked<'_>) -> Vec<SurvivalRow> {
     let declarations = checked.declarations.iter();
     let declarations = declarations.map(|(name, own)| (name, &**own));
@@ -33,7 +33,7 @@ pub fn survival_table(checked: &Checked<'_>) -> Vec<SurvivalRow> {
     topology.components().map(row).collect()
 }
 
-/// The losses that one component survives, for the book.
+/// The failures that one component survives, for the runbook.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SurvivalRow {
     /// The component.

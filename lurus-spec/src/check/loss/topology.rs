@@ -1,4 +1,4 @@
-//! Computes which losses stop which components.
+//! Computes which failures stop which components.
 //!
 //! In: declarations and an inventory. Out: exact answers about losses of any size. This module does not know claims or
 //! findings.
@@ -299,8 +299,8 @@ fn led<'a>(
         }
         let condition = Condition {
             what: Cow::Owned(Words::new(
-                format!("a member of {} that follows another", group.name),
-                format!("{} 中至少一个从属成员", group.name),
+                format!("a replica in {}", group.name),
+                format!("{} 中至少一个副本", group.name),
             )),
             members: group.members.iter().collect(),
             at_least: 2,

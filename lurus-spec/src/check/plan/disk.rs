@@ -13,12 +13,12 @@ use crate::report::{Diagnostic, Report};
 pub(super) const DISK: Rule = Rule {
     code: "L0510",
     ensures: "Ensure the volumes and logs of a host's members fit on its disk, with 15 % to spare.",
-    explain: r"A volume has a size, up to which its program may fill it: with a write log that is rewritten beside the old one, with
-segments that wait for a replica, or with metrics for their retention time. On most hosts nothing enforces that size.
-If the volumes together are larger than the disk, the disk will be full one day. Then every program on the host fails
-to write at once, databases stop, and a clean-up has no space to work in. The output of members is kept as well: five
-files of 50 MB each. Images, the system and its journal need the rest. Most file systems are slow when they are nearly
-full, and an alert at 85 % leaves time to act.
+    explain: r"A volume has a size, up to which its program may fill it: with an append-only file that is rewritten next
+to the old one, with WAL segments retained for a replica, or with metrics for their retention period. On most hosts
+nothing enforces that size. If the volumes together are larger than the disk, the disk will be full one day. Then every
+program on the host fails to write at once, databases stop, and a clean-up has no space to work in. Container logs are
+kept as well: five files of 50 MB each. Images, the system and its journal need the rest. Most file systems are slow
+when they are nearly full, and an alert at 85 % leaves time to act.
 
 Give the host a larger disk and write its size in `spec/*.toml`, lower the setting that makes the largest volume so
 large (retention, memory of a store, size of streams), or move a component to another host.",
@@ -76,7 +76,7 @@ fn overfull(host: &Host, (members, mut volumes): Kept<'_>) -> Option<Diagnostic>
     Some(
         at_each(finding, largest)
             .note(format!(
-                "volumes: {}{rest}; logs of members: {}; {} % of a disk is kept free",
+                "volumes: {}{rest}; container logs: {}; {} % of a disk is kept free",
                 stored.rounded(),
                 logs.rounded(),
                 100 - USABLE,

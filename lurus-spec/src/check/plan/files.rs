@@ -8,12 +8,13 @@ use crate::report::Report;
 pub(super) const FILES: Rule = Rule {
     code: "L0513",
     ensures: "Ensure no member needs more open files than a kernel allows one program.",
-    explain: r"Every connection is an open file, so the limit of a member (`nofile`) is computed from the number of connections that
-it accepts. The limit is never lower than the member's own configuration requires. The kernel has an upper bound for
-it, `fs.nr_open`, which is 1,048,576 by default. A container that needs more does not start (`error setting rlimits`).
+    explain: r"Every connection is an open file, so the limit of a member (`nofile`) is computed from the number of
+connections that it accepts. The limit is never lower than the member's own configuration requires. The kernel has an
+upper bound for it, `fs.nr_open`, which is 1,048,576 by default. A container that needs more does not start (`error
+setting rlimits`).
 
-Let one member accept fewer connections, and place more members: a program that serves a million clients at a time
-runs out of processor and memory before it runs out of files.",
+Let one member accept fewer connections, and place more members: a program that serves a million clients at a time runs
+out of CPU and memory before it runs out of files.",
     source: "Linux, Documentation/admin-guide/sysctl/fs.rst: nr_open; getrlimit(2), RLIMIT_NOFILE",
     check: Check::Planned(files),
 };

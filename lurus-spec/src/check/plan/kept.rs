@@ -9,12 +9,12 @@ use crate::words::listed;
 pub(super) const KEPT: Rule = Rule {
     code: "L1006",
     ensures: "Ensure a component runs the groups that it declared, with the declared members and memory limits.",
-    explain: r"Quorums, losses and memory are checked on the component's declaration, but the lowered workloads are what runs. A
-group that is declared but not lowered does not run, although other components count on it. A group that is lowered
-with other members, on other hosts or with more memory was never checked.
+    explain: r"Quorums, fault tolerance and memory are checked on the component's declaration, but the lowered workloads
+are what runs. A group that is declared but not lowered does not run, although other components count on it. A group
+that is lowered with other members, on other hosts or with more memory was never checked.
 
-This is a mistake in the code of a component. `Lowering::workload` takes members from the declaration; pass the
-group's memory to `Resources::memory`.",
+This is a mistake in the code of a component. `Lowering::workload` takes members from the declaration; pass the group's
+memory to `Resources::memory`.",
     source: "the meaning of a plan: `lurus-spec/src/plan/mod.rs`",
     check: Check::Planned(kept),
 };

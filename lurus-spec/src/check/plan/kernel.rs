@@ -11,8 +11,9 @@ use crate::report::Report;
 pub(super) const KERNEL: Rule = Rule {
     code: "L1010",
     ensures: "Ensure the members of a host do not need conflicting kernel settings.",
-    explain: r"Members on the network of their host share its kernel. If one needs `net.ipv4.ip_unprivileged_port_start` to be 80 and
-another needs 443, the last line in the host's file wins, and the program that needs the other value does not start.
+    explain: r"Members that use host networking share its kernel. If one needs `net.ipv4.ip_unprivileged_port_start` to be
+80 and another needs 443, the last line in the host's file wins, and the program that needs the other value does not
+start.
 
 Put the two on different hosts, or on ports for which one value is enough.",
     source: "sysctl.d(5): of two lines for one key, the last one wins",

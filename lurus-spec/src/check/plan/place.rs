@@ -26,12 +26,13 @@ This is a mistake in the code that lowers a component. It has to take its member
 pub(super) const FLOWS: Rule = Rule {
     code: "L1004",
     ensures: "Ensure every flow connects existing members, ends at an existing port, and uses a network that both sides are on.",
-    explain: r"A flow says that members of one workload open connections to a port of another. Firewalls, access lists and the
-networks of a member are computed from flows, so a flow that leads nowhere opens nothing. If a host has no address on
-the network of the member that it has to reach, its packets leave through the router and usually get no answer.
+    explain: r"A flow says that members of one workload open connections to a port of another. Firewalls, access lists and
+the networks of a member are computed from flows, so a flow without a destination opens nothing. If a host has no
+address on the network of the member that it has to reach, its packets leave through the router and usually get no
+answer.
 
-Give the host an address on that network in `spec/*.toml`, or place the component on hosts that have one. A flow
-without an end is a mistake in a component's code: its declaration and its lowered workloads differ.",
+Give the host an address on that network in `spec/*.toml`, or place the component on hosts that have one. A flow without
+a source or destination is a mistake in a component's code: its declaration and its lowered workloads differ.",
     source: "the meaning of a plan: a connection without a flow does not exist",
     check: Check::Planned(flows),
 };

@@ -11,11 +11,12 @@ use crate::report::Report;
 pub(super) const SERVED: Rule = Rule {
     code: "L0116",
     ensures: "Ensure an edge listens on each public address, and only one on each of its ports.",
-    explain: r#"`public = "203.0.113.7"` makes the edge on that host listen on this address too, with the ports that are open to anyone.
-On a host without an edge the setting does nothing, and a DNS record that points there gets no answer. Two edges of one
-host may use the same port on different networks, but not on the public address: the second would not start.
+    explain: r#"`public = "203.0.113.7"` makes the edge on that host listen on this address too, with the ports that are
+open to anyone. On a host without an edge the setting does nothing, and a DNS record that points there gets no answer.
+Two edges of one host may use the same port on different networks, but not on the public address: the second would not
+start.
 
-Place the edge on the host, or remove `public`. To tell ssh about the address, write `ssh_address`. Give two edges
+Place the edge on the host, or remove `public`. To use the address for SSH, write `ssh_address`. Give two edges
 different ports or different hosts."#,
     source: "POSIX, bind(): EADDRINUSE",
     check: Check::Planned(served),

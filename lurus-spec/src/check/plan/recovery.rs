@@ -11,16 +11,17 @@ use crate::report::Report;
 
 pub(super) const VOLUMES: Rule = Rule {
     code: "L0213",
-    ensures: "Ensure lost data of every volume comes back, or may be lost for a reason, if the cluster claims recovery.",
-    explain: r#"`cluster.recovers(Recovery::to(&backups).losing("1d").within("2h"))` claims that lost data comes back. A volume that nobody
-thought of would break this claim on the day when it is needed, and not before.
+    ensures: "Ensure every volume can be restored, or has a stated reason to be lost, if the cluster claims recovery.",
+    explain: r#"`cluster.recovers(Recovery::to(&backups).losing("1d").within("2h"))` claims that lost data can be
+restored, with an RPO of one day and an RTO of two hours. An overlooked volume would break this claim, and nobody would
+notice until the day of the restore.
 
-The data of a component counts as thought of if the backups copy it and a claim is about it, if the component itself says
-that nothing of value is lost, or if the description says why it may be lost: `.except(&cache, "it fills itself again")`.
-Copies that a component keeps of other data do not need backups of their own.
+A component's data is covered if it is backed up and a claim includes it, if the component itself declares that it holds
+nothing of value, or if the description says why it may be lost: `.except(&cache, "it fills itself again")`. Data that a
+component only replicates from elsewhere needs no backup of its own.
 
-Let the backups copy the component, such as `Backups::new("backups").of(&redis)`, or write an exception. A component of your
-own says with `Component::data` how its data is copied."#,
+Back up the component, such as with `Backups::new("backups").of(&redis)`, or add an exception. A custom component
+declares how its data is backed up in `Component::data`."#,
     source: "the meaning of the claim",
     check: Check::Planned(volumes),
 };
@@ -41,20 +42,20 @@ fn volumes(plan: &Plan, report: &mut Report) {
         let (title, why, help) = match fate.unwrap_or(Fate::Unknown) {
             Fate::ComesBack | Fate::MayBeLost => continue,
             Fate::Unclaimed => (
-                format!("no claim says how the data of `{component}` comes back"),
-                "is copied, but no claim is about it",
+                format!("no recovery claim covers the data of `{component}`"),
+                "is backed up, but no claim covers it",
                 format!("add `.of(&{named})` to the claim"),
             ),
             Fate::NotCopied => (
                 format!("the data of `{component}` has no backup"),
-                "could be copied, but is not",
+                "could be backed up, but is not",
                 format!(
                     "add `.of(&{named})` where `{backups}` is described; or add {accept} to the claim"
                 ),
             ),
             Fate::Unknown => (
                 format!("the data of `{component}` has no backup"),
-                "does not say how its data can be copied",
+                "does not declare how its data is backed up",
                 format!("add {accept} to the claim; or implement `Component::data`"),
             ),
         };
@@ -66,7 +67,7 @@ fn volumes(plan: &Plan, report: &mut Report) {
                 .primary(place, why)
                 .secondary(
                     recovers.claim.clone(),
-                    "the cluster claims that lost data comes back",
+                    "the cluster claims that lost data can be restored",
                 )
                 .help(help),
         );

@@ -23,23 +23,23 @@ Declare the secret, on its component or with `cluster.secret(…)`, or remove th
 
 pub(super) const SYMBOLS: Rule = Rule {
     code: "L1002",
-    ensures: "Ensure every placeholder in a text can be filled for every member, and secrets are in variables only.",
-    explain: r"A text may have placeholders that only a target can fill: the member's own address, one of its ports, the member of
-another workload on the same host, a secret. A placeholder cannot be filled if the member does not have the port, or
-if the other workload has no member on the host. A secret in a file would be written to disk and into the repository.
-A secret in a command is visible to everyone who lists processes.
+    ensures: "Ensure every placeholder in a text can be filled for every member, and secrets are in environment variables only.",
+    explain: r"A text may have placeholders that only a target can fill: the member's own address, one of its ports, the
+member of another workload on the same host, a secret. A placeholder cannot be filled if the member does not have the
+port, or if the other workload has no member on the host. A secret in a file would be written to disk and into the
+repository. A secret in a command is visible to everyone who lists processes.
 
 This is a mistake in the code of a component: compare the names of ports, request a stable address if the member's own
-IP address is used, and read secrets from variables.",
+IP address is used, and read secrets from environment variables.",
     source: "the meaning of a plan: a secret appears in variables only",
     check: Check::Planned(symbols),
 };
 
 pub(super) const ORDER: Rule = Rule {
     code: "L1003",
-    ensures: "Ensure every task follows workloads that exist, and no two tasks wait for each other.",
-    explain: r"A task, such as one that creates streams, names the workloads that it works on. If one of them does not exist, the
-task never starts. If tasks follow each other in a circle, none of them starts.
+    ensures: "Ensure every task depends on workloads that exist, and no two tasks wait for each other.",
+    explain: r"A task, such as one that creates streams, names the workloads that it works on. If one of them does not
+exist, the task never starts. If tasks depend on each other in a cycle, none of them starts.
 
 This is a mistake in the code of a component: compare the names in `Kind::Task`.",
     source: "the meaning of a plan: nothing waits for a service, and a task runs to its end",
@@ -236,8 +236,10 @@ fn order(plan: &Plan, report: &mut Report) {
         for name in after {
             match workloads.get(name).map(|other| &other.kind) {
                 None => {
-                    let title =
-                        format!("`{}` follows `{name}`, which does not exist", workload.name);
+                    let title = format!(
+                        "`{}` depends on `{name}`, which does not exist",
+                        workload.name
+                    );
                     report.push(broken(&ORDER, workload, title));
                 }
                 Some(Kind::Task { .. }) => {
@@ -261,7 +263,7 @@ fn order(plan: &Plan, report: &mut Report) {
     }
     let mut finding = ORDER.error(format!("{} can never start", ticked(waits.keys())));
     for (name, others) in &waits {
-        let text = format!("`{name}` follows {}", ticked(others));
+        let text = format!("`{name}` depends on {}", ticked(others));
         finding = finding.primary(origin(workloads[*name]), text);
     }
     report.push(finding);

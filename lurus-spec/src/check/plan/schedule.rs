@@ -7,12 +7,14 @@ use crate::report::{Origin, Report};
 
 pub(super) const EVERY_DAY: Rule = Rule {
     code: "L1011",
-    ensures: "Warn of a task at a time that one day of the year lacks.",
-    explain: r#"In most time zones of Europe and America, the clocks go forward on one night of the year. In Berlin, 02:00 to 02:59 does not exist on
-that day. A task at 02:30 does not run then, and nobody is told: systemd and Kubernetes both wait for the next 02:30, so that two
-backups are 47 hours apart. In autumn, the same or the hour before it comes twice, and Kubernetes runs the task twice.
+    ensures: "Warn of a scheduled time that daylight saving time skips.",
+    explain: r#"In most time zones of Europe and America, the clocks go forward on one night of the year. In Berlin, 02:00
+to 02:59 does not exist on that day. A task at 02:30 does not run then, and nothing reports it: systemd and Kubernetes
+both wait for the next 02:30, so that two backups are 47 hours apart. In autumn, that hour or the one before it occurs
+twice, and Kubernetes runs the task twice.
 
-Write a time outside these hours, such as `04:30 Europe/Berlin`, or a time in UTC, which has every hour on every day: `01:30`."#,
+Write a time outside these hours, such as `04:30 Europe/Berlin`, or a time in UTC, which has every hour on every day:
+`01:30`."#,
     source: "observed with `systemd-analyze calendar` of systemd 252; the tests of github.com/robfig/cron, which Kubernetes uses",
     check: Check::Planned(every_day),
 };
@@ -36,16 +38,16 @@ fn every_day(plan: &Plan, report: &mut Report) {
         if places.is_empty() {
             places.push(origin(workload));
         }
-        let label = format!("runs by the schedule `{text}`");
+        let label = format!("runs on the schedule `{text}`");
         let places = places.iter().map(|place| (place, label.clone()));
         let hours = gap.as_secs() / 3600;
         report.push(
             at_each(EVERY_DAY.warning(title), places)
                 .note(format!(
-                    "one day of the year lacks that time in {}, so {hours} hours lie between two runs",
+                    "daylight saving time skips that time once a year in {}, so two runs are {hours} hours apart",
                     schedule.zone()
                 ))
-                .help("write a time from 04:00 on, or a time in UTC"),
+                .help("write a time of 04:00 or later, or a time in UTC"),
         );
     }
 }

@@ -12,14 +12,13 @@ use crate::report::Report;
 pub(super) const MOUNTS: Rule = Rule {
     code: "L1005",
     ensures: "Ensure every volume has one writer, and no mount hides another.",
-    explain: r"Two programs that write to one data directory destroy it, because each assumes that it is alone. The name of a volume
-consists of its member's name and its own, so two members can get volumes with the same name (`a` with `b-data`, `a-b`
-with `data`).
+    explain: r"Two programs that write to one data directory destroy it, because each assumes that it is alone. The name
+of a volume consists of its member's name and its own, so two members can get volumes with the same name (`a` with
+`b-data`, `a-b` with `data`).
 
 Of two mounts at one path, one is hidden. A mount inside a directory that is mounted read-only has no mount point, and
-one inside a volume leaves an empty directory that belongs to root in the volume. A directory in memory may contain
-mounts, because it is created first. Two directories of files with the same last name would be one directory on the
-host.
+one inside a volume leaves an empty directory that belongs to root in the volume. A tmpfs may contain mounts, because it
+is created first. Two configuration directories with the same base name would be one directory on the host.
 
 This is a mistake in the code of a component, or an unlucky choice of two names: rename one component.",
     source: "the meaning of a volume in a plan; OCI runtime specification, mounts",
@@ -28,26 +27,26 @@ This is a mistake in the code of a component, or an unlucky choice of two names:
 
 pub(super) const STOP: Rule = Rule {
     code: "L0604",
-    ensures: "Ensure a program is killed only after the longest time that it takes to stop.",
-    explain: r"A program that is stopped gets a signal and a grace time; then it is killed. Before they end, a NATS server sends its
-clients to other servers, PostgreSQL writes a checkpoint, and Redis waits for its replicas. If the grace time is not
-longer than the time that the program's own settings allow for this, every orderly stop may end as a crash: clients
-see errors, and the next start has to recover.
+    ensures: "Ensure a program's grace period is longer than its slowest clean shutdown.",
+    explain: r"A program that is stopped gets a signal and a grace period; then it is killed. On shutdown, a NATS server
+sends its clients to other servers, PostgreSQL writes a checkpoint, and Redis waits for its replicas. If the grace
+period is not longer than the time that the program's own settings allow for this, every clean shutdown may turn into a
+crash: clients see errors, and the next start needs crash recovery.
 
-Shorten the setting that lets the program take so long, such as `.lame_duck(…)` of NATS. A component of your own sets
+Shorten the setting that lets the program take so long, such as `.lame_duck(…)` for NATS. A component of your own sets
 both times in `Stop`: raise `grace`.",
-    source: "the engines' stop timeout: SIGKILL follows it; nats-server, lame duck mode; PostgreSQL, shutdown checkpoint",
+    source: "Docker's stop timeout: SIGKILL follows it; nats-server, lame duck mode; PostgreSQL, shutdown checkpoint",
     check: Check::Planned(stops_in_time),
 };
 
 pub(super) const BUILDS: Rule = Rule {
     code: "L1008",
-    ensures: "Ensure an image is built from one recipe, by every workload that runs it.",
-    explain: r"An image that no registry offers is built from a recipe. Two recipes for the same image name would overwrite each
-other, and the last build would run. A workload that names the image without the recipe would look for it in a
-registry that does not have it.
+    ensures: "Ensure an image is built from one Dockerfile, by every workload that runs it.",
+    explain: r"An image that no registry offers is built from a Dockerfile. Two Dockerfiles for the same image name would
+overwrite each other, and the last build would run. A workload that names the image without the Dockerfile would look
+for it in a registry that does not have it.
 
-Give the second image its own name, or give the workload the same recipe.",
+Give the second image its own name, or give the workload the same Dockerfile.",
     source: "OCI image specification: a name refers to one image at a time",
     check: Check::Planned(builds),
 };
@@ -138,7 +137,7 @@ fn stops_in_time(plan: &Plan, report: &mut Report) {
                     member.origin.clone(),
                     format!("it may take {needed} to stop, but is killed after {grace}"),
                 )
-                .help("shorten the time that the program takes to stop, or raise the grace time of its component"),
+                .help("shorten the program's shutdown, or raise the grace period of its component"),
             );
         }
     }
@@ -163,8 +162,9 @@ fn builds(plan: &Plan, report: &mut Report) {
             };
             finding = finding.primary(origin(workload), format!("`{}` {how}", workload.name));
         }
-        report.push(
-            finding.help("give one of the images another name, or every workload the same recipe"),
-        );
+        report
+            .push(finding.help(
+                "give one of the images another name, or every workload the same Dockerfile",
+            ));
     }
 }

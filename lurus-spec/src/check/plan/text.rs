@@ -7,12 +7,12 @@ use crate::report::Report;
 
 pub(super) const CARRIED: Rule = Rule {
     code: "L1009",
-    ensures: "Ensure commands and variables contain no control characters.",
-    explain: r"Variables and arguments end at a zero byte, so a text that contains one arrives truncated. In a file of variables, a
-line break ends the variable, and the rest is read as the next one. Other control characters are dropped by some
-readers and kept by others. A text that readers would understand differently is refused, not changed.
+    ensures: "Ensure commands and environment variables contain no control characters.",
+    explain: r"Environment variables and arguments end at a NUL byte, so a text that contains one arrives truncated. In an
+env file, a line break ends the variable, and the rest is read as the next one. Other control characters are dropped by
+some readers and kept by others. A text that readers would understand differently is refused, not changed.
 
-Remove the character. Put a text of several lines into a file for the program, not into a variable.",
+Remove the character. Put multi-line text into a file for the program, not into a variable.",
     source: "POSIX, execve(): arguments and environment; YAML 1.2 section 5.1 (character set)",
     check: Check::Planned(carried),
 };

@@ -9,24 +9,24 @@ use crate::words::listed;
 pub(super) const UNMET: Rule = Rule {
     code: "L0920",
     ensures: "Ensure every setting takes effect on at least one target, or the description accepts that it does not.",
-    explain: r#"One description is generated for several targets, and not every target supports every setting: a local engine has no
-separate hosts that could be lost, a host cannot start parts of the cluster alone, and pods are not on the networks of
-a site. A setting may have no effect on some targets as long as one target of the cluster supports it. A setting that
-none of them supports has no effect at all, but readers assume that it works. An example is `.liveness(…)` in a
-cluster whose targets never restart a program that stops answering.
+    explain: r#"One description is generated for several targets, and not every target supports every setting: local
+Docker has no separate hosts that could be lost, a host cannot start parts of the cluster alone, and pods are not on the
+networks of a site. A setting may have no effect on some targets as long as one target of the cluster supports it. A
+setting that none of them supports has no effect at all, but readers assume that it works. An example is `.liveness(…)`
+in a cluster whose targets never restart a program that stops responding.
 
-Remove the setting. If the description is shared with a cluster that has a target with support for it, declare that
-this cluster does without it:
+Remove the setting. If the description is shared with a cluster that has a target with support for it, declare that this
+cluster does without it:
 
     cluster.omit(TargetFeature::Liveness, "hosts");
 
-A component that a target cannot generate at all, such as a program of the hosts themselves, is left out as a whole.
-So is a component whose settings are lost because the platform does its job in its own way:
+A component that a target cannot generate at all, such as a systemd service on the hosts, is left out as a whole. So is
+a component whose settings are lost because the platform does its job in its own way:
 
     cluster.omit(&vip, "local");
 
-The book of the cluster lists the settings that each target does not support. `cargo xtask options` shows for each
-option on which targets it has no effect."#,
+The runbook lists the settings that each target does not support. `cargo xtask options` shows for each option on which
+targets it has no effect."#,
     source: "each target's own answer to what it has (`Target::has`), and what each option needs (`needs = …`)",
     check: Check::Planned(unsupported),
 };
@@ -59,8 +59,9 @@ fn unsupported(plan: &Plan, report: &mut Report) {
         let places = said.iter().map(|said| {
             let text = match said.option {
                 Some(_) => said.to_string(),
-                None => "a program of the hosts themselves, which this target does not set up"
-                    .to_owned(),
+                None => {
+                    "a systemd service on the hosts, which this target does not set up".to_owned()
+                }
             };
             (&said.origin, text)
         });

@@ -1,4 +1,4 @@
-//! Checks that components do not need each other in a circle.
+//! Checks that there is no dependency cycle between components.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -8,14 +8,14 @@ use crate::report::{Origin, Report};
 
 pub(in crate::check) const NO_CYCLE: Rule = Rule {
     code: "L0403",
-    ensures: "Ensure components do not need each other in a circle.",
-    explain: r#"A component that needs another one cannot work before the other one does. In a circle, each component waits for the
-next: after a power failure none of them becomes available, and no rollout order keeps all of them working. The book
-of the cluster cannot list an order either.
+    ensures: "Ensure there is no dependency cycle between components.",
+    explain: r#"A component that needs another one cannot work before the other one does. In a cycle, each component waits
+for the next: after a power failure none of them becomes available, and no rollout order keeps all of them working. The
+runbook cannot list an order either.
 
-Remove a need that is not essential. If a component can work without something, such as a cache, mark the value as
+Remove a dependency that is not essential. If a component can work without something, such as a cache, mark the value as
 optional: `.env("REDIS_URL", redis.url().optional())`."#,
-    source: "the meaning of a need; Kahn (1962) for the order that only a graph without circles has",
+    source: "the meaning of a need; Kahn (1962) for the order that only a graph without cycles has",
     check: Check::Described(no_cycle),
 };
 
@@ -47,7 +47,7 @@ fn no_cycle(view: &View<'_>, report: &mut Report) {
         let steps = circle.iter().copied().zip(next());
         let places = steps.map(|(from, to)| (edges[from][to], format!("`{from}` needs `{to}`")));
         report.push(at_each(NO_CYCLE.error(title), places).help(
-            "remove one of these needs, or add `.optional()` to the value if its component can work without it",
+            "remove one of these dependencies, or add `.optional()` to the value if its component can work without it",
         ));
     }
 }

@@ -92,7 +92,7 @@ fn useless(image: &Image) -> Option<&'static str> {
     if path == "patroni/patroni" {
         Some("this image was never published: build your own")
     } else if path.starts_with("bitnami/") {
-        Some("the images of bitnami are no longer updated")
+        Some("the Bitnami images are no longer updated")
     } else if path.split('/').any(|part| part.contains("your-org")) {
         Some("`your-org` is a placeholder for an organisation that was never filled in")
     } else {

@@ -9,9 +9,9 @@ use crate::report::Report;
 pub(in crate::check) const DECLARED: Rule = Rule {
     code: "L0407",
     ensures: "Ensure a component's endpoints, needs, peers and survival rules refer to its own groups, ports and members.",
-    explain: r"Checks, flows, firewalls and the loss analysis are computed from a component's declaration. An endpoint of a group
-that does not exist leads nowhere. A survival rule that counts a member that does not exist can never hold, or always
-holds.
+    explain: r"Checks, flows, firewalls and the loss analysis are computed from a component's declaration. An endpoint of
+a group that does not exist has no members behind it. A survival rule that counts a member that does not exist can never
+hold, or always holds.
 
 This is a mistake in the code of a component, not in a description. Compare the names in its `declare`.",
     source: "the meaning of a declaration",

@@ -76,8 +76,9 @@ pub struct Proof {
 }
 
 impl RuleGroup {
-    /// Names the procedure of the component that helps with an alert, by the alert's name and the procedure's
-    /// [identifier](crate::plan::Procedure::id). The front page of the book links the alert to it.
+    /// Names the procedure of the component that helps with an alert, by the alert's name and the
+    /// procedure's [identifier](crate::plan::Procedure::id). The runbook's front page links the
+    /// alert to it.
     #[must_use]
     pub fn procedures(mut self, helping: &[(&'static str, &'static str)]) -> Self {
         self.procedures.extend(helping.iter().copied());

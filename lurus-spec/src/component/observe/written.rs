@@ -29,27 +29,28 @@ pub struct WrittenRules {
     pub features: Vec<Located<Feature>>,
 }
 
-/// Rules that are evaluated together, one after the other.
+/// Rules that are evaluated together, in order.
 #[derive(Clone, Debug)]
 pub struct WrittenGroup {
     /// Its name, unique in its file.
     pub name: Located<String>,
     /// Time between two evaluations, if it differs from the collector's.
     pub interval: Option<Located<Duration>>,
-    /// How far back the moment lies for which its rules are evaluated, if it differs from the collector's.
+    /// The query offset: how far in the past its rules are evaluated, if it differs from the
+    /// collector's.
     pub query_offset: Option<Located<Duration>>,
     /// The most results that one of its rules may have; 0 means no limit.
     pub limit: Option<u32>,
-    /// Labels of the results of all its rules. Those of a rule come first.
+    /// Labels of the results of all its rules. Those of a rule take precedence.
     pub labels: Vec<(Located<String>, WrittenText)>,
     /// Its rules.
     pub rules: Vec<WrittenRule>,
 }
 
-/// An alert or a recording.
+/// An alerting rule or a recording rule.
 #[derive(Clone, Debug)]
 pub struct WrittenRule {
-    /// Whether it is an alert or a recording.
+    /// Whether it is an alerting rule or a recording rule.
     pub kind: WrittenKind,
     /// The name of the alert or of the recorded series.
     pub name: Located<String>,

@@ -1,4 +1,4 @@
-//! Rules of Caddy.
+//! Caddy's rules.
 
 use crate::component::{Check, Rule, View};
 use crate::model::Settings as _;
@@ -12,7 +12,7 @@ pub const RULES: &[Rule] = &[HTTP, ONCE, PATIENCE, NOTHING, BODY, ALONE];
 
 const HTTP: Rule = Rule {
     code: "L1244",
-    ensures: "Ensure every route of Caddy leads to an HTTP service.",
+    ensures: "Ensure every Caddy route points to an HTTP service.",
     explain: balancer::SPEAKS_HTTP,
     source: "reverse_proxy of Caddy: its transport is HTTP",
     check: Check::Described(speaks_http),
@@ -20,7 +20,7 @@ const HTTP: Rule = Rule {
 
 const ONCE: Rule = Rule {
     code: "L1245",
-    ensures: "Ensure every path of Caddy has only one route.",
+    ensures: "Ensure every Caddy path has only one route.",
     explain: r#"If two routes have the same path, Caddy uses the first and reports no error. Requests for the second route never reach it.
 Caddy ignores case when it compares paths, so `/V1/` and `/v1/` are the same path.
 
@@ -32,14 +32,14 @@ Different paths may overlap: the route with the longest matching path gets the r
 const PATIENCE: Rule = Rule {
     code: "L1246",
     ensures: "Ensure Caddy waits at least as long as the service behind it takes.",
-    explain: r#"A model may take minutes before it sends the first word. If Caddy gives up first, the user sees `504 Gateway Timeout`, the
-service keeps working on an answer that is thrown away, and a client that tries again doubles the load. Each part of the chain
-has to wait at least as long as the part behind it: edge, Caddy, gateway, provider.
+    explain: r#"An AI model may take minutes to send its first token. If Caddy gives up first, the user sees `504 Gateway
+Timeout`, the service keeps working on a response that is thrown away, and a client that retries doubles the load. Each
+part of the chain has to wait at least as long as the part behind it: edge, Caddy, gateway, provider.
 
 Raise the timeout of the route (`.timeout(…)`) or of Caddy, or lower the timeout of the service.
 
-When Caddy stops, requests that run have the time of `.drain(…)` to end. Leave it out, or write at least the timeout of the slowest
-service."#,
+When Caddy stops, in-flight requests have the `.drain(…)` time to finish. Leave it out, or write at least the timeout of
+the slowest service."#,
     source: "the HTTP transport of Caddy: response_header_timeout, read_timeout",
     check: Check::Described(patience),
 };
@@ -47,7 +47,8 @@ service."#,
 const NOTHING: Rule = Rule {
     code: "L1247",
     ensures: "Ensure Caddy has at least one route.",
-    explain: r#"A load balancer without routes answers every request with 404. Users see an outage, while health checks still succeed.
+    explain: r#"A load balancer without routes responds to every request with 404. Users see an outage, while health
+checks still succeed.
 
 Add a route to each service, with the reference that `add` returned:
 
@@ -59,12 +60,13 @@ Add a route to each service, with the reference that `add` returned:
 const BODY: Rule = Rule {
     code: "L1249",
     ensures: "Ensure Caddy limits request bodies, and accepts every body that the edge accepts.",
-    explain: r#"If the edge accepts a body that is too large for Caddy, the request breaks off in the middle: the user has sent it, and sees an
-error of Caddy instead of the edge's `413`.
+    explain: r#"If the edge accepts a body that is too large for Caddy, the request is aborted midway: the user sees an
+error from Caddy instead of the edge's `413`.
 
-Removing the limit does not help. The HTTP server in Caddy closes the request body when the answer begins, and its HTTP client
-then checks once more whether the body has ended. With a limit, Caddy counts the body and can answer this check. Without a limit
-the check fails: the connection to the service is closed, and a streamed answer stops after its first pieces, with status 200.
+Removing the limit does not help. The HTTP server in Caddy closes the request body when the response begins, and its
+HTTP client then checks once more whether the body has ended. With a limit, Caddy counts the body and can answer this
+check. Without a limit the check fails: the connection to the service is closed, and a streamed response stops after its
+first chunks, with status 200.
 
 Give Caddy the limit of the edge, or a larger one (`.max_body("64MiB")`)."#,
     source: "request_body of Caddy, client_max_body_size of Nginx; golang/go#40747 for bodies without a limit",
@@ -73,14 +75,15 @@ Give Caddy the limit of the edge, or a larger one (`.max_body("64MiB")`)."#,
 
 const ALONE: Rule = Rule {
     code: "L1250",
-    ensures: "Ensure a Caddy that gets its own certificates is the only one that the domain name leads to.",
-    explain: r#"Let's Encrypt gives a certificate to the server that answers its question at the domain name. Several instances would ask at the
-same time, each for itself, and the question would reach any of them: most of them would get no certificate. Instances of Caddy can share
-what they know, but only through storage that all of them have, which would be one more thing that can fail.
+    ensures: "Ensure a Caddy that obtains its own certificates is the only server for its domain name.",
+    explain: r#"Let's Encrypt issues a certificate to the server that answers its ACME challenge for the domain name.
+Several instances would each request one, and a challenge could reach any of them: most of them would get no
+certificate. Caddy instances can coordinate, but only through shared storage, which would be one more thing that can
+fail.
 
-So give the component with `.domain(…)` one host. To serve a name from several hosts, put Nginx in front, without `.domain(…)` on Caddy:
-docs/certificates.md says how its certificates renew themselves. That is also the way on platforms with an edge of their own, which
-replaces Caddy and takes the certificates of Nginx."#,
+So give the component with `.domain(…)` one host. To serve a name from several hosts, put Nginx in front, without
+`.domain(…)` on Caddy: docs/certificates.md says how its certificates are renewed automatically. That is also the way on
+platforms with an edge of their own, which replaces Caddy and uses Nginx's certificates."#,
     source: "Caddy, Automatic HTTPS: storage is shared by the instances of a cluster; RFC 8555 section 8.3: the HTTP challenge",
     check: Check::Described(alone),
 };
@@ -129,7 +132,7 @@ fn nothing(view: &View<'_>, report: &mut Report) {
             report.push(
                 NOTHING
                     .error(format!("`{}` has no routes", name.value))
-                    .primary(name.origin.clone(), "every request is answered with 404")
+                    .primary(name.origin.clone(), "every request gets a 404")
                     .help("add `.with(Route::new(\"/\", …))`"),
             );
         }
@@ -155,8 +158,8 @@ fn alone(view: &View<'_>, report: &mut Report) {
         };
         report.push(
             ALONE
-                .error(format!("`{name}` gets its own certificates, but {why}"))
-                .primary(domain.origin.clone(), "asks for a certificate")
+                .error(format!("`{name}` obtains its own certificates, but {why}"))
+                .primary(domain.origin.clone(), "requests a certificate")
                 .secondary(place.clone(), why)
                 .help("put Nginx in front, which has the same certificate everywhere; or keep one host"),
         );

@@ -1,4 +1,4 @@
-//! Instances that share one configuration file, in which each finds the services on its own host.
+//! Instances that share one configuration file; each proxies to the services on its own host.
 
 use std::collections::BTreeMap;
 
@@ -143,7 +143,7 @@ pub(super) fn lower(caddy: &Caddy, lowering: &Lowering<'_>) -> Vec<Workload> {
             meta,
             &meta.name.value,
             Words::new(
-                "Caddy, in front of the services of its host",
+                "Caddy, the reverse proxy for the services on its host",
                 "Caddy，位于本机服务之前的反向代理",
             ),
             Resources {

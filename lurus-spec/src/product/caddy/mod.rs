@@ -26,8 +26,8 @@ use crate::words::Words;
 
 pub use check::RULES;
 
-/// Caddy, an HTTP load balancer in front of the services of a host. Each request goes to the instance with the fewest running
-/// requests. Streams and WebSockets are supported.
+/// Caddy, an HTTP load balancer in front of the services of a host. Each request goes to the
+/// instance with the fewest in-flight requests. Streams and WebSockets are supported.
 #[derive(Component, Clone, Debug)]
 #[component(kind = "caddy")]
 pub struct Caddy {
@@ -42,23 +42,25 @@ pub struct Caddy {
         values(Route)
     )]
     routes: Vec<Setting<Route>>,
-    /// A domain name that Caddy serves to everyone over HTTPS. It gets the certificate from Let's Encrypt and renews it by itself. For
-    /// this, the name has to lead to ports 80 and 443 of its host.
+    /// A domain name that Caddy serves to everyone over HTTPS. It obtains the certificate from
+    /// Let's Encrypt and renews it automatically. The name must resolve to its host, with ports 80
+    /// and 443 reachable.
     #[option(each = "domain", cost = "recreate")]
     domains: Vec<Setting<DomainName>>,
-    /// Port for requests.
+    /// Port for HTTP requests.
     #[option(default_value = "8080", cost = "recreate")]
     port: Option<Setting<Port>>,
-    /// Port of health checks and metrics.
+    /// Port for health checks and metrics.
     #[option(default_value = "9180", cost = "recreate")]
     metrics_port: Option<Setting<Port>>,
-    /// The largest body of a request. It has to be at least the limit of the edge.
+    /// Maximum size of a request body. Must be at least the edge's limit.
     #[option(default_value = "64MiB", cost = "reload")]
     max_body: Option<Setting<Size>>,
-    /// The longest pause between two pieces of a request or of an answer, in seconds. A route may set its own.
+    /// Idle timeout: the longest pause within a request or a response, in seconds. A route may set
+    /// its own.
     #[option(default_value = "600s", cost = "reload", entrusted)]
     timeout: Option<Setting<Duration>>,
-    /// How long running requests may take to finish when Caddy stops.
+    /// Drain time: how long in-flight requests may take to finish when Caddy stops.
     #[option(default_value = "600s", cost = "recreate")]
     drain: Option<Setting<Duration>>,
 }
@@ -160,7 +162,7 @@ impl Component for Caddy {
     fn data(&self, _site: &component::Site<'_>) -> Option<Data> {
         self.domains.first()?;
         Some(Data::Expendable(Words::new(
-            "Caddy gets new certificates.",
+            "Caddy obtains new certificates.",
             "Caddy 会重新获取证书。",
         )))
     }

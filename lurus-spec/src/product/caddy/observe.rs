@@ -37,8 +37,8 @@ pub(super) fn rules(name: &Name) -> RuleGroup {
         .alert(Alert::down(
             "CaddyDown",
             Severity::Critical,
-            "Caddy {{ $labels.instance }} does not answer",
-            "Meanwhile the edge sends requests to the Caddy of another host. Read the end of its log: it names an invalid line of its file.",
+            "Caddy {{ $labels.instance }} is down",
+            "Meanwhile the edge sends requests to the Caddy of another host. Check the end of its log: it shows the line of a configuration error.",
         ))
         .alert(
             Alert::new(
@@ -48,7 +48,7 @@ pub(super) fn rules(name: &Name) -> RuleGroup {
                 "caddy_reverse_proxy_upstreams_healthy{$job} == 0",
             )
             .says(
-                "Caddy {{ $labels.instance }} sends no requests to {{ $labels.upstream }}, which is unhealthy",
+                "Caddy {{ $labels.instance }} has marked upstream {{ $labels.upstream }} as unhealthy",
                 "Other instances of the service get its requests. Run the readiness check of the unhealthy instance, and read its log.",
             )
             .fires(
@@ -66,7 +66,7 @@ pub(super) fn rules(name: &Name) -> RuleGroup {
             )
             .says(
                 "more than 5 % of requests through Caddy {{ $labels.instance }} fail",
-                "Its log names the service of each failed request, and why. Where services answer with errors themselves, read theirs.",
+                "Its log shows the upstream and the cause of each failed request. If a service returns the errors itself, check that service's log.",
             )
             .fires(
                 &[(FAILED, "0+60x60"), (BAD, "0+60x60"), (REQUESTS, "0+600x60")],
@@ -82,8 +82,8 @@ pub(super) fn rules(name: &Name) -> RuleGroup {
                 format!("{FIRST_BYTE} > 5"),
             )
             .says(
-                "answers through Caddy {{ $labels.instance }} begin late",
-                "One in twenty requests waits longer than five seconds for its first byte. Compare the services behind it, and the providers behind these.",
+                "responses through Caddy {{ $labels.instance }} are slow",
+                "The 95th percentile of the time to first byte is above five seconds. Check the upstream services and their dependencies.",
             )
             .fires(
                 &[(FIVE, "0+10x60"), (TEN, "0+100x60"), (ALL, "0+100x60")],
@@ -102,12 +102,12 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
         name,
         [
             Panel::last(
-                "Instances that answer",
+                "Instances up",
                 Unit::UpDown,
                 &[("up{$job}", "{{instance}}")],
             ),
             Panel::last(
-                "Servers that get requests",
+                "Healthy upstreams",
                 Unit::UpDown,
                 &[(
                     "caddy_reverse_proxy_upstreams_healthy{$job}",
@@ -119,14 +119,10 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
                 Unit::PerSecond,
                 "sum by (instance) (rate(caddy_http_requests_total{$job}[5m]))",
             ),
-            lines("Requests that fail", Unit::PerSecond, ERRORS),
+            lines("Failed requests", Unit::PerSecond, ERRORS),
+            lines("Time to first byte, p95", Unit::Seconds, FIRST_BYTE),
             lines(
-                "Time to the first byte, of 19 in 20 requests",
-                Unit::Seconds,
-                FIRST_BYTE,
-            ),
-            lines(
-                "Requests that run",
+                "Requests in flight",
                 Unit::Number,
                 "sum by (instance) (caddy_http_requests_in_flight{$job})",
             ),

@@ -1,4 +1,4 @@
-//! What the runbook of Caddy is filled with. Its text is in `runbook.md.hbs`.
+//! The data for Caddy's runbook. Its text is in `runbook.md.hbs`.
 
 use serde_json::json;
 

@@ -1,4 +1,4 @@
-//! Rules of Grafana.
+//! Grafana's rules.
 
 use std::collections::BTreeSet;
 
@@ -15,9 +15,9 @@ pub const RULES: &[Rule] = &[SOURCE, OWN];
 
 const SOURCE: Rule = Rule {
     code: "L1121",
-    ensures: "Ensure the datasource of Grafana is a Prometheus that collects metrics itself.",
-    explain: r"Without a datasource, every panel of every dashboard is empty. Panels are also empty when the datasource is a Prometheus that
-only takes the aggregates of another one, because panels query the original series.
+    ensures: "Ensure Grafana's datasource is a Prometheus that scrapes metrics itself.",
+    explain: r"Without a datasource, every panel of every dashboard is empty. Panels are also empty when the datasource is
+a Prometheus that only federates another one, because panels query the original series.
 
     let prometheus = cluster.add(Prometheus::new(…));
     cluster.add(Grafana::new(…).datasource(&prometheus));",
@@ -27,7 +27,7 @@ only takes the aggregates of another one, because panels query the original seri
 
 const OWN: Rule = Rule {
     code: "L1122",
-    ensures: "Ensure your own dashboards have names of their own, and every panel uses a datasource that exists.",
+    ensures: "Ensure your own dashboards have unique names, and every panel uses a datasource that exists.",
     explain: r#"A dashboard that was exported from another Grafana names the datasources of that Grafana: by a uid such as
 `PBFA97CFB590B2093`, by an input such as `${DS_PROMETHEUS}`, or, in old dashboards, by name. These datasources do not exist
 here, so the panels say "Datasource was not found".
@@ -55,7 +55,7 @@ fn source(view: &View<'_>, report: &mut Report) {
         if found.is_some_and(|component| !component.collects()) {
             let name = &name.value;
             let title = format!("`{name}` uses `{wanted}`, which has only aggregated series");
-            let why = format!("`{wanted}` does not collect metrics itself");
+            let why = format!("`{wanted}` does not scrape metrics itself");
             let help = format!("use the Prometheus that `{wanted}` names in `.federating(…)`");
             let finding = SOURCE.error(title).primary(set.origin.clone(), why);
             report.push(finding.help(help));

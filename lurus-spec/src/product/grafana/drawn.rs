@@ -1,4 +1,4 @@
-//! The queries of dashboards that the author of the description added.
+//! The queries of the team's own dashboards.
 //!
 //! In: the JSON that Grafana exports. Out: the PromQL expressions of its panels, except those that depend on values which a
 //! user selects later. This module does not know which series exist.

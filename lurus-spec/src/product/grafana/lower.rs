@@ -1,4 +1,4 @@
-//! The workload of Grafana, with its datasource and all dashboards.
+//! The Grafana workload, with its datasource and all dashboards.
 
 use std::collections::BTreeMap;
 

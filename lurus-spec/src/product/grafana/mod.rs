@@ -55,7 +55,7 @@ pub struct Grafana {
         call = r#".dashboard("shop", include_str!("shop.json"))"#
     )]
     dashboards: Vec<Setting<OwnDashboard>>,
-    /// Port of the web interface.
+    /// Port for the web interface.
     #[option(default_value = "3000", cost = "recreate")]
     port: Option<Setting<Port>>,
 }
@@ -142,7 +142,7 @@ impl Component for Grafana {
             secrets: vec![
                 secret(
                     "admin-password",
-                    "the user admin of Grafana, set at its first start",
+                    "the password of Grafana's admin user, set on first start",
                     "Grafana 的 admin 用户（首次启动时生效）",
                 ),
                 secret(
@@ -162,7 +162,7 @@ impl Component for Grafana {
 
     fn data(&self, _site: &Site<'_>) -> Option<Data> {
         Some(Data::Expendable(Words::new(
-            "Dashboards and datasources are files of this cluster; users, preferences and dashboards that people made in Grafana itself are lost.",
+            "Dashboards and datasources are provisioned from files; users, preferences and dashboards created in Grafana itself are lost.",
             "仪表盘与数据源均为本集群的文件；用户、偏好设置以及在 Grafana 中自行创建的仪表盘会丢失。",
         )))
     }

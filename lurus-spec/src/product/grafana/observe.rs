@@ -21,8 +21,8 @@ pub(super) fn rules(name: &Name) -> RuleGroup {
         .alert(
             Alert::new("GrafanaDown", Severity::Warning, Duration::minutes(5), "up{$job} == 0")
                 .says(
-                    "Grafana {{ $labels.instance }} does not answer",
-                    "Dashboards cannot be seen there; alerts do not depend on it. Check its log and its host.",
+                    "Grafana {{ $labels.instance }} is down",
+                    "Its dashboards are unavailable; alerts do not depend on it. Check its log and its host.",
                 )
                 .fires(&[(up, "0x60")], &instance)
                 .silent(&[(up, "1x60")]),
@@ -35,9 +35,9 @@ pub(super) fn rules(name: &Name) -> RuleGroup {
                 "sum by (job, instance) (rate(grafana_http_request_duration_seconds_count{$job,handler=\"/api/ds/query\",status_code=~\"[45]..\"}[5m])) > 0.1",
             )
             .says(
-                "queries of {{ $labels.instance }} fail",
-                "The datasource does not answer. Check whether Prometheus is up. Until it is, choose another server at the top of the \
-                 dashboard.",
+                "datasource queries from {{ $labels.instance }} are failing",
+                "The datasource is not responding. Check whether Prometheus is up. Until it is, \
+                 choose another server at the top of the dashboard.",
             )
             .fires(&[(failing, "0+30x60")], &instance)
             .silent(&[(failing, "3x60")]),
@@ -48,9 +48,9 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
     Dashboard::new(name.as_str()).over(
         name,
         [
-            Panel::last("It answers", Unit::UpDown, &[("up{$job}", "{{instance}}")]),
+            Panel::last("Up", Unit::UpDown, &[("up{$job}", "{{instance}}")]),
             Panel::lines(
-                "Answers, by status",
+                "Responses by status",
                 Unit::PerSecond,
                 &[(
                     "sum by (code) (rate(grafana_api_response_status_total{$job}[5m]))",
@@ -58,7 +58,7 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
                 )],
             ),
             Panel::lines(
-                "Answers of the datasource, by status",
+                "Datasource responses by status",
                 Unit::PerSecond,
                 &[(
                     "sum by (status_code) (rate(grafana_http_request_duration_seconds_count{$job,handler=\"/api/ds/query\"}[5m]))",

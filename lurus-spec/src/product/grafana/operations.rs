@@ -1,4 +1,4 @@
-//! What the runbook of Grafana is filled with. Its text is in `runbook.md.hbs`.
+//! The data for Grafana's runbook. Its text is in `runbook.md.hbs`.
 
 use crate::component::Lowering;
 use crate::plan::{Procedure, runbook};

@@ -1,4 +1,4 @@
-//! Rules of Nginx.
+//! Nginx's rules.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ pub const RULES: &[Rule] = &[HTTP, ONCE, PATIENCE, COVERED, CERTIFICATE, NOTHING
 
 const HTTP: Rule = Rule {
     code: "L1230",
-    ensures: "Ensure every route leads to an endpoint that speaks HTTP.",
+    ensures: "Ensure every route points to an HTTP endpoint.",
     explain: balancer::SPEAKS_HTTP,
     source: "ngx_http_proxy_module: proxy_pass speaks HTTP to its servers",
     check: Check::Described(speaks_http),
@@ -37,15 +37,15 @@ path gets the request."#,
 const PATIENCE: Rule = Rule {
     code: "L1232",
     ensures: "Ensure Nginx waits at least as long as the service behind it may take.",
-    explain: r#"An AI model may need minutes before it sends the first word. If Nginx gives up before that, the user sees
-`504 Gateway Time-out`, and the service keeps working on an answer that is never delivered. A client that tries again doubles
-the load. Each server in the chain must wait a little longer than the one behind it: Nginx longer than the gateway, and the
-gateway longer than the provider.
+    explain: r#"An AI model may need minutes to send its first token. If Nginx gives up before that, the user sees `504
+Gateway Time-out`, and the service keeps working on a response that is never delivered. A client that retries doubles
+the load. Each server in the chain must wait a little longer than the one behind it: Nginx longer than the gateway, and
+the gateway longer than the provider.
 
 Raise the timeout of the route (`.timeout(…)`) or of Nginx, or lower the timeout of the service.
 
-After a reload, and when Nginx stops, requests that run have the time of `.drain(…)` to end. Leave it out, or write at least the
-timeout of the slowest service."#,
+After a reload, and when Nginx stops, in-flight requests have the `.drain(…)` time to finish. Leave it out, or write at
+least the timeout of the slowest service."#,
     source: "ngx_http_proxy_module: proxy_read_timeout is the time between two reads",
     check: Check::Described(patience),
 };
@@ -53,12 +53,12 @@ timeout of the slowest service."#,
 const COVERED: Rule = Rule {
     code: "L1233",
     ensures: "Ensure a certificate covers every domain name that Nginx serves, and warn of unused certificates.",
-    explain: r#"A client compares the name that it asked for with the names in the certificate. A star stands for exactly one label at the
-very left: `*.lurus.cn` covers `api.lurus.cn`, but neither `lurus.cn` nor `v1.api.lurus.cn` (RFC 6125, 6.4.3). If the
-certificate is for another name, browsers warn of an attack, and programs refuse to connect.
+    explain: r#"A client compares the name that it asked for with the names in the certificate. A wildcard matches exactly
+one label, the leftmost: `*.lurus.cn` covers `api.lurus.cn`, but neither `lurus.cn` nor `v1.api.lurus.cn` (RFC 6125,
+6.4.3). If the certificate is for another name, browsers warn of an attack, and programs refuse to connect.
 
-Have the certificate issued for the name too and add the name with `.covers(…)`, or give Nginx another certificate that covers
-it."#,
+Have the certificate issued for the name too and add the name with `.covers(…)`, or give Nginx another certificate that
+covers it."#,
     source: "RFC 6125, section 6.4.3; RFC 2818, section 3.1",
     check: Check::Described(covered),
 };
@@ -82,8 +82,8 @@ certificate for development."#,
 const NOTHING: Rule = Rule {
     code: "L1235",
     ensures: "Ensure Nginx serves at least one domain name, and every domain name has a route.",
-    explain: r#"Without domain names, Nginx refuses every TLS handshake. A domain name without routes answers every request with 404. Both look
-like an outage to users, although the health check (`/healthz`) still succeeds.
+    explain: r#"Without domain names, Nginx refuses every TLS handshake. A domain name without routes responds to every
+request with 404. Both look like an outage to users, although the health check (`/healthz`) still succeeds.
 
 Add the domain names and their routes, with the references that `add` returned:
 
@@ -95,11 +95,12 @@ Add the domain names and their routes, with the references that `add` returned:
 const ROOM: Rule = Rule {
     code: "L1236",
     ensures: "Warn if Nginx has too little memory for the largest request body that it allows.",
-    explain: r#"On a streaming route, Nginx keeps the body of a request in memory until it has received all of it. This memory is limited, so
-that a few large bodies cannot get the whole instance killed. A body that is larger than the limit is always refused with
-500, even if `.max_body(…)` allows it.
+    explain: r#"On a streaming route, Nginx buffers a request body in memory until it has received all of it. This memory
+is limited, so that a few large bodies cannot get the whole instance OOM-killed. A body that is larger than the limit is
+always refused with 500, even if `.max_body(…)` allows it.
 
-Remove `.memory(…)`: the memory then follows from the largest body, with room for four of them. Or lower `.max_body(…)`."#,
+Remove `.memory(…)`: the memory then follows from the largest body, with room for four of them. Or lower
+`.max_body(…)`."#,
     source: "ngx_http_core_module: client_body_temp_path; Linux, cgroup v2: pages of a tmpfs count for the process that writes them",
     check: Check::Described(room),
 };
@@ -195,7 +196,7 @@ fn covered(view: &View<'_>, report: &mut Report) {
             let covered = nginx.certificates.iter().flat_map(|set| &set.value.names);
             let mut stars = covered.filter_map(|name| name.value.as_str().strip_prefix("*."));
             if stars.any(|star| name.as_str() == star || parent.ends_with(&format!(".{star}"))) {
-                finding = finding.note("`*` stands for exactly one label of a name");
+                finding = finding.note("`*` matches exactly one label of a name");
             }
             let covers: String = names
                 .iter()
@@ -262,7 +263,7 @@ fn room(view: &View<'_>, report: &mut Report) {
                 ROOM.warning(format!(
                     "`{name}` allows request bodies of any size, but has memory for {room}"
                 ))
-                .primary(allowed, "Nginx reads 0 as no limit")
+                .primary(allowed, "Nginx treats 0 as no limit")
                 .help("write the largest size that a request body may have, such as `.max_body(\"64MiB\")`"),
             );
             continue;
@@ -300,7 +301,10 @@ fn nothing(view: &View<'_>, report: &mut Report) {
                 report.push(
                     NOTHING
                         .error(format!("{} has no route", host.value.name))
-                        .primary(host.origin.clone(), "would answer every request with 404")
+                        .primary(
+                            host.origin.clone(),
+                            "would respond to every request with 404",
+                        )
                         .help("add `.route(\"/\", …)`"),
                 );
             }

@@ -1,4 +1,4 @@
-//! The workloads of Nginx: instances with their configuration file, and an exporter beside each.
+//! The Nginx workloads: instances with their configuration file, and an exporter for each.
 
 use std::collections::BTreeSet;
 
@@ -184,7 +184,7 @@ fn exporter(nginx: &Nginx, lowering: &Lowering<'_>) -> Workload {
         ..lowering.workload(
             meta,
             &meta.derive("exporter"),
-            Words::new("metrics of Nginx", "Nginx 指标"),
+            Words::new("Nginx metrics exporter", "Nginx 指标"),
             Resources::memory(EXPORTER_MEMORY, meta.name.origin.clone()),
         )
     }
@@ -240,7 +240,7 @@ fn kernel(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<KernelSetting> {
     let absent = floats.then(|| KernelSetting {
         key: "net.ipv4.ip_nonlocal_bind",
         value: "1".to_owned(),
-        why: "Who listens on an address that moves between hosts starts also where it is not at the moment.",
+        why: "Lets a program bind to a virtual IP address that is currently on another host.",
     });
     low_ports.into_iter().chain(absent).collect()
 }

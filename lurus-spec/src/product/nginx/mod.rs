@@ -1,7 +1,8 @@
 //! Nginx at the edge of the cluster: it terminates TLS, and sends each request to a service of the cluster.
 //!
-//! An instance runs on each of its hosts, and all instances serve the same domain names. DNS or a balancer in front of them
-//! decides which instance a user reaches. The servers behind a route are exactly the members of the route's endpoint.
+//! An instance runs on each of its hosts, and all instances serve the same domain names. DNS or a
+//! load balancer in front of them decides which instance a user reaches. The servers behind a route
+//! are exactly the members of the route's endpoint.
 
 mod check;
 mod lower;
@@ -26,8 +27,8 @@ use crate::words::Words;
 pub use crate::product::route::{Route, RoutePath, VirtualHost};
 pub use check::RULES;
 
-/// Nginx, an HTTP load balancer that terminates TLS. It redirects plain HTTP to HTTPS, does not answer requests for unknown
-/// domain names, and supports WebSockets and streaming.
+/// Nginx, an HTTP load balancer that terminates TLS. It redirects plain HTTP to HTTPS, does not
+/// respond to requests for unknown domain names, and supports WebSockets and streaming.
 #[derive(Component, Clone, Debug)]
 #[component(kind = "nginx")]
 pub struct Nginx {
@@ -42,8 +43,8 @@ pub struct Nginx {
         values(VirtualHost, Route)
     )]
     virtual_hosts: Vec<Setting<VirtualHost>>,
-    /// A certificate that the operator provides. Each domain name uses the first certificate that contains exactly this name,
-    /// otherwise the first one with a matching `*` name.
+    /// A certificate that the operator provides. Each domain name uses the first certificate that
+    /// contains exactly this name, otherwise the first one with a matching wildcard.
     #[option(
         each = "certificate",
         cost = "recreate",
@@ -59,26 +60,29 @@ pub struct Nginx {
     /// Port for HTTPS.
     #[option(default_value = "443", cost = "recreate", entrusted)]
     https_port: Option<Setting<Port>>,
-    /// Port of the health check and statistics, for monitoring.
+    /// Port for the health check and statistics, used by monitoring.
     #[option(default_value = "8081", cost = "recreate")]
     status_port: Option<Setting<Port>>,
-    /// The largest body of a request.
+    /// Maximum size of a request body.
     #[option(default_value = "64MiB", cost = "reload")]
     max_body: Option<Setting<Size>>,
-    /// The longest pause between two parts of a request or of an answer, in seconds. A route can set its own.
+    /// Idle timeout: the longest pause within a request or a response, in seconds. A route can set
+    /// its own.
     #[option(default_value = "600s", cost = "reload", entrusted)]
     timeout: Option<Setting<Duration>>,
-    /// How long running requests may continue after a reload or a stop.
+    /// Drain time: how long in-flight requests may continue after a reload or a stop.
     #[option(default_value = "600s", cost = "recreate", entrusted)]
     drain: Option<Setting<Duration>>,
-    /// How many servers Nginx tries for one request.
+    /// How many upstream servers Nginx tries for one request.
     #[option(default_value = "2", cost = "reload", plain, entrusted)]
     tries: Option<Setting<u32>>,
-    /// Maximum number of connections of one worker process at a time, to clients and servers together.
+    /// Maximum number of concurrent connections per worker process, to clients and upstream servers
+    /// together.
     #[option(default_value = "8192", cost = "recreate", plain)]
     connections: Option<Setting<u32>>,
-    /// Maximum number of requests from one address at a time. Further requests are answered with 429. If a balancer in front
-    /// of Nginx hides the addresses of users, set how many requests the balancer may send.
+    /// Maximum number of concurrent requests from one client address. Further requests get a 429.
+    /// If a load balancer in front of Nginx hides client addresses, set how many requests the load
+    /// balancer may send.
     #[option(
         default = "an eighth of the connections",
         cost = "reload",

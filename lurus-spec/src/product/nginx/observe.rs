@@ -35,8 +35,8 @@ pub(super) fn rules(job: &Name) -> RuleGroup {
                 "nginx_up{$job} == 0",
             )
             .says(
-                "Nginx {{ $labels.instance }} does not answer",
-                "Its exporter and its host still run. Read its log, which names a certificate that Nginx cannot read.",
+                "Nginx {{ $labels.instance }} is down",
+                "Its exporter and its host are still up. Check its log, for example for a certificate that Nginx cannot read.",
             )
             .fires(&[("nginx_up{$job,instance=\"x\"}", "0x10")], &labels)
             .silent(&[("nginx_up{$job,instance=\"x\"}", "1x10")]),
@@ -49,8 +49,8 @@ pub(super) fn rules(job: &Name) -> RuleGroup {
                 "rate(nginx_connections_accepted{$job}[5m]) - rate(nginx_connections_handled{$job}[5m]) > 0",
             )
             .says(
-                "Nginx {{ $labels.instance }} drops connections",
-                "A worker has no free connections. Raise `.connections(…)` of the component, or add an instance.",
+                "Nginx {{ $labels.instance }} is dropping connections",
+                "A worker has no free connections. Raise `.connections(…)` on the component, or add an instance.",
             )
             .fires(&[(ACCEPTED, "0+600x20"), (HANDLED, "0+540x20")], &labels)
             .silent(&[(ACCEPTED, "0+600x20"), (HANDLED, "0+600x20")]),
@@ -62,7 +62,7 @@ pub(super) fn dashboard(job: &Name) -> Dashboard {
         job,
         [
             Panel::last(
-                "Instances that answer",
+                "Instances up",
                 Unit::UpDown,
                 &[("nginx_up{$job}", "{{instance}}")],
             ),

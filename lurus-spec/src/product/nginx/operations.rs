@@ -1,4 +1,4 @@
-//! What the runbook of Nginx is filled with. Its text is in `runbook.md.hbs`.
+//! The data for Nginx's runbook. Its text is in `runbook.md.hbs`.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! The workload of node exporter, with the file system of its host.
+//! The node exporter workload, with its host's file system mounted.
 
 use crate::component::{Lowering, is_since};
 use crate::literal::Duration;
@@ -56,10 +56,7 @@ pub(super) fn lower(exporter: &NodeExporter, lowering: &Lowering<'_>) -> Vec<Wor
         ..lowering.workload(
             meta,
             &meta.name.value,
-            Words::new(
-                "node exporter, the metrics of the host",
-                "node exporter，主机指标",
-            ),
+            Words::new("node exporter, for host metrics", "node exporter，主机指标"),
             Resources::of(meta, MEMORY),
         )
     }]

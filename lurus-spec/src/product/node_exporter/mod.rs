@@ -1,4 +1,4 @@
-//! Node exporter: the metrics of hosts.
+//! Node exporter: host metrics.
 //!
 //! One runs on each host that is named, independent of what else runs there. It can read the whole file system of its host,
 //! and cannot change it.
@@ -17,12 +17,12 @@ use crate::plan::{Procedure, Workload};
 use crate::product::probe;
 use crate::words::Words;
 
-/// Metrics of the disks, memory, processors and clock of hosts.
+/// Host metrics: disks, memory, CPU and clock.
 #[derive(Component, Clone, Debug)]
 #[component(kind = "node-exporter")]
 pub struct NodeExporter {
     meta: Meta,
-    /// Port of the metrics.
+    /// Port for metrics.
     #[option(default_value = "9100", cost = "recreate")]
     port: Option<Setting<Port>>,
 }

@@ -52,9 +52,10 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
         .alert(Alert::down(
             "HostDown",
             Severity::Critical,
-            "host {{ $labels.host }} sends no metrics",
-            "Its node exporter does not answer. If other alerts of {{ $labels.host }} arrive too, the host is down: follow the \
-             book for each of its members. If not, check the exporter's log.",
+            "host {{ $labels.host }} is not reporting metrics",
+            "Its node exporter is not responding. If other alerts fire for {{ $labels.host }} \
+             too, the host is down: follow the runbook for each of its members. If not, check the \
+             exporter's log.",
         ))
         .alert(
             Alert::new(
@@ -65,9 +66,10 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
                  / node_filesystem_size_bytes{$job} < 0.1 and node_filesystem_readonly{$job} == 0",
             )
             .says(
-                "less than a tenth of {{ $labels.mountpoint }} on {{ $labels.host }} is free",
-                "A full disk stops databases and message queues at once. Find what grows with `du -xh -d 2 {{ $labels.mountpoint }}`: \
-                 logs, unused images, write-ahead logs kept for a replica that is gone.",
+                "{{ $labels.mountpoint }} on {{ $labels.host }} has less than 10 % free disk space",
+                "A full disk stops databases and message queues at once. Find what is growing \
+                 with `du -xh -d 2 {{ $labels.mountpoint }}`: logs, unused images, WAL retained \
+                 for a replica that is gone.",
             )
             .fires(&[(&free, "5x60"), (&size, "100x60"), (&readonly, "0x60")], &on_disk)
             .silent(&[(&free, "20x60"), (&size, "100x60"), (&readonly, "0x60")]),
@@ -82,7 +84,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
             )
             .says(
                 "{{ $labels.mountpoint }} on {{ $labels.host }} will be full within a day at this rate",
-                "Find what grows with `du -xh -d 2 {{ $labels.mountpoint }}` before it is urgent.",
+                "Find what is growing with `du -xh -d 2 {{ $labels.mountpoint }}` before it is urgent.",
             )
             .fires(&[(&free, "39-0.1x120"), (&size, "100x120")], &on_disk)
             .silent(&[(&free, "39x120"), (&size, "100x120")]),
@@ -95,7 +97,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
                 "node_filesystem_files_free{$job} / (node_filesystem_files{$job} > 0) < 0.1",
             )
             .says(
-                "{{ $labels.mountpoint }} on {{ $labels.host }} has no room for many more files",
+                "{{ $labels.mountpoint }} on {{ $labels.host }} is running out of inodes",
                 "Look for a folder with very many small files: `find {{ $labels.mountpoint }} -xdev -type d -size +1M`.",
             )
             .fires(&[(&inodes_free, "5x60"), (&inodes, "100x60")], &on_disk)
@@ -109,8 +111,8 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
                 "min by (job, instance, host, device) (node_filesystem_readonly{$job,fstype=~\"ext4|xfs|btrfs\"}) == 1",
             )
             .says(
-                "{{ $labels.device }} on {{ $labels.host }} can only be read",
-                "The kernel stopped writing after disk errors: see `dmesg`. Move the programs to another host, then check or replace the disk.",
+                "{{ $labels.device }} on {{ $labels.host }} is read-only",
+                "The kernel remounted it read-only after disk errors: see `dmesg`. Move the programs to another host, then check or replace the disk.",
             )
             .fires(&[(&readonly, "1x60")], &[HOST, &[device]].concat())
             .silent(&[(&readonly, "0x60")]),
@@ -123,9 +125,9 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
                 "node_memory_MemAvailable_bytes{$job} / node_memory_MemTotal_bytes{$job} < 0.1",
             )
             .says(
-                "less than a tenth of the memory of {{ $labels.host }} is left",
-                "The kernel kills programs when no memory is left. Compare what each member uses with its limit. A program \
-                 outside of the cluster may also be the one that grows.",
+                "{{ $labels.host }} has less than 10 % of its memory available",
+                "The OOM killer kills processes when memory runs out. Compare each member's usage \
+                 with its limit. The cause may also be a process outside the cluster.",
             )
             .fires(&[(&available, "5x60"), (&memory, "100x60")], HOST)
             .silent(&[(&available, "50x60"), (&memory, "100x60")]),
@@ -138,8 +140,8 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
                 "1 - avg by (job, instance, host) (rate(node_cpu_seconds_total{$job,mode=\"idle\"}[5m])) > 0.9",
             )
             .says(
-                "the processors of {{ $labels.host }} have been busy for a quarter of an hour",
-                "Elections and health checks become late, and healthy members are treated as failed. Find the busy programs with `top`.",
+                "CPU usage on {{ $labels.host }} has been above 90 % for 15 minutes",
+                "Elections and health checks are delayed, and healthy members are treated as failed. Find the busy processes with `top`.",
             )
             .fires(&[(idle, "0+1x60")], HOST)
             .silent(&[(idle, "0+50x60")]),
@@ -152,7 +154,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
                 "increase(node_vmstat_oom_kill{$job}[10m]) > 0",
             )
             .says(
-                "the kernel of {{ $labels.host }} killed a program for its memory",
+                "the OOM killer killed a process on {{ $labels.host }}",
                 "`dmesg` says which one. A container that reached its limit restarts automatically. Raise the limit, or find out \
                  what uses the memory.",
             )
@@ -182,7 +184,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
             )
             .says(
                 "the clock of {{ $labels.host }} is off by more than 50 ms",
-                "Check its time service with `chronyc sources`. It may follow a server whose time is wrong.",
+                "Check its time service with `chronyc sources`. It may be synchronised to a server whose time is wrong.",
             )
             .fires(&[(&offset, "-0.2x60")], HOST)
             .silent(&[(&offset, "0.001x60")]),
@@ -195,7 +197,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
                 "node_nf_conntrack_entries{$job} / node_nf_conntrack_entries_limit{$job} > 0.8",
             )
             .says(
-                "the firewall of {{ $labels.host }} can track few more connections",
+                "the conntrack table on {{ $labels.host }} is almost full",
                 "New connections are dropped silently when the table is full. Raise `net.netfilter.nf_conntrack_max`, or find \
                  the program that opens so many: `conntrack -L | awk '{print $5}' | sort | uniq -c | sort -rn | head`.",
             )
@@ -210,9 +212,10 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
                 format!("max by (job, host, what) ({series}{{$job}}) == 1"),
             )
             .says(
-                "{{ $labels.host }} is not as described: {{ $labels.what }}",
-                "Somebody changed it by hand, or its programs still run with older files. `cargo xtask status --on hosts` shows the \
-                 command that ends the difference. To keep the difference, describe it.",
+                "configuration drift on {{ $labels.host }}: {{ $labels.what }}",
+                "Somebody changed it by hand, or its programs still run with older files. `cargo \
+                 xtask status --on hosts` shows the command that fixes it. To keep the change, \
+                 add it to the description.",
             )
             .fires(
                 &[(&differs, "1x60")],
@@ -228,9 +231,9 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
                 format!("time() - node_textfile_mtime_seconds{{$job,file=~\".+/{series}[.]prom\"}} > 3600"),
             )
             .says(
-                "{{ $labels.host }} has not been compared with its description for an hour",
-                "Whatever somebody changes there by hand goes unnoticed. `systemctl list-timers` on the host names the timer that \
-                 compares it, and the log of its unit says what failed.",
+                "the drift check on {{ $labels.host }} has not run for an hour",
+                "Manual changes there go unnoticed. `systemctl list-timers` on the host shows the \
+                 timer of the drift check, and the journal of its unit says what failed.",
             )
             // The clock of a test starts at 0. Until the first comparison, the file is as old as the setup of the host.
             .fires(&[(&written, "-3600x60")], &[HOST, &[("file", file.as_str())]].concat())
@@ -248,8 +251,8 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
             )
             .says(
                 "certificate {{ $labels.certificate }} on {{ $labels.host }} expires in less than 10 days",
-                "Browsers and other clients refuse it from then on. Whatever renews it has failed, or the new one has not reached this \
-                 host.",
+                "Browsers and other clients reject an expired certificate. Its renewal has \
+                 failed, or the new certificate has not reached this host.",
             )
             // The clock of a test starts at 0.
             .fires(
@@ -263,22 +266,28 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
     }
     let own =
         format!("{expiry}{{$job,instance=\"a\",host=\"h\",certificate=\"c\",of=\"authority\"}}");
-    group.procedures(&[("ClusterCertificateExpires", "certificate")]).alert(
-        Alert::new(
-            "ClusterCertificateExpires",
-            Severity::Warning,
-            Duration::minutes(60),
-            format!("min by (job, of) ({expiry}{{$job,of!=\"\"}}) - time() < 2592000"),
+    group
+        .procedures(&[("ClusterCertificateExpires", "certificate")])
+        .alert(
+            Alert::new(
+                "ClusterCertificateExpires",
+                Severity::Warning,
+                Duration::minutes(60),
+                format!("min by (job, of) ({expiry}{{$job,of!=\"\"}}) - time() < 2592000"),
+            )
+            .says(
+                "TLS between members: less than 30 days until expiry ({{ $labels.of }})",
+                "Once a certificate has expired, members and their clients reject every new \
+             connection. Run `cargo xtask secrets rotate` with `--{{ $labels.of }}`; `cargo xtask \
+             status` prints the whole command.",
+            )
+            .fires(
+                &[(&own, "2505600x90")],
+                &[("job", "$name"), ("of", "authority")],
+            )
+            .silent(&[(&own, "2678400x90")])
+            .silent(&[(&expires, "777600x90")]),
         )
-        .says(
-            "the {{ $labels.of }} for TLS between members must be replaced within 30 days",
-            "After the end, members and their clients refuse each new connection. Run `cargo xtask secrets rotate` with \
-             `--{{ $labels.of }}`; `cargo xtask status` prints the whole command.",
-        )
-        .fires(&[(&own, "2505600x90")], &[("job", "$name"), ("of", "authority")])
-        .silent(&[(&own, "2678400x90")])
-        .silent(&[(&expires, "777600x90")]),
-    )
 }
 
 pub(super) fn dashboard(name: &Name) -> Dashboard {
@@ -287,7 +296,7 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
         [
             Panel::last("Hosts", Unit::UpDown, &[("up{$job}", "{{host}}")]),
             Panel::lines(
-                "Processors that are busy",
+                "CPU usage",
                 Unit::Ratio,
                 &[(
                     "1 - avg by (host) (rate(node_cpu_seconds_total{$job,mode=\"idle\"}[5m]))",
@@ -295,7 +304,7 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
                 )],
             ),
             Panel::lines(
-                "Memory in use",
+                "Memory usage",
                 Unit::Ratio,
                 &[(
                     "1 - node_memory_MemAvailable_bytes{$job} / node_memory_MemTotal_bytes{$job}",
@@ -303,7 +312,7 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
                 )],
             ),
             Panel::lines(
-                "Disk in use",
+                "Disk usage",
                 Unit::Ratio,
                 &[(
                     "1 - node_filesystem_avail_bytes{$job} / node_filesystem_size_bytes{$job}",
@@ -311,7 +320,7 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
                 )],
             ),
             Panel::lines(
-                "Disks that are busy",
+                "Disk I/O utilisation",
                 Unit::Ratio,
                 &[(
                     "rate(node_disk_io_time_seconds_total{$job}[5m])",

@@ -1,4 +1,4 @@
-//! What the runbook of node exporter is filled with. Its text is in `runbook.md.hbs`.
+//! The data for node exporter's runbook. Its text is in `runbook.md.hbs`.
 
 use serde_json::json;
 

@@ -1,4 +1,4 @@
-//! Rules of Prometheus.
+//! Prometheus's rules.
 
 use std::collections::BTreeSet;
 
@@ -26,7 +26,7 @@ Leave `.scrape_timeout` out: the default is 10 s, or the interval when that is s
 
 const HOLD: Rule = Rule {
     code: "L1109",
-    ensures: "Ensure the condition of an alert must hold for at least two evaluations, unless one is declared to be enough.",
+    ensures: "Ensure an alert's `for` duration covers at least two evaluations, unless one is declared to be enough.",
     explain: r"Prometheus checks how long a condition has held (`for`) only when it evaluates the rule. If `for` is
 shorter than two intervals, one missed scrape or one late sample can page someone at night. `for: 0s`, or no `for`,
 declares that one evaluation is enough.
@@ -39,14 +39,14 @@ Make `for` longer, or the interval shorter: `.scrape_interval` of Prometheus, or
 const SENDS: Rule = Rule {
     code: "L1110",
     ensures: "Ensure Prometheus sends its alerts to an Alertmanager.",
-    explain: r"Without an Alertmanager, Prometheus evaluates every alert, but shows it only on its own page. It notifies
-no one.
+    explain: r"Without an Alertmanager, Prometheus evaluates every alert, but shows it only in its own web interface. It
+notifies no one.
 
     let alertmanager = cluster.add(Alertmanager::new(…).receiver(…));
     cluster.add(Prometheus::new(…).alertmanager(&alertmanager));
 
-A Prometheus that only takes the aggregates of another one needs no Alertmanager, because the other one sends the alerts.
-A development cluster needs none either.",
+A Prometheus that only federates another one needs no Alertmanager, because the other one sends the alerts. A
+development cluster needs none either.",
     source: "Prometheus 3.13, configuration: alerting",
     check: Check::Described(sends),
 };
@@ -54,11 +54,11 @@ A development cluster needs none either.",
 const FILES: Rule = Rule {
     code: "L1111",
     ensures: "Ensure rule files are given to a Prometheus that has the series they read.",
-    explain: r"A Prometheus that takes the aggregates of another one has only series called `job:…`. An alert on any
-other series never fires there, and looks exactly like an alert whose condition is not met. Rules are checked against the
-metrics that a server scrapes, and this server scrapes none. Give the files to the Prometheus that collects metrics.
-Series that it records under a name beginning with `job:` reach both.",
-    source: "federation takes series called `job:…` only",
+    explain: r"A Prometheus that federates another one has only series called `job:…`. An alert on any other series never
+fires there, and looks exactly like an alert whose condition is not met. Rules are checked against the metrics that a
+server scrapes, and this server scrapes none. Give the files to the Prometheus that scrapes the metrics. Series that it
+records under a name beginning with `job:` reach both.",
+    source: "federation scrapes series called `job:…` only",
     check: Check::Described(files),
 };
 
@@ -123,7 +123,8 @@ fn held_by_components(prometheus: &Prometheus, view: &View<'_>) -> Option<Diagno
     let shortest = alerts.clone().map(|alert| alert.hold).min()?;
     let names: BTreeSet<&str> = alerts.map(|alert| alert.name.as_ref()).collect();
     let name = name_of(prometheus);
-    let title = format!("`{name}` evaluates rules too rarely for the `for` time of some alerts");
+    let title =
+        format!("`{name}` evaluates rules too rarely for the `for` duration of some alerts");
     let origin = prometheus.meta.blame(prometheus.scrape_interval.as_ref());
     let fire = if names.len() == 1 { "fires" } else { "fire" };
     let names = ticked(names);
@@ -185,7 +186,7 @@ fn files(view: &View<'_>, report: &mut Report) {
         };
         let (name, source) = (name_of(prometheus), source.value.name());
         let title = format!("`{name}` does not have the series that its rule files read");
-        let why = format!("it takes only the aggregates of `{source}`");
+        let why = format!("it only federates `{source}`");
         let finding = FILES.error(title).primary(file.origin.clone(), why);
         report.push(finding.help(format!("move `.rule_files(…)` to `{source}`")));
     }

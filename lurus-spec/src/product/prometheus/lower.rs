@@ -98,11 +98,11 @@ pub(super) fn lower(prometheus: &Prometheus, lowering: &Lowering<'_>) -> Vec<Wor
             &meta.name.value,
             match prometheus.federating {
                 None => Words::new(
-                    "Prometheus, which collects all metrics and evaluates all alerts",
+                    "Prometheus, which scrapes all metrics and evaluates all alerts",
                     "Prometheus，采集全部指标并计算全部告警",
                 ),
                 Some(_) => Words::new(
-                    "Prometheus, which keeps the aggregates of another one",
+                    "Prometheus, which federates the aggregates of another one",
                     "Prometheus，保存另一套 Prometheus 的聚合指标",
                 ),
             },

@@ -1,9 +1,11 @@
-//! Prometheus: collects the metrics of everything in the cluster, and evaluates every component's alerts.
+//! Prometheus: scrapes the metrics of everything in the cluster, and evaluates every component's
+//! alerts.
 //!
-//! Servers do not know each other. Each scrapes everything and keeps its own copy, so losing one server loses neither
-//! series nor alerts. Alertmanager removes duplicate notifications. A second Prometheus may take the aggregates of the
-//! first one, for a view over longer times or several sites. It takes nothing else: a full copy of the series would be
-//! another server, not a summary.
+//! Servers do not know each other. Each scrapes everything and keeps its own copy, so losing one
+//! server loses neither series nor alerts. Alertmanager removes duplicate notifications. A second
+//! Prometheus may federate the aggregates of the first one, for a view over longer periods or
+//! several sites. It scrapes nothing else: a full copy of the series would be another server, not a
+//! summary.
 
 mod check;
 mod jobs;
@@ -30,7 +32,7 @@ use crate::words::Words;
 
 pub use check::RULES;
 
-/// Prometheus servers that each collect all metrics and evaluate all alerts.
+/// Prometheus servers that each scrape all metrics and evaluate all alerts.
 #[derive(Component, Clone, Debug)]
 #[component(kind = "prometheus")]
 pub struct Prometheus {
@@ -43,8 +45,8 @@ pub struct Prometheus {
         call = ".alertmanager(&alertmanager)"
     )]
     alertmanager: Option<Setting<AlertmanagerRef>>,
-    /// Another Prometheus whose aggregates (`job:…`) it takes. It then takes nothing else, and collects no metrics
-    /// itself.
+    /// Federation: another Prometheus whose aggregates (`job:…`) this one scrapes. It then scrapes
+    /// nothing else.
     #[option(
         default = "none",
         cost = "reload",
@@ -52,20 +54,22 @@ pub struct Prometheus {
         call = ".federating(&prometheus)"
     )]
     federating: Option<Setting<PrometheusRef>>,
-    /// How long series are kept, unless the volume is full earlier. A shorter time deletes older series.
+    /// Retention period of series, unless the volume fills up first. Shortening it deletes older
+    /// series.
     #[option(default_value = "15d", cost = "data-danger")]
     retention: Option<Setting<Duration>>,
-    /// Disk space for series on each server, in bytes. The oldest series are deleted when four fifths of it are used.
+    /// Disk space for series on each server, in bytes. The oldest series are deleted when 80 % of
+    /// it is used.
     #[option(default_value = "10GiB", cost = "data-danger")]
     disk: Option<Setting<Size>>,
     /// Time between two scrapes of a target, and between two evaluations of a rule.
     #[option(default_value = "15s", cost = "reload")]
     scrape_interval: Option<Setting<Duration>>,
-    /// How long a target may take to answer, at most the scrape interval.
+    /// Scrape timeout: how long a target may take to respond, at most the scrape interval.
     #[option(default = "10s, or the interval when that is shorter", cost = "reload")]
     scrape_timeout: Option<Setting<Duration>>,
-    /// The team's own rules, in files in the format of Prometheus. The servers evaluate them together with the rules of
-    /// the components.
+    /// The team's own rules, in Prometheus rule files. The servers evaluate them together with the
+    /// rules of the components.
     #[option(
         each = "rule_files",
         cost = "reload",
@@ -73,11 +77,12 @@ pub struct Prometheus {
         call = ".rule_files(alert_rules())"
     )]
     rule_files: Vec<Setting<RuleFile>>,
-    /// Address of the runbook. Each alert links to its own name there, such as
-    /// `https://wiki.example.com/runbook#redisdown`. The front page of the book, `book/hosts/README.md`, has these places.
+    /// URL of the runbook. Each alert links to an anchor with its name, such as
+    /// `https://wiki.example.com/runbook#redisdown`. The generated runbook's front page,
+    /// `book/hosts/README.md`, has these anchors.
     #[option(default = "alerts carry no link", cost = "reload")]
     runbooks: Option<Setting<Url>>,
-    /// Port for the web page, for queries and for its own metrics.
+    /// Port for the web interface, queries and its own metrics.
     #[option(default_value = "9090", cost = "recreate")]
     port: Option<Setting<Port>>,
 }
@@ -109,7 +114,7 @@ impl Prometheus {
         self
     }
 
-    /// Takes the aggregates of this Prometheus, and collects no metrics itself.
+    /// Federates the aggregates of this Prometheus, and scrapes nothing else.
     #[track_caller]
     #[must_use]
     pub fn federating(mut self, prometheus: &PrometheusRef) -> Self {
@@ -191,7 +196,7 @@ impl Component for Prometheus {
 
     fn data(&self, _site: &Site<'_>) -> Option<Data> {
         Some(Data::Expendable(Words::new(
-            "It collects metrics again at once; graphs of the time before are lost.",
+            "It resumes scraping at once; earlier metrics are lost.",
             "会立即重新采集指标；此前的图表数据会丢失。",
         )))
     }

@@ -39,7 +39,7 @@ pub(super) fn rules(name: &Name, collects: bool, sends: bool) -> RuleGroup {
     } else {
         (
             Severity::Warning,
-            "The servers whose aggregates it takes collect and alert as before. Its own aggregates have a gap for this time.",
+            "The servers that it federates keep scraping and alerting. Its own aggregates will have a gap.",
         )
     };
     group
@@ -54,9 +54,9 @@ pub(super) fn rules(name: &Name, collects: bool, sends: bool) -> RuleGroup {
         .alert(
             Alert::new("PrometheusDown", severity, Duration::minutes(2), "up{$job} == 0")
                 .says(
-                    "Prometheus {{ $labels.instance }} does not answer",
+                    "Prometheus {{ $labels.instance }} is down",
                     format!(
-                        "{meanwhile} Look at its log, and at its disk{{{{ with $labels.host }}}} on {{{{ . }}}}{{{{ end }}}}: a full volume stops it."
+                        "{meanwhile} Check its log and its disk{{{{ with $labels.host }}}} on {{{{ . }}}}{{{{ end }}}}: a full volume stops it."
                     ),
                 )
                 .fires(
@@ -74,9 +74,9 @@ pub(super) fn rules(name: &Name, collects: bool, sends: bool) -> RuleGroup {
                 "prometheus_config_last_reload_successful{$job} == 0",
             )
             .says(
-                "{{ $labels.instance }} still uses its old configuration",
-                "It refused the new files, so new targets and alerts are not in effect. Its log names the line. \
-                 `cargo xtask verify` finds such a mistake before a rollout.",
+                "{{ $labels.instance }} failed to reload its configuration",
+                "It rejected the new files, so new targets and alerts are not in effect. Its log \
+                 names the line. `cargo xtask verify` finds such a mistake before a rollout.",
             )
             .fires(&[(&reloaded, "0x60")], SERVER)
             .silent(&[(&reloaded, "1x60")]),
@@ -89,9 +89,9 @@ pub(super) fn rules(name: &Name, collects: bool, sends: bool) -> RuleGroup {
                 "sum by (job, instance) (increase(prometheus_rule_evaluation_failures_total{$job}[5m])) > 0",
             )
             .says(
-                "{{ $labels.instance }} fails to evaluate some of its rules",
-                "Their alerts cannot fire. The page of rules shows the error beside the rule; most often two series match where \
-                 one is expected.",
+                "rule evaluations are failing on {{ $labels.instance }}",
+                "Their alerts cannot fire. The Rules page shows the error; most often two series \
+                 match where one is expected.",
             )
             .fires(&[(failures, "0+1x60")], SERVER)
             .silent(&[(failures, "7x60")]),
@@ -104,8 +104,8 @@ pub(super) fn rules(name: &Name, collects: bool, sends: bool) -> RuleGroup {
                 "increase(prometheus_tsdb_compactions_failed_total{$job}[3h]) > 0",
             )
             .says(
-                "{{ $labels.instance }} fails to write its series to disk",
-                "Series stay in memory until it runs out. Look at the free space of its volume and at its log.",
+                "TSDB compactions are failing on {{ $labels.instance }}",
+                "Series stay in memory until it runs out. Check the free space on its volume, and its log.",
             )
             .fires(&[(&compactions, "0+1x60")], SERVER)
             .silent(&[(&compactions, "7x60")]),
@@ -125,9 +125,9 @@ fn delivery(group: RuleGroup) -> RuleGroup {
                 "prometheus_notifications_alertmanagers_discovered{$job} < 1",
             )
             .says(
-                "{{ $labels.instance }} sends its alerts nowhere",
-                "It knows no Alertmanager. Compare `alerting` in its configuration with the members of Alertmanager. This alert \
-                 was sent by another server.",
+                "{{ $labels.instance }} is not connected to any Alertmanager",
+                "Its alerts are not delivered. Compare `alerting` in its configuration with the \
+                 Alertmanager members. This alert was sent by another server.",
             )
             .fires(&[(&discovered, "0x60")], SERVER)
             .silent(&[(&discovered, "1x60")]),
@@ -140,8 +140,8 @@ fn delivery(group: RuleGroup) -> RuleGroup {
                 "increase(prometheus_notifications_dropped_total{$job}[5m]) > 0",
             )
             .says(
-                "{{ $labels.instance }} cannot deliver alerts and drops them",
-                "Alertmanager does not answer it, or too slowly. Look at the members of Alertmanager and at the network between.",
+                "{{ $labels.instance }} is dropping alert notifications",
+                "Alertmanager is not responding, or is too slow. Check the Alertmanager members and the network path to them.",
             )
             .fires(&[(&dropped, "0+1x60")], SERVER)
             .silent(&[(&dropped, "7x60")]),
@@ -152,14 +152,14 @@ fn delivery(group: RuleGroup) -> RuleGroup {
 pub(super) fn federation(name: &Name) -> RuleGroup {
     RuleGroup {
         name: name.clone(),
-        ..RuleGroup::of(&crate::plan::checked(jobs::FEDERATION))
-            .alert(Alert::down(
-                "FederationSourceDown",
-                Severity::Critical,
-                "aggregates of {{ $labels.instance }} are missing",
-                "The Prometheus server {{ $labels.instance }}{{ with $labels.host }} on {{ . }}{{ end }} does not answer. If no other server \
-                 of that Prometheus is left, no alerts are sent.",
-            ))
+        ..RuleGroup::of(&crate::plan::checked(jobs::FEDERATION)).alert(Alert::down(
+            "FederationSourceDown",
+            Severity::Critical,
+            "federation from {{ $labels.instance }} is failing",
+            "The Prometheus server {{ $labels.instance }}{{ with $labels.host }} on {{ . }}{{ \
+                 end }} is not responding. If no other server of that Prometheus is left, no \
+                 alerts are sent.",
+        ))
     }
 }
 
@@ -168,13 +168,9 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
         name,
         [
             Panel::last("Servers", Unit::UpDown, &[("up{$job}", "{{instance}}")]),
+            Panel::lines("Targets up", Unit::Ratio, &[("job:up:ratio", "{{job}}")]),
             Panel::lines(
-                "Targets that answer",
-                Unit::Ratio,
-                &[("job:up:ratio", "{{job}}")],
-            ),
-            Panel::lines(
-                "Alerts that fire",
+                "Firing alerts",
                 Unit::Number,
                 &[(
                     "count by (alertname) (ALERTS{alertstate=\"firing\"})",
@@ -195,7 +191,7 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
                 )],
             ),
             Panel::lines(
-                "Disk of series",
+                "TSDB size on disk",
                 Unit::Bytes,
                 &[("prometheus_tsdb_storage_blocks_bytes{$job}", "{{instance}}")],
             ),

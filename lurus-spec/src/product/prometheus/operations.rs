@@ -1,4 +1,4 @@
-//! What the runbook of Prometheus is filled with. Its text is in `runbook.md.hbs`.
+//! The data for Prometheus's runbook. Its text is in `runbook.md.hbs`.
 
 use serde_json::json;
 

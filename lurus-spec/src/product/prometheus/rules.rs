@@ -1,8 +1,8 @@
 //! Rule files and their tests, computed from the declarations of components.
 //!
-//! In: recordings, alerts and proofs of every component, and the team's own rule files. Out: one rule file for each
-//! component with rules, one for each file of the team, and one file of tests. Annotations are copied unchanged; the
-//! server fills in their labels.
+//! In: recording rules, alerts and their unit tests of every component, and the team's own rule
+//! files. Out: one rule file for each component with rules, one for each file of the team, and one
+//! file of tests. Annotations are copied unchanged; the server fills in their labels.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

@@ -68,7 +68,7 @@ pub(super) fn read(file: &RuleFile) -> WrittenRules {
     };
     let can_be_copied = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.');
     if let Some(sign) = stem.chars().find(|sign| !can_be_copied(*sign)) {
-        let why = format!("no file on a host can be called `{stem}`: it has `{sign}` in it");
+        let why = format!("`{stem}` is not a valid file name on a host: it contains `{sign}`");
         let help =
             "rename the file to one such as `alert_rules.yml`: letters, digits, `_`, `-` and `.`";
         reader.tell(0, why, help);
@@ -76,17 +76,17 @@ pub(super) fn read(file: &RuleFile) -> WrittenRules {
     let groups = match read_yaml(&file.text) {
         Ok(document) => {
             if let Some(next) = document.next {
-                let why = "nobody evaluates the rules behind this `---`";
+                let why = "the rules after this `---` would never be evaluated";
                 let finding = Diagnostic::warning(FORM, why)
                     .primary(reader.lines.origin(next), "a second document begins here")
-                    .help("leave the line out, and the second `groups:` with it");
+                    .help("remove this line and the second `groups:`");
                 reader.mistakes.push(finding);
             }
             // A file with only comments has no rules yet.
             document.root.map_or(Vec::new(), |root| reader.file(&root))
         }
         Err(mistake) => {
-            let why = format!("{} is not read as YAML: {}", file.path, mistake.why);
+            let why = format!("{} is not valid YAML: {}", file.path, mistake.why);
             let place = reader.lines.origin(mistake.at);
             let finding = Diagnostic::error(FORM, why).primary(place, "");
             reader.mistakes.push(finding);
@@ -167,7 +167,7 @@ impl Reader<'_> {
     }
 
     fn file(&mut self, root: &Written) -> Vec<WrittenGroup> {
-        let Some(table) = self.table(root, "a file of rules", &["groups"]) else {
+        let Some(table) = self.table(root, "a rule file", &["groups"]) else {
             return Vec::new();
         };
         let Some(groups) = table.find("groups") else {
@@ -180,8 +180,8 @@ impl Reader<'_> {
             };
             let name = &group.name.value;
             if read.iter().any(|other| &other.name.value == name) {
-                let why = format!("there are two groups `{name}`");
-                let help = "put their rules into one, or name them differently";
+                let why = format!("two groups are named `{name}`");
+                let help = "merge them, or rename one";
                 self.tell(item.source.start, why, help);
             }
             read.push(group);
@@ -211,7 +211,11 @@ impl Reader<'_> {
             let number = value.text().and_then(whole);
             if number.is_none() {
                 let help = "write a whole number, or leave it out";
-                self.tell(value.source.start, "`limit` is a number of results", help);
+                self.tell(
+                    value.source.start,
+                    "`limit` must be a number of results",
+                    help,
+                );
             }
             number
         });
@@ -235,7 +239,7 @@ impl Reader<'_> {
         let at = item.source.start;
         let Value::Map(entries) = &item.value else {
             let help = "write `- alert: …` with `expr: …` below it";
-            self.tell(at, "a rule is a table", help);
+            self.tell(at, "a rule must be a mapping", help);
             return None;
         };
         let has = |key: &str| {
@@ -247,13 +251,13 @@ impl Reader<'_> {
             (true, false) => (WrittenKind::Alert, "an alert", "alert", OF_ALERT),
             (false, true) => (
                 WrittenKind::Recording,
-                "a recording",
+                "a recording rule",
                 "record",
                 OF_RECORDING,
             ),
             (true, true) => {
-                let why = "a rule is an alert or a recording, not both";
-                self.tell(at, why, "make two rules of it");
+                let why = "a rule cannot have both `alert` and `record`";
+                self.tell(at, why, "split it into two rules");
                 return None;
             }
             (false, false) => {
@@ -288,9 +292,9 @@ impl Reader<'_> {
             self.newer(at, format!("series such as `{}`", name.value), "3.2");
         }
         if is_recording && name.value.contains(['{', '}']) {
-            let title = format!("`{}` is not the name of a series", name.value);
+            let title = format!("`{}` is not a valid series name", name.value);
             let finding = Diagnostic::error(FORM, title)
-                .primary(name.origin.clone(), "a name has no braces")
+                .primary(name.origin.clone(), "a name cannot contain braces")
                 .help("write one such as `job:http_requests:rate5m`, and labels under `labels:`");
             self.mistakes.push(finding);
         }
@@ -315,8 +319,8 @@ impl Reader<'_> {
             return Vec::new();
         };
         let Value::Map(entries) = &value.value else {
-            let why = format!("`{key}` is a table of texts");
-            let help = format!("write `{key}:`, and below it a name with a text on each line");
+            let why = format!("`{key}` must be a mapping of strings");
+            let help = format!("write `{key}:`, and below it one `name: value` on each line");
             self.tell(value.source.start, why, help);
             return Vec::new();
         };
@@ -357,7 +361,7 @@ impl Reader<'_> {
         let at = item.source.start;
         let Value::Map(entries) = &item.value else {
             let help = format!("write `{}: …`", keys[0]);
-            self.tell(at, format!("{what} is a table"), help);
+            self.tell(at, format!("{what} must be a mapping"), help);
             return None;
         };
         self.unknown(entries.iter(), what, keys);
@@ -397,7 +401,7 @@ impl Reader<'_> {
             Value::Seq(items) => items.iter().filter(|item| !item.is_nothing()).collect(),
             Value::Text(_) | Value::Map(_) => {
                 let help = "begin each of its items with `- `";
-                self.tell(value.source.start, format!("{what} is a list"), help);
+                self.tell(value.source.start, format!("{what} must be a list"), help);
                 Vec::new()
             }
         }
@@ -440,8 +444,8 @@ impl Reader<'_> {
     fn text(&mut self, value: &Written, what: &str) -> Option<WrittenText> {
         let at = value.source.start;
         let Some(text) = value.text() else {
-            let help = "write a text, in quotes if it has characters that mean something in YAML";
-            self.tell(at, format!("{what} is not a text"), help);
+            let help = "write a string, in quotes if it contains YAML special characters";
+            self.tell(at, format!("{what} is not a string"), help);
             return None;
         };
         // An empty label removes the label.
@@ -449,8 +453,8 @@ impl Reader<'_> {
         // These characters would be mistaken for placeholders that a target fills in.
         let is_private = |sign: &char| ('\u{F0000}'..='\u{FFFFF}').contains(sign);
         if let Some(sign) = text.chars().find(is_private) {
-            let why = format!("{what} has {} in it", sign.escape_unicode());
-            self.tell(at, why, "leave that sign out: no font has it");
+            let why = format!("{what} contains {}", sign.escape_unicode());
+            self.tell(at, why, "remove that unprintable character");
             return None;
         }
         let places = value.places(self.lines.text()).into_iter();

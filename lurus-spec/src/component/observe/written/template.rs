@@ -159,7 +159,7 @@ pub(super) fn look(text: &str) -> Result<(), Wrong> {
                     if open.len() > 1 {
                         return wrong(
                             place,
-                            "`define` stands inside a block",
+                            "`define` cannot be inside a block",
                             "move it to the beginning of the text",
                         );
                     }
@@ -170,14 +170,14 @@ pub(super) fn look(text: &str) -> Result<(), Wrong> {
                 let apart = |block: &&Block<'_>| !matches!(block.word, "define" | "block");
                 let mut around = open.iter().rev().take_while(apart);
                 if !around.any(|block| block.word == "range" && !block.is_divided) {
-                    let why = format!("`{{{{ {word} }}}}` stands outside of a `range`");
-                    return wrong(begin, why, "leave it out");
+                    let why = format!("`{{{{ {word} }}}}` is outside a `range`");
+                    return wrong(begin, why, "remove it");
                 }
             }
             _ => {
                 let Some(block) = open.last_mut() else {
-                    let why = format!("`{{{{ {word} }}}}` ends nothing");
-                    return wrong(begin, why, "leave it out");
+                    let why = format!("`{{{{ {word} }}}}` has no block to close");
+                    return wrong(begin, why, "remove it");
                 };
                 if word == "end" {
                     action.ends(word)?;
@@ -186,8 +186,8 @@ pub(super) fn look(text: &str) -> Result<(), Wrong> {
                     continue;
                 }
                 if block.is_divided || matches!(block.word, "define" | "block") {
-                    let why = format!("this `else` belongs to no `{}`", block.word);
-                    return wrong(begin, why, "leave it out, or write `{{ end }}` before it");
+                    let why = format!("this `else` has no matching `{}`", block.word);
+                    return wrong(begin, why, "remove it, or write `{{ end }}` before it");
                 }
                 match action.after_space() {
                     Token::Keyword(again @ ("if" | "with")) if again == block.word => {
@@ -195,8 +195,10 @@ pub(super) fn look(text: &str) -> Result<(), Wrong> {
                         action.pipeline(again, Token::End)?;
                     }
                     Token::Keyword(again @ ("if" | "with")) => {
-                        let why =
-                            format!("`{{{{ else {again} … }}}}` belongs to no `{}`", block.word);
+                        let why = format!(
+                            "`{{{{ else {again} … }}}}` has no matching `{}`",
+                            block.word
+                        );
                         let help = format!(
                             "write `{{{{ else }}}}{{{{ {again} … }}}}`, and one more `{{{{ end }}}}`"
                         );
@@ -213,8 +215,8 @@ pub(super) fn look(text: &str) -> Result<(), Wrong> {
     match open.pop() {
         None => Ok(()),
         Some(block) => {
-            let why = format!("`{{{{ {} … }}}}` never ends", block.word);
-            wrong(block.at, why, "write `{{ end }}` behind it")
+            let why = format!("`{{{{ {} … }}}}` is never closed", block.word);
+            wrong(block.at, why, "write `{{ end }}` after it")
         }
     }
 }
@@ -263,7 +265,7 @@ impl<'t> Action<'_, 't> {
             Token::End => "the end".to_owned(),
             _ => "this".to_owned(),
         };
-        let why = format!("{what} cannot stand here, in `{context}`");
+        let why = format!("{what} is not allowed here, in `{context}`");
         wrong(self.at(), why, "write it as in `{{ $labels.instance }}`")
     }
 
@@ -320,11 +322,11 @@ impl<'t> Action<'_, 't> {
                 return Ok(());
             }
             if commands > 0 && self.peek() == Token::Value {
-                let why = "a value takes no result of what stands before `|`";
+                let why = "only a function can follow `|`";
                 return wrong(
                     self.at(),
                     why,
-                    "write a function behind `|`, such as `humanize`",
+                    "write a function after `|`, such as `humanize`",
                 );
             }
             self.command(context)?;
@@ -364,7 +366,7 @@ impl<'t> Action<'_, 't> {
                     let mut known = [GO, PROMETHEUS].concat();
                     if !known.contains(&word) {
                         known.sort_unstable();
-                        let otherwise = "write a text in quotes, and a label as `$labels.name`";
+                        let otherwise = "write a string in quotes, and a label as `$labels.name`";
                         let help = did_you_mean(word, known, otherwise);
                         return wrong(at, format!("there is no function `{word}`"), help);
                     }
@@ -425,7 +427,7 @@ impl<'t> Lexer<'t> {
     fn action(mut self, begin: usize) -> Result<(Vec<(usize, Token<'t>)>, usize), Wrong> {
         let never = || {
             let help = "write it as in `{{ $labels.instance }}`";
-            wrong(begin, "this never ends: `}}` is missing", help)
+            wrong(begin, "unclosed action: `}}` is missing", help)
         };
         let mut rest = self.rest().chars();
         if rest.next() == Some('-') && rest.next().is_some_and(is_space) {
@@ -438,7 +440,11 @@ impl<'t> Lexer<'t> {
             self.at += length + 2;
             return match self.end() {
                 Some(length) => Ok((Vec::new(), self.at + length)),
-                None => wrong(self.at, "a comment ends right before `}}`", "write `*/}}`"),
+                None => wrong(
+                    self.at,
+                    "a comment must end right before `}}`",
+                    "write `*/}}`",
+                ),
             };
         }
         let mut tokens = Vec::new();
@@ -462,7 +468,7 @@ impl<'t> Lexer<'t> {
             match token {
                 Token::Sign('(') => depth.push(at),
                 Token::Sign(')') if depth.pop().is_none() => {
-                    return wrong(at, "`)` closes nothing", "leave it out");
+                    return wrong(at, "unmatched `)`", "remove it");
                 }
                 _ => {}
             }
@@ -492,8 +498,8 @@ impl<'t> Lexer<'t> {
                 _ => {
                     return wrong(
                         at,
-                        "`'` begins no text in a template",
-                        "write the text in `\"…\"`",
+                        "`'` does not quote a string in a template",
+                        "write the string in `\"…\"`",
                     );
                 }
             },
@@ -587,21 +593,23 @@ fn sign(at: usize, sign: char) -> Wrong {
         false => format!("the invisible character U+{:04X}", u32::from(sign)),
     };
     let (why, help) = match sign {
-        '“' | '”' | '„' | '‘' | '’' => ("is no quote of a template", "write `\"`"),
+        '“' | '”' | '„' | '‘' | '’' => {
+            ("is not a valid quote in a template", "write `\"`")
+        }
         '[' | '-' => (
-            "cannot stand here",
-            "write `$labels.instance`, or `index $labels \"…\"` for a label with other characters than letters, digits and `_`",
+            "is not allowed here",
+            "write `$labels.instance`, or `index $labels \"…\"` for a label with characters other than letters, digits and `_`",
         ),
         '+' | '*' | '/' | '%' | '<' | '>' | '!' | '&' | '=' => (
-            "is no operator of a template",
+            "is not a template operator",
             "calculate in `expr`, and compare with `eq`, `gt` or `lt`",
         ),
         _ if !sign.is_ascii() => (
-            "means nothing in a template",
-            "replace it with a plain one, or leave it out",
+            "is not valid in a template",
+            "replace it with an ASCII character, or remove it",
         ),
         _ => (
-            "cannot stand here",
+            "is not allowed here",
             "write it as in `{{ $labels.instance }}`",
         ),
     };
