@@ -39,10 +39,10 @@ fn every_mistake_is_told_at_once() {
             "`Web` is not a kind: a lower-case letter, then lower-case letters, digits and `-`, as in `redis-cluster`",
             "`Web` has no doc comment: say in one paragraph what it is, with `///`",
             "`never` is not a cost: write `nothing`, `reload`, `restart`, `recreate`, `procedure` or `data-danger`",
-            "`retries` is no key of an option: write `default`, `default_value`, `cost`, `needs`, `entrusted`, `each`, `required`, `plain`, `manual`, `call` or `values`",
-            "`port` has no doc comment: write with `///` what the manual says of it",
+            "`retries` is not a key of `#[option]`: write `default`, `default_value`, `cost`, `needs`, `entrusted`, `each`, `required`, `plain`, `manual`, `call` or `values`",
+            "`port` has no doc comment: describe it for the manual with `///`",
             "an option is `Option<Setting<T>>`, `Vec<Setting<T>>` with `each`, or `Setting<T>` with `required`",
-            "`Web` has no field `meta: Meta`, which keeps the name, the place and what setters refused",
+            "`Web` has no field `meta: Meta`, which holds its name, its placement and rejected values",
         ]
     );
 }
@@ -93,11 +93,10 @@ fn a_default_is_said_once_and_where_there_can_be_one() {
     assert_eq!(
         told,
         [
-            "`default` says in words what `default_value` says as a value: leave one out",
-            "`timeout` does not say what holds when it is not set: write `default_value = \"…\"`, or `default = \"…\"` with words \
-             where it is no value",
-            "several values have no default value: say with `default = \"…\"` what holds without one",
-            "what the constructor requires has no default: leave it out",
+            "`default` and `default_value` both give the default: remove one",
+            "`timeout` has no default: write `default_value = \"…\"`, or describe it in words with `default = \"…\"`",
+            "a list has no `default_value`: describe the default in words with `default = \"…\"`",
+            "a `required` option has no default: remove it",
         ]
     );
 }

@@ -96,7 +96,7 @@ fn a_rented_server_has_ssh_settings_a_public_address_and_no_gateway() {
 fn mistakes_in_the_keys_of_a_rented_server_say_what_to_type() {
     let keys = "ssh = \"admin@a\"\nssh_user = \"-v\"\nssh_port = 65536\nopen_ports = [\"80/tcp\", 81, \"82\"]\n";
     assert_snapshot!(mistakes(site(format!("{NETWORKS}{HOST}{keys}"))), @r#"
-    `ssh` is no key of host node-1
+    `ssh` is not a key of host node-1
     spec/minimal.toml:9:1
     help: write `ssh_address = "203.0.113.7"`, `ssh_user = "admin"` or `ssh_port = 2222`; keys and jump hosts belong in ~/.ssh/config
 
@@ -121,7 +121,7 @@ fn the_whole_internet_is_no_network() {
     assert_snapshot!(with("10.0.1.0/24", "0.0.0.0/0"), @r#"
     network data cannot be the whole internet
     spec/minimal.toml:2:8
-    help: write the range that the hosts share, such as `10.0.1.0/24`; add further ranges with `routed`, and give a host its internet address with `public = "203.0.113.7"`
+    help: write the range that the hosts share, such as `10.0.1.0/24`; add further ranges with `routed`, and give a host its public address with `public = "203.0.113.7"`
     "#);
 }
 
@@ -261,12 +261,12 @@ fn wrong_types() {
     spec/minimal.toml:1:9 expected a table
     help: write `[hosts.node-1]`
 
-    `data` is a fraction
+    `data` is a float
     spec/minimal.toml:2:17 expected a table
     help: write `[networks.data]`
     ");
     assert_snapshot!(mistakes(file("spec/images.toml", "images = true")), @"
-    `images` is a truth value
+    `images` is a boolean
     spec/images.toml:1:10 expected a table
     help: write `[images]`
     ");
@@ -309,7 +309,7 @@ fn bad_values() {
     spec/minimal.toml:4:8
     "#);
     assert_snapshot!(mistakes(file("spec/images.toml", "[images]\nredis = \"redis:latest\"\n")), @"
-    `redis:latest` is not an image: `latest` is another image tomorrow; write a version, as in `redis:7.2.5-alpine`
+    `redis:latest` is not an image: `latest` can change at any time; write a version, as in `redis:7.2.5-alpine`
     spec/images.toml:2:9 `redis` of image redis
     ");
 }
@@ -317,29 +317,29 @@ fn bad_values() {
 #[test]
 fn unknown_keys() {
     assert_snapshot!(with("memory", "memroy"), @"
-    `memroy` is no key of host node-1
+    `memroy` is not a key of host node-1
     spec/minimal.toml:7:1
     help: did you mean `memory`?
     ");
     assert_snapshot!(with("cores = 4", "cores = 4\ncolour = \"red\""), @"
-    `colour` is no key of host node-1
+    `colour` is not a key of host node-1
     spec/minimal.toml:7:1
     help: write one of `addresses`, `instance`, `cores`, `memory`, `disk`, `disk_kind`, `zone`, `public`, `ssh_address`, `ssh_user`, `ssh_port`, `open_ports`
     ");
     assert_snapshot!(with("[hosts.node-1]", "[host.node-1]"), @"
-    `host` is no key of a site
+    `host` is not a key of a site
     spec/minimal.toml:4:2
     help: did you mean `hosts`?
     ");
     assert_snapshot!(mistakes(site("[images]\nredis = \"redis:7.2.5-alpine\"\n")), @"
-    `images` is no key of a site
+    `images` is not a key of a site
     spec/minimal.toml:1:2
     help: move it to `spec/images.toml`, which holds the images of all sites
     ");
     assert_snapshot!(mistakes(file("spec/images.toml", NETWORKS)), @"
-    `networks` is no key of a file of images
+    `networks` is not a key of the images file
     spec/images.toml:1:2
-    help: move it to the file of a site, such as `spec/minimal.toml`
+    help: move it to a site's file, such as `spec/minimal.toml`
     ");
 }
 
@@ -374,14 +374,14 @@ fn the_format_that_the_docs_show_is_read() {
 fn instance_types() {
     let size = "cores = 4\nmemory = \"16GiB\"\n";
     assert_snapshot!(with(size, "instance = \"ecs.r7.xlrage\"\n"), @"
-    `ecs.r7.xlrage` is no instance type that is known here
+    `ecs.r7.xlrage` is not a known instance type
     spec/minimal.toml:6:12
-    help: did you mean `ecs.r7.xlarge`? of another type, write the `cores` and the `memory`
+    help: did you mean `ecs.r7.xlarge`? for another type, write its `cores` and `memory`
     ");
     assert_snapshot!(with(size, "instance = \"Standard_D4s_v5\"\n"), @"
-    `Standard_D4s_v5` is no instance type that is known here
+    `Standard_D4s_v5` is not a known instance type
     spec/minimal.toml:6:12
-    help: write the `cores` and the `memory` that it has
+    help: write its `cores` and `memory` instead
     ");
     assert_snapshot!(with(size, "instance = 4\n"), @r#"
     `instance` of host node-1 is a whole number
@@ -389,22 +389,22 @@ fn instance_types() {
     help: write `instance = "ecs.r7.xlarge"`
     "#);
     assert_snapshot!(with(size, "instnace = \"ecs.r7.xlarge\"\n"), @"
-    `instnace` is no key of host node-1
+    `instnace` is not a key of host node-1
     spec/minimal.toml:6:1
     help: did you mean `instance`?
     ");
     assert_snapshot!(with("cores = 4", "cores = 4\ninstance = \"ecs.r7.xlarge\""), @"
-    host node-1 says its size twice
+    the size of host node-1 is given twice
     spec/minimal.toml:6:1
     spec/minimal.toml:8:1
     see spec/minimal.toml:7:12 has 4 cores and 32GiB
-    help: leave out `cores` and `memory`, or `instance`
+    help: remove either `cores` and `memory`, or `instance`
     ");
     assert_snapshot!(with("memory = \"16GiB\"", "instance = \"ecs.r7.xlarge\""), @"
-    host node-1 says its size twice
+    the size of host node-1 is given twice
     spec/minimal.toml:6:1
     see spec/minimal.toml:7:12 has 4 cores and 32GiB
-    help: leave out `cores` and `memory`, or `instance`
+    help: remove either `cores` and `memory`, or `instance`
     ");
     assert_snapshot!(with("cores = 4\n", ""), @r#"
     host node-1 has no `cores`
@@ -436,7 +436,7 @@ fn bad_mirrors() {
     spec/minimal.toml:2:10 `mirror` of the registry
     ");
     assert_snapshot!(mistakes(site("[registry]\nmiror = \"m.lan\"\n")), @"
-    `miror` is no key of the registry
+    `miror` is not a key of the registry
     spec/minimal.toml:2:1
     help: did you mean `mirror`?
     ");
@@ -456,10 +456,10 @@ fn bad_mirrors() {
     help: put the registry in quotation marks, as in `"docker.io" = "registry.example.com/mirror"`
     "#);
     assert_snapshot!(mirrors("hub = \"m.lan\"\n\"quay.io\" = \"quay/x\"\n\"ghcr.io\" = 1"), @r#"
-    `hub` is not a registry: clients take `hub` for a user of Docker Hub; write a host with a dot or a port, as in `registry.example.com`
+    `hub` is not a registry: clients read `hub` as a Docker Hub user; write a host with a dot or a port, as in `registry.example.com`
     spec/minimal.toml:2:1
 
-    `quay/x` is not a mirror: clients take `quay` for a user of Docker Hub; write a host with a dot or a port, as in `registry.example.com`
+    `quay/x` is not a mirror: clients read `quay` as a Docker Hub user; write a host with a dot or a port, as in `registry.example.com`
     spec/minimal.toml:3:13 `quay.io` of the mirrors
 
     `ghcr.io` of the mirrors is a whole number
@@ -467,9 +467,9 @@ fn bad_mirrors() {
     help: write `"ghcr.io" = "registry.example.com/mirror"`
     "#);
     assert_snapshot!(mistakes(file("spec/images.toml", "[registry]\nmirror = \"m.lan\"\n")), @"
-    `registry` is no key of a file of images
+    `registry` is not a key of the images file
     spec/images.toml:1:2
-    help: move it to the file of a site, such as `spec/minimal.toml`
+    help: move it to a site's file, such as `spec/minimal.toml`
     ");
 }
 
@@ -517,13 +517,13 @@ fn files_of_rules_are_found_by_their_usual_names() {
 fn bad_files_of_rules() {
     assert_snapshot!(mistakes(file("spec/rules/team.yml", b"a: \xff\n")), @"
     `spec/rules/team.yml` is not UTF-8
-    spec/rules/team.yml:1:4 the byte 0xff begins no character
+    spec/rules/team.yml:1:4 the byte 0xff is not valid here
     help: save the file as UTF-8
     ");
     assert_snapshot!(mistakes(file("spec/rules/team.yml", vec![b'a'; MAX_BYTES + 1])), @"
     `spec/rules/team.yml` has more than 1048576 bytes
     spec/rules/team.yml:1:1
-    help: split the file, or move what is no data out of `spec/`
+    help: split the file, or move other content out of `spec/`
     ");
 }
 
@@ -553,20 +553,20 @@ fn a_host_called_all() {
 #[test]
 fn broken_form() {
     assert_snapshot!(with("cores = 4", "cores = 4\ncores = 5"), @"
-    `cores` is there twice
+    `cores` is defined twice
     spec/minimal.toml:7:1 again
     see spec/minimal.toml:6:1 first here
     help: delete one of them
     ");
     // A host that was pasted again is one mistake, and not one for each of its lines.
     assert_snapshot!(mistakes(site(format!("{NETWORKS}{HOST}{HOST}"))), @"
-    `[hosts.node-1]` is there twice
+    `[hosts.node-1]` is defined twice
     spec/minimal.toml:9:8 again
     see spec/minimal.toml:4:1 first here
     help: delete one of them, or give it another name
     ");
     assert_snapshot!(with("cores = 4", "cores =\u{a0}4"), @"
-    this is not an ordinary space: it was copied from a page
+    this is not an ordinary space: it was probably pasted from a web page
     spec/minimal.toml:6:8
     help: type a space in its place
     ");
@@ -601,13 +601,13 @@ fn every_mistake_of_every_file_is_told_at_once() {
         file("spec/My Site.toml", ""),
     ];
     assert_snapshot!(draw(&files, &compile(&files).unwrap_err()), @r#"
-    error: `spec/My Site.toml` does not name a site: `My Site` is not a name: `M` is not allowed; write lower-case letters, digits and `-`, as in `redis`
+    error: `spec/My Site.toml` is not a valid site name: `My Site` is not a name: `M` is not allowed; write lower-case letters, digits and `-`, as in `redis`
      |
-     = help: rename the file to that of a site, such as `spec/minimal.toml`
+     = help: rename the file, for example to `spec/minimal.toml`
 
-    error: `spec/loop.toml` does not name a site: `loop` is a word of Rust
+    error: `spec/loop.toml` is not a valid site name: `loop` is a Rust keyword
      |
-     = help: rename the file to that of a site, such as `spec/minimal.toml`
+     = help: rename the file, for example to `spec/minimal.toml`
 
     error: `redis` is not an image: it has no tag; write the version after a colon, as in `redis:7.2.5-alpine`
      --> spec/images.toml:2:9
@@ -629,7 +629,7 @@ fn every_mistake_of_every_file_is_told_at_once() {
     2 | cidr = "10.0.1.0/33"
       |        ^^^^^^^^^^^^^ `cidr` of network data
 
-    error: `core` is no key of host node-1
+    error: `core` is not a key of host node-1
      --> spec/minimal.toml:6:1
       |
     6 | core = 4
@@ -658,14 +658,14 @@ fn a_file_that_is_not_utf_8_or_too_long_is_refused() {
      --> spec/minimal.toml:4:6
       |
     4 | # grö�
-      |      ^ the byte 0xff begins no character
+      |      ^ the byte 0xff is not valid here
       |
       = help: save the file as UTF-8
     ");
     assert_snapshot!(drawn(site(vec![b'['; MAX_BYTES + 1])), @"
     error: `spec/minimal.toml` has more than 1048576 bytes
     --> spec/minimal.toml:1:1
-     = help: split the file, or move what is no data out of `spec/`
+     = help: split the file, or move other content out of `spec/`
     ");
 }
 

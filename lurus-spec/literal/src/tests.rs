@@ -99,7 +99,7 @@ fn domain_name() {
         `.` is not a domain name: it has an empty label; write one dot between two labels, as in `api.example.com`
         `example.com.` is not a domain name: leave out the final dot
         `*.example.com` is not a domain name: `*` is not allowed; write lower-case letters, digits and `-`, as in `api.example.com`
-        `10.0.1.10` is not a domain name: its last label is a number, so that it reads as an address; write one such as `api.example.com`
+        `10.0.1.10` is not a domain name: its last label is a number, so it looks like an IP address; write one such as `api.example.com`
         `{LABEL_64}` is not a domain name: `{LABEL_64}` has 64 characters, and at most 63 are allowed
         `{longest}d` is not a domain name: it has 254 characters, and at most 253 are allowed"
     );
@@ -143,7 +143,7 @@ fn abs_path() {
         "
         `` is not an absolute path: it does not begin with `/`; write one such as `/etc/nats/nats.conf`
         `etc/nats` is not an absolute path: it does not begin with `/`; write one such as `/etc/nats/nats.conf`
-        `/` is not an absolute path: the root of a file system is nothing to write to or to mount; name a folder, as in `/data`
+        `/` is not an absolute path: the root directory cannot be written to or mounted; name a folder, as in `/data`
         `/data/` is not an absolute path: it has an empty segment; write one `/` between two segments, and none at the end
         `/etc//nats` is not an absolute path: it has an empty segment; write one `/` between two segments, and none at the end
         `/etc/../root` is not an absolute path: `..` is not allowed in it; write the path that is meant
@@ -185,9 +185,9 @@ fn ip() {
         `10.0.1` is not an address: an IPv4 address is four numbers from 0 to 255 without leading zeros, as in `10.0.1.10`
         `10.0.1.256` is not an address: an IPv4 address is four numbers from 0 to 255 without leading zeros, as in `10.0.1.10`
         `010.0.1.10` is not an address: an IPv4 address is four numbers from 0 to 255 without leading zeros, as in `10.0.1.10`
-        `fd00::1` is not an address: only IPv4 plans are supported; write one such as `10.0.1.10`
+        `fd00::1` is not an address: only IPv4 is supported; write one such as `10.0.1.10`
         `10.0.1.10:80` is not an address: it has a port; leave that out, as in `10.0.1.10`
-        `10.0.1.0/24` is not an address: it has a prefix, as a network has; write one such as `10.0.1.10`",
+        `10.0.1.0/24` is not an address: it has a prefix length, like a network; write one such as `10.0.1.10`",
     );
 }
 
@@ -205,7 +205,7 @@ fn cidr() {
         `10.0.0.0/08` is not a network: `08` is not a prefix; write a number from 0 to 32, as in `10.0.1.0/24`
         `10.0.1.7/24` is not a network: it is an address in the network `10.0.1.0/24`; write that
         `10.0.1/24` is not a network: an IPv4 address is four numbers from 0 to 255 without leading zeros, as in `10.0.1.0/24`
-        `fd00::/8` is not a network: only IPv4 plans are supported; write one such as `10.0.1.0/24`",
+        `fd00::/8` is not a network: only IPv4 is supported; write one such as `10.0.1.0/24`",
     );
 }
 
@@ -290,7 +290,7 @@ fn image() {
         `redis` is not an image: it has no tag; write the version after a colon, as in `redis:7.2.5-alpine`
         `registry:5000/redis` is not an image: it has no tag; write the version after a colon, as in `redis:7.2.5-alpine`
         `redis@{DIGEST}` is not an image: it has no tag; write the version after a colon, as in `redis:7.2.5-alpine`
-        `redis:latest` is not an image: `latest` is another image tomorrow; write a version, as in `redis:7.2.5-alpine`
+        `redis:latest` is not an image: `latest` can change at any time; write a version, as in `redis:7.2.5-alpine`
         `redis:` is not an image: `` is not a tag; write letters, digits and `.`, `_`, `-`, as in `redis:7.2.5-alpine`
         `redis:-7` is not an image: `-7` is not a tag; write letters, digits and `.`, `_`, `-`, as in `redis:7.2.5-alpine`
         `redis:7 ` is not an image: `7 ` is not a tag; write letters, digits and `.`, `_`, `-`, as in `redis:7.2.5-alpine`
@@ -396,9 +396,9 @@ fn registry() {
             "10.0.0.5:5000",
         ],
         "
-        `` is not a registry: clients take `` for a user of Docker Hub; write a host with a dot or a port, as in `registry.example.com`
-        `quay` is not a registry: clients take `quay` for a user of Docker Hub; write a host with a dot or a port, as in `registry.example.com`
-        `index.docker.io` is not a registry: write its name of today, `docker.io`
+        `` is not a registry: clients read `` as a Docker Hub user; write a host with a dot or a port, as in `registry.example.com`
+        `quay` is not a registry: clients read `quay` as a Docker Hub user; write a host with a dot or a port, as in `registry.example.com`
+        `index.docker.io` is not a registry: write its current name, `docker.io`
         `https://quay.io` is not a registry: leave out the part before the host, as in `quay.io`
         `quay.io/coreos` is not a registry: leave out what follows the host, as in `quay.io`
         `quay..io` is not a registry: `quay..io` is not a registry; write one such as `quay.io`
@@ -417,8 +417,8 @@ fn mirror() {
             "localhost:5000",
         ],
         "
-        `` is not a mirror: clients take `` for a user of Docker Hub; write a host with a dot or a port, as in `registry.example.com`
-        `mirror/dockerhub` is not a mirror: clients take `mirror` for a user of Docker Hub; write a host with a dot or a port, as in `registry.example.com`
+        `` is not a mirror: clients read `` as a Docker Hub user; write a host with a dot or a port, as in `registry.example.com`
+        `mirror/dockerhub` is not a mirror: clients read `mirror` as a Docker Hub user; write a host with a dot or a port, as in `registry.example.com`
         `https://m.lan/x` is not a mirror: leave out the part before the host, as in `registry.example.com/mirror`
         `m.lan:x` is not a mirror: `x` is not a port: a port is a number from 1 to 65535",
     );
@@ -487,8 +487,8 @@ fn size() {
         `` is not a size: it does not begin with a digit; write one such as `512MiB`
         `-1GiB` is not a size: it does not begin with a digit; write one such as `512MiB`
         `01GiB` is not a size: it has a leading zero; write one such as `512MiB`
-        `16777216TiB` is not a size: it is over the largest, `18446744073709551615B`
-        `18446744073709551616B` is not a size: it is over the largest, `18446744073709551615B`",
+        `16777216TiB` is not a size: it exceeds the maximum, `18446744073709551615B`
+        `18446744073709551616B` is not a size: it exceeds the maximum, `18446744073709551615B`",
     );
     assert_eq!("2GiB".parse(), Ok(Size::gib(2)));
     assert_eq!(Size::mib(2048), Size::gib(2));
@@ -526,7 +526,7 @@ fn duration() {
         `1h30m` is not a duration: `h30m` is not one of its units; write one of `d`, `h`, `m`, `s`, `ms`, as in `30s`
         `1w` is not a duration: `w` is not one of its units; write one of `d`, `h`, `m`, `s`, `ms`, as in `30s`
         `1.5h` is not a duration: it has a fraction; write a whole number of a smaller unit, as in `30s`
-        `18446744073709551615s` is not a duration: it is over the largest, `18446744073709551615ms`",
+        `18446744073709551615s` is not a duration: it exceeds the maximum, `18446744073709551615ms`",
     );
     assert_eq!("30s".parse(), Ok(Duration::secs(30)));
     assert_eq!(Duration::millis(1999).as_secs(), 1);
@@ -673,8 +673,8 @@ fn ssh_settings_are_single_words_and_never_options() {
     check_texts::<SshAddress>(
         &["203.0.113.7", "node-1.example.com", "bastion"],
         r#"
-        `admin@203.0.113.7` is not an ssh address: write the user apart, as in `ssh_user = "admin"`
-        `203.0.113.7:2222` is not an ssh address: write the port apart, as in `ssh_port = 2222`
+        `admin@203.0.113.7` is not an ssh address: write the user separately, as in `ssh_user = "admin"`
+        `203.0.113.7:2222` is not an ssh address: write the port separately, as in `ssh_port = 2222`
         "#,
     );
     check_texts::<SshUser>(&["root", "ec2-user", "Anna.Berg", "_deploy"], "");
