@@ -25,7 +25,7 @@ fn every_route_of_the_edge_ends_at_a_service() {
             let found = ports.find(|known| known["name"] == *port);
             let number = &found.expect("a port")["containerPort"];
             let mut rows = objects.file("book/layout.md").lines();
-            let from = "| on `k3s`: anyone outside, by way of the platform | ";
+            let from = "| on `k3s`: anyone outside, through the platform | ";
             let row = rows.find(|line| line.starts_with(from)).expect("a row");
             let server = format!("{of} ({port} {number})");
             assert!(row.contains(&server), "no {server} in {row}");

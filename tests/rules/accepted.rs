@@ -44,7 +44,7 @@ fn a_warning_is_accepted_where_its_component_is_described() {
     });
     assert_eq!(
         titles(&one),
-        ["`two` waits for a slow disk on node-1, node-2 and node-3"]
+        ["`two` needs fast fsync, but has a slow disk on node-1, node-2 and node-3"]
     );
     let accepted = compiled(&one).accepted;
     assert_eq!(accepted.len(), 1);

@@ -156,10 +156,10 @@ fn more_hosts_are_proposed_to_who_can_use_them() {
     }
     insta::assert_snapshot!(lines, @r"
     alertmanager: put `it` on 2 hosts: `.on([hosts::NODE_1, hosts::NODE_2])`
-    backups: accept the loss, with `.except(&it)` in the claim: nothing replaces `it-1` automatically
+    backups: accept the downtime, with `.except(&it)` in the claim: nothing replaces `it-1` automatically
     caddy: put `it` on 2 hosts: `.on([hosts::NODE_1, hosts::NODE_2])`
     citus: put `it` on 2 hosts: `.on([hosts::NODE_1, hosts::NODE_2])`
-    clickhouse: accept the loss, with `.except(&it)` in the claim: nothing replaces `it-1` automatically
+    clickhouse: accept the downtime, with `.except(&it)` in the claim: nothing replaces `it-1` automatically
     consul: put `it` on 3 hosts: `.on([hosts::NODE_1, hosts::NODE_2, hosts::NODE_3])`
     etcd: put `it` on 3 hosts: `.on([hosts::NODE_1, hosts::NODE_2, hosts::NODE_3])`
     grafana: put `it` on 2 hosts: `.on([hosts::NODE_1, hosts::NODE_2])`
@@ -174,7 +174,7 @@ fn more_hosts_are_proposed_to_who_can_use_them() {
     service: put `it` on 2 hosts: `.on([hosts::NODE_1, hosts::NODE_2])`
     service, several on a host: put `it` on 2 hosts: `.on([hosts::NODE_1, hosts::NODE_2])`
     service, a singleton: leave `.singleton()` out to run an instance on each host
-    postgres-streaming: accept the loss, with `.except(&it)` in the claim: nothing replaces `it-1` automatically
+    postgres-streaming: accept the downtime, with `.except(&it)` in the claim: nothing replaces `it-1` automatically
     vip: put `it` on 2 hosts: `.on([hosts::NODE_1, hosts::NODE_2])`
     ");
 }

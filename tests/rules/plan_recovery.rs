@@ -31,6 +31,6 @@ fn volumes_count_only_where_their_data_is_left_open() {
     assert_eq!(found(Fate::MayBeLost, Fate::ComesBack), none);
     assert_eq!(
         found(Fate::MayBeLost, Fate::Unclaimed),
-        ["no claim says how the data of `nats` comes back"]
+        ["no recovery claim covers the data of `nats`"]
     );
 }

@@ -136,8 +136,8 @@ fn the_book_says_what_comes_back() {
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     cluster.add(Nats::new("nats").on(NODES).stream(Stream::new("EVENTS")));
     let book = read(&compiled(&cluster), "test/book/layout.md").to_owned();
-    assert!(book.contains("The cluster keeps no backups"), "{book}");
-    assert!(!book.contains("What comes back"), "{book}");
+    assert!(book.contains("The cluster has no backups"), "{book}");
+    assert!(!book.contains("Backup coverage"), "{book}");
 
     // A sketch runs nothing, so it may not declare members.
     let backups = Sketch::new("backups").on([NODE_3]);
@@ -148,15 +148,15 @@ fn the_book_says_what_comes_back() {
     let compiled = compiled(&cluster);
     let book = read(&compiled, "test/book/layout.md");
     for part in [
-        "## What comes back",
+        "## Backup coverage",
         "| nats | backups | 1d | 7h | 1h | 2m |",
-        "**backups** keeps the copies on node-3.",
+        "**backups** stores the backups on node-3.",
         "Members of nats run there too",
         "- **etcd**: members write it again",
     ] {
         assert!(book.contains(part), "{part} is not in {book}");
     }
-    assert!(!book.contains("The cluster keeps no backups"), "{book}");
+    assert!(!book.contains("The cluster has no backups"), "{book}");
     let chinese = read(&compiled, "test/book/layout.zh.md");
     assert!(chinese.contains("## 可恢复的数据"), "{chinese}");
 }

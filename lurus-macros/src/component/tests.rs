@@ -65,7 +65,7 @@ fn what_holds_when_unset_is_a_value_or_words() {
     assert!(code.contains("self . meta . or_default (self . port . as_ref () , \"80\")"));
     assert!(!code.contains("cache_or_default"));
     for default in ["80", "a quarter of its host"] {
-        assert!(code.contains(&format!("Default: {default}. Set twice")));
+        assert!(code.contains(&format!("Default: {default}. If it is set twice")));
     }
 }
 

@@ -24,8 +24,7 @@ pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>) -> Vec<Block> {
         let all = [links.clone(), planned, layout];
         *links = Markdown::joined(all, SEPARATOR);
     }
-    blocks.push(sentence(phrases.terms));
-    blocks.push(sentence(phrases.typed));
+    blocks.push(sentence(format!("{} {}", phrases.terms, phrases.typed)));
     let wrong = chapter(anchor(ProcedureKind::Failure), phrases.wrong);
     blocks.push(wrong);
     blocks.push(Block::Together(vec![

@@ -274,15 +274,15 @@ fn repeated_output_is_described_in_words() {
         assert_eq!(words.unwrap_or_else(lines), expected);
     };
     check("", 1, " Expect no output:");
-    check("ok", 1, " It prints `ok`:");
-    check("ok\nok\nok", 3, " Each prints `ok`:");
-    check("…\nready\n…", 1, " It prints `ready`, among other lines:");
-    check("a\nb\nb", 3, " It prints `a`, `b`, `b`:");
-    check("b\nb\nb", 1, " It prints `b` 3 times:");
-    check("  b\n…", 1, " It prints `b`, among other lines:");
-    check("a | b", 1, "It prints: [\"a | b\"]");
-    check("{\n  a\n}", 1, "It prints: [\"{\", \"  a\", \"}\"]");
-    check("x\n…\nx\n…", 2, " Each prints `x`, among other lines:");
+    check("ok", 1, " Expect `ok`:");
+    check("ok\nok\nok", 3, " Expect `ok` from each:");
+    check("…\nready\n…", 1, " The output includes `ready`:");
+    check("a\nb\nb", 3, " Expect `a`, `b`, `b`:");
+    check("b\nb\nb", 1, " Expect `b` 3 times:");
+    check("  b\n…", 1, " The output includes `b`:");
+    check("a | b", 1, "Expected output: [\"a | b\"]");
+    check("{\n  a\n}", 1, "Expected output: [\"{\", \"  a\", \"}\"]");
+    check("x\n…\nx\n…", 2, " The output of each includes `x`:");
 }
 
 #[test]
@@ -351,7 +351,7 @@ fn a_secret_changes_by_one_command() {
         assert!(page.contains(&typed), "{typed}: {page}");
         for expected in [
             "\n- `NATS_APP_PASSWORD`: ",
-            " (1) Give the new password to one server: nats-1. (2) Give it to everything else that uses it. (3) Give it to the other servers: nats-2, nats-3.\n",
+            " (1) Give the new password to one server: nats-1. (2) Deploy it to everything else that uses it. (3) Give it to the other servers: nats-2, nats-3.\n",
             "`PG_REPLICATION_PASSWORD`, `PG_REWIND_PASSWORD`, `PG_SUPERUSER_PASSWORD`: ",
         ] {
             assert!(page.contains(expected), "{expected}: {page}");
@@ -406,8 +406,8 @@ fn the_book_is_in_every_language_that_was_asked_for() {
 #[test]
 fn a_book_in_one_language_leads_to_no_other() {
     for (language, says) in [
-        (Language::English, "Something is wrong"),
-        (Language::Chinese, "出现问题时"),
+        (Language::English, "Troubleshooting"),
+        (Language::Chinese, "故障排查"),
     ] {
         let pages = pages_of(&in_pods(everything()).book(language));
         for (page, text) in &pages {
@@ -442,5 +442,8 @@ fn the_book_names_the_state_of_each_store_and_what_stays_plain() {
     let required = book(Encryption::Required);
     assert!(required.contains("| consul | `required` |") && !required.contains(peers));
     assert!(required.contains("prometheus | metrics |"));
+    // Also without a node exporter, which has the alert.
+    let expired = "**Certificate expired** (TLS between members): run `cargo xtask secrets rotate";
+    assert!(required.contains(expired) && !book(Encryption::Off).contains(expired));
     assert!(required.contains("| data | edge | web | requests |"));
 }

@@ -660,18 +660,18 @@ mod tests {
             ("every 7m", "has a whole number of 7m"),
             ("every 90m", "has a whole number of 90m"),
             ("every 30s", "has a whole number of 30s"),
-            ("every 0m", "has a whole number of"),
+            ("every 0m", "does not divide an hour"),
             ("every night", "does not begin with a digit"),
             ("03:00 Europe/Berln", "write `Europe/Berlin`"),
             (
                 "60 3 * * *",
                 "`60` is no minute; write a number from 0 to 59",
             ),
-            ("0 3 30 2 *", "it never comes"),
-            ("0 3 1 * 1", "a day that fits either of the two"),
+            ("0 3 30 2 *", "it would never run"),
+            ("0 3 1 * 1", "days that match either field"),
             ("5/15 * * * *", "write `5-59/15`"),
-            ("0 22-4 * * *", "begins after its end"),
-            ("*/0 * * * *", "has no step"),
+            ("0 22-4 * * *", "starts after its end"),
+            ("*/0 * * * *", "needs a step"),
             ("0 3 * *", "write a time such as"),
         ];
         for (text, why) in cases {

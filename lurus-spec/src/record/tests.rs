@@ -63,11 +63,11 @@ fn what_was_or_is_the_default_is_said() {
     plain.add(Nats::new("nats").on(NODES));
     let mut set = cluster();
     set.add(Nats::new("nats").on(NODES).memory("1GiB"));
-    assert_eq!(changes(&plain, &set), ["nats memory 1GiB, not said before"]);
     assert_eq!(
-        changes(&set, &plain),
-        ["nats memory 1GiB, not said any more"]
+        changes(&plain, &set),
+        ["nats memory 1GiB, previously not set"]
     );
+    assert_eq!(changes(&set, &plain), ["nats memory 1GiB, no longer set"]);
 }
 
 #[test]
@@ -82,7 +82,7 @@ fn where_the_cluster_is_for_is_said() {
     };
     assert_eq!(
         changes(&with(false), &with(true)),
-        ["nats omit local, not said before"]
+        ["nats omit local, previously not set"]
     );
     assert!(
         Record::of(&with(true))
@@ -96,7 +96,7 @@ fn a_component_comes_and_goes_as_a_whole() {
     let mut more = cluster();
     more.add(Nats::new("nats").on(NODES));
     assert_eq!(changes(&cluster(), &more), ["nats is new: nats"]);
-    assert_eq!(changes(&more, &cluster()), ["nats is gone: nats"]);
+    assert_eq!(changes(&more, &cluster()), ["nats was removed: nats"]);
 }
 
 #[test]
@@ -169,7 +169,7 @@ fn of_a_list_only_what_differs_is_said() {
     };
     assert_eq!(
         changes(&cluster(&[1, 2]), &cluster(&[2, 1, 1])),
-        ["the cluster survives 1 host, not said before"]
+        ["the cluster survives 1 host, previously not set"]
     );
 }
 
@@ -206,8 +206,8 @@ fn what_stays_is_told_with_what_is_described_now() {
     let after = "component a user = \"bob (reads x)\"\ncomponent a user = \"eve\"\n";
     let expected = [
         "a user bob → bob (reads x)",
-        "a user anna, not said any more; anna stays beside bob (reads x) and eve",
-        "a user eve, not said before",
+        "a user anna, no longer set; anna stays beside bob (reads x) and eve",
+        "a user eve, previously not set",
     ];
     let expected = expected.map(|line| (line.to_owned(), None::<OptionCost>));
     assert_eq!(left(user, before, after), expected);

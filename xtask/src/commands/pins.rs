@@ -222,7 +222,7 @@ mod tests {
             assert!(text.contains(part), "{part}: {text}");
         }
         let (text, to_do) = known("prom/prometheus:v3.135.5", "2026-12-18");
-        assert!(to_do && text.contains("a typing error?"), "{text}");
+        assert!(to_do && text.contains("a typo?"), "{text}");
         let (text, to_do) = known("example/app:1.0", "2026-12-18");
         assert!(!to_do && text.contains("nothing is known"), "{text}");
     }

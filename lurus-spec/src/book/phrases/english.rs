@@ -43,7 +43,7 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
 
     front: |cluster, target| format!("{cluster} on {target}"),
     typed: "Run all commands in the root of the repository. Replace words in capitals, such as `MEMBER_ID`, with your own values. `…` in an output stands for omitted text.",
-    terms: "The *description* in `spec/` defines this cluster, and a *target* is a place where it runs. A *component* is one named part of it, such as a database. A *member* is one instance of a component, usually a container. A *store* is a component that holds data.",
+    terms: "The *description* in `spec/` defines this cluster. A *component* is a named part of it, such as a database; a *member* is one instance of a component; a *store* is a component that holds data.",
     wrong: "Troubleshooting",
     status: "Start here. This command reports members that are down, and drift (anything that differs \
      from the description), with the commands that fix them:",

@@ -194,10 +194,10 @@ fn a_majority_on_one_host() {
     L0204 losing host h2 stops `nats`
       label: `nats-2` is on h2
       label: `nats-3` is on h2
-      note: `nats` serves with a majority of servers: 1 of 3 is left, 2 are needed
+      note: `nats` needs a majority of servers: 1 of 3 is left, 2 are needed
       note: of 3 hosts, it survives losing h1 or h3
       note: `billing` and `gateway` need `nats`
-      help: put `nats` on 3 hosts: `.on([hosts::H1, hosts::H2, hosts::H3])`; or accept the loss, with `.except(&nats)` in the claim
+      help: put `nats` on 3 hosts: `.on([hosts::H1, hosts::H2, hosts::H3])`; or accept the downtime, with `.except(&nats)` in the claim
     ");
 }
 
@@ -208,14 +208,14 @@ fn too_few_members() {
     insta::assert_snapshot!(findings("abc", &[Loss::of(1).hosts()], &[nats, lone]), @r"
     L0204 losing host h1 stops `lone`
       label: `lone-1` is on h1
-      note: `lone` serves with one member of lone: none of 1 is left, 1 is needed
+      note: `lone` needs one member of lone: none of 1 is left, 1 is needed
       note: of 3 hosts, it survives losing h2 or h3
-      help: put `lone` on 2 hosts: `.on([hosts::H1, hosts::H2])`; or accept the loss, with `.except(&lone)` in the claim
+      help: put `lone` on 2 hosts: `.on([hosts::H1, hosts::H2])`; or accept the downtime, with `.except(&lone)` in the claim
     L0204 losing host h1 stops `nats`
       label: `nats-1` is on h1
-      note: `nats` serves with a majority of servers: 1 of 2 is left, 2 are needed
+      note: `nats` needs a majority of servers: 1 of 2 is left, 2 are needed
       note: of 3 hosts, it survives losing h3
-      help: put `nats` on 3 hosts: `.on([hosts::H1, hosts::H2, hosts::H3])`; or accept the loss, with `.except(&nats)` in the claim
+      help: put `nats` on 3 hosts: `.on([hosts::H1, hosts::H2, hosts::H3])`; or accept the downtime, with `.except(&nats)` in the claim
     ");
 }
 
@@ -226,17 +226,17 @@ fn two_hosts_at_once() {
     L0204 losing hosts h1 and h2 stops `nats`
       label: `nats-1` is on h1
       label: `nats-2` is on h2
-      note: `nats` serves with a majority of servers: 1 of 3 is left, 2 are needed
+      note: `nats` needs a majority of servers: 1 of 3 is left, 2 are needed
       note: it survives the loss of any one host
-      help: put `nats` on 5 hosts: `.on([hosts::H1, hosts::H2, hosts::H3, hosts::H4, hosts::H5])`; or accept the loss, with `.except(&nats)` in the claim
+      help: put `nats` on 5 hosts: `.on([hosts::H1, hosts::H2, hosts::H3, hosts::H4, hosts::H5])`; or accept the downtime, with `.except(&nats)` in the claim
     ");
     insta::assert_snapshot!(findings("abc", &[Loss::of(2).hosts()], &[nats]), @r"
     L0204 losing hosts h1 and h2 stops `nats`
       label: `nats-1` is on h1
       label: `nats-2` is on h2
-      note: `nats` serves with a majority of servers: 1 of 3 is left, 2 are needed
+      note: `nats` needs a majority of servers: 1 of 3 is left, 2 are needed
       note: it survives the loss of any one host
-      help: add hosts (3 are not enough, at least 5 are needed), or claim less; or accept the loss, with `.except(&nats)` in the claim
+      help: add hosts (3 are not enough, at least 5 are needed), or claim less; or accept the downtime, with `.except(&nats)` in the claim
     ");
 }
 
@@ -248,9 +248,9 @@ fn a_zone_takes_all_its_hosts() {
     L0204 losing zone a stops `nats`
       label: `nats-1` (h1) is in zone a
       label: `nats-2` (h2) is in zone a
-      note: `nats` serves with a majority of servers: 1 of 3 is left, 2 are needed
+      note: `nats` needs a majority of servers: 1 of 3 is left, 2 are needed
       note: of 3 zones, it survives losing b or c
-      help: spread a majority of servers: move `nats-2` to a host in zone c, which has none of them; or accept the loss, with `.except(&nats)` in the claim
+      help: spread a majority of servers: move `nats-2` to a host in zone c, which has none of them; or accept the downtime, with `.except(&nats)` in the claim
     ");
 }
 
@@ -265,7 +265,7 @@ fn what_a_claim_leaves_out_is_accepted_and_what_needs_it_is_not() {
     L0204 losing host h1 stops `web-gateway`
       label: `lone-1` is on h1
       label: `web-gateway` needs `lone` but is not excepted
-      note: `lone` serves with one server: none of 1 is left, 1 is needed
+      note: `lone` needs one server: none of 1 is left, 1 is needed
       note: of 3 hosts, it survives losing h2 or h3
       help: except the components that need `lone` too: add `.except(&web_gateway)`; or include `lone` in the claim again
     ");
@@ -316,9 +316,9 @@ fn one_of_two_zones_may_be_lost_alone() {
       label: `etcd-1` (h1) is in zone a
       label: `etcd-2` (h2) is in zone a
       label: `etcd-3` (h3) is in zone a
-      note: `etcd` serves with a majority of servers: 2 of 5 are left, 3 are needed
+      note: `etcd` needs a majority of servers: 2 of 5 are left, 3 are needed
       note: of 2 zones, it survives losing b
-      help: place at least 3 members of `etcd` outside zone `a`; or accept the loss, with `.except(&etcd)` in the claim
+      help: place at least 3 members of `etcd` outside zone `a`; or accept the downtime, with `.except(&etcd)` in the claim
     ");
     insta::assert_snapshot!(of("bb"), @r#"
     L0207 no host is in the zone `bb`
@@ -336,10 +336,10 @@ fn a_condition_that_never_holds() {
         at_least: 4,
     });
     insta::assert_snapshot!(findings("abc", &[Loss::of(1).hosts()], &[nats]), @r"
-    L0204 `nats` cannot serve even when nothing is lost
+    L0204 `nats` is unavailable even without a failure
       label: 
-      note: `nats` serves with four servers: 3 of 3 are left, 4 are needed
-      help: add 3 members to the 3 of `nats`, spread over the hosts; or accept the loss, with `.except(&nats)` in the claim
+      note: `nats` needs four servers: 3 of 3 are left, 4 are needed
+      help: add 3 members to the 3 of `nats`, spread over the hosts; or accept the downtime, with `.except(&nats)` in the claim
     ");
 }
 

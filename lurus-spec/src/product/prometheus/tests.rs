@@ -108,7 +108,7 @@ fn what_alerts_say_of_series_arrives_as_it_was_written() {
     let tests = rules(&cluster, "promtool.tests");
     assert!(!tests.contains("$labels"), "{tests}");
     for sentence in [
-        "less than a tenth of / on h is free",
+        "/ on h has less than 10 % free disk space",
         "at its disk on h: a full",
         // Where members are not tied to hosts, the sentence is whole as well.
         "at its disk: a full",

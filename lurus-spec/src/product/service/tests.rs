@@ -405,7 +405,7 @@ fn no_finding_repeats_a_secret() {
     let mut alerts = cluster();
     let chat = Receiver::webhook("chat", "https://app:hunter2@example.com/");
     alerts.add(Alertmanager::new("alertmanager").on(NODES).receiver(chat));
-    told(alerts, "it names a user");
+    told(alerts, "it contains a user name");
 }
 
 #[test]

@@ -122,36 +122,36 @@ fn what_is_wrong_is_told_at_its_place_and_all_at_once() {
         [
             "6:5 unknown key `fro` in an alert; did you mean `for`?",
             "7:10 `for` is not a duration; write `for: 5m`",
-            "8:13 `labels` is a table of texts; write `labels:`, and below it a name with a text on each line",
+            "8:13 `labels` must be a mapping of strings; write `labels:`, and below it one `name: value` on each line",
         ]
     );
     assert_eq!(
         wrong(&alert(&["labels: {a-b: c, __name__: d, e: [f], g:}"])),
         [
             "6:22 a label cannot be called `__name__`; write another one, such as `severity`",
-            "6:38 `e` is not a text; write a text, in quotes if it has characters that mean something in YAML",
+            "6:38 `e` is not a string; write a string, in quotes if it contains YAML special characters",
         ]
     );
     assert_eq!(
         wrong(&alert(&["annotations: {a: \"{{ $value }} {{ $labels\"}"])),
         [
-            "6:36 `a` is not a valid template: this never ends: `}}` is missing; write it as in `{{ $labels.instance }}`"
+            "6:36 `a` is not a valid template: unclosed action: `}}` is missing; write it as in `{{ $labels.instance }}`"
         ]
     );
     assert_eq!(
         wrong(&alert(&[
             "annotations: {a: \"\u{F0001}own-name\u{F0002}\"}"
         ])),
-        ["6:22 `a` has \\u{f0001} in it; leave that sign out: no font has it"]
+        ["6:22 `a` contains \\u{f0001}; remove that unprintable character"]
     );
     assert_eq!(
         wrong(
             "groups:\n- name: a\n  interval: 0s\n  limit: many\n  rules:\n  - record: a{b}\n    expr: up\n    for: 5m\n"
         ),
         [
-            "4:10 `limit` is a number of results; write a whole number, or leave it out",
-            "8:5 unknown key `for` in a recording; the keys are `record`, `expr`, `labels`",
-            "6:13 `a{b}` is not the name of a series; write one such as `job:http_requests:rate5m`, and labels under `labels:`",
+            "4:10 `limit` must be a number of results; write a whole number, or leave it out",
+            "8:5 unknown key `for` in a recording rule; the keys are `record`, `expr`, `labels`",
+            "6:13 `a{b}` is not a valid series name; write one such as `job:http_requests:rate5m`, and labels under `labels:`",
         ]
     );
     assert_eq!(
@@ -161,36 +161,35 @@ fn what_is_wrong_is_told_at_its_place_and_all_at_once() {
         [
             "4:5 unknown key `alrt` in a rule; did you mean `alert`?",
             "4:5 this rule has neither `alert` nor `record`; write `alert: …` or `record: …` with a name",
-            "6:5 a rule is an alert or a recording, not both; make two rules of it",
+            "6:5 a rule cannot have both `alert` and `record`; split it into two rules",
             "8:5 the rule has no `expr`; write `expr: …`",
-            "9:5 a rule is a table; write `- alert: …` with `expr: …` below it",
+            "9:5 a rule must be a mapping; write `- alert: …` with `expr: …` below it",
         ]
     );
     assert_eq!(
         wrong("groups:\n- name: a\n  rules: []\n- name: a\n  rules: {}\n- name: \"\"\n  rules:\n"),
         [
-            "5:10 `rules` is a list; begin each of its items with `- `",
-            "4:3 there are two groups `a`; put their rules into one, or name them differently",
+            "5:10 `rules` must be a list; begin each of its items with `- `",
+            "4:3 two groups are named `a`; merge them, or rename one",
             "6:9 the name in `a group` is empty; write a name",
         ]
     );
     assert_eq!(
         wrong("group: []"),
-        ["1:1 unknown key `group` in a file of rules; did you mean `groups`?"]
+        ["1:1 unknown key `group` in a rule file; did you mean `groups`?"]
     );
     assert_eq!(
         wrong("groups: []\n---\ngroups: []\n"),
         [
-            "2:1 nobody evaluates the rules behind this `---`; leave the line out, and the second `groups:` with it"
+            "2:1 the rules after this `---` would never be evaluated; remove this line and the second `groups:`"
         ]
     );
     assert_eq!(
         wrong("[]"),
-        ["1:1 a file of rules is a table; write `groups: …`"]
+        ["1:1 a rule file must be a mapping; write `groups: …`"]
     );
     assert!(
-        wrong("groups: [\n")[0]
-            .starts_with("1:9 spec/rules/team.yml is not read as YAML: unclosed")
+        wrong("groups: [\n")[0].starts_with("1:9 spec/rules/team.yml is not valid YAML: unclosed")
     );
 }
 

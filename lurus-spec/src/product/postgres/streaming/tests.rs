@@ -62,8 +62,7 @@ fn writes_go_to_the_declared_primary_and_reads_to_the_others() {
 fn a_lost_primary_is_not_replaced() {
     let claim = cluster().survives(Loss::of(1).hosts());
     let report = crate::check::check(&in_front(claim, streaming())).unwrap_err();
-    let help =
-        "accept the loss, with `.except(&pg)` in the claim: nothing replaces `pg-1` automatically";
+    let help = "accept the downtime, with `.except(&pg)` in the claim: nothing replaces `pg-1` automatically";
     let mut helps = report.iter().filter_map(|finding| finding.help.as_deref());
     assert!(helps.any(|said| said == help), "{report:?}");
 }

@@ -132,7 +132,7 @@ fn files_follow_from_what_was_said_of_their_component() {
         },
         &[
             "nats memory 512MiB → 1GiB; costs a new container: hosts: 3 files on 3 hosts; k3s: 1 StatefulSet; local: 1 file",
-            "pg database log, not said before; costs a reload: hosts: 6 files on 3 hosts; k3s: 1 ConfigMap, 1 StatefulSet; local: 7 files",
+            "pg database log, previously not set; costs a reload: hosts: 6 files on 3 hosts; k3s: 1 ConfigMap, 1 StatefulSet; local: 7 files",
         ],
     );
 }
@@ -234,9 +234,9 @@ fn what_stays_is_said_with_and_without_a_cost() {
             instead: Some("she stays".to_owned()),
         }])
     };
-    assert_eq!(line(None), "pg user anna, not said any more; she stays");
+    assert_eq!(line(None), "pg user anna, no longer set; she stays");
     assert_eq!(
         line(Some(OptionCost::Reload)),
-        "pg user anna, not said any more; costs a reload: she stays"
+        "pg user anna, no longer set; costs a reload: she stays"
     );
 }
