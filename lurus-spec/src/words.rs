@@ -1,12 +1,12 @@
-//! Text for people, in the languages of the book.
+//! Text for people, in the languages of the runbook.
 //!
-//! In: texts of components, targets and the book. Out: the same texts in one language. Findings are in English only;
+//! In: texts of components, targets and the runbook. Out: the same texts in one language. Findings are in English only;
 //! all other texts about a cluster exist in both languages. It does not know what the texts are about.
 
 use std::borrow::Cow;
 use std::fmt;
 
-/// A language of the book.
+/// A language of the runbook.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Language {
     /// English.
@@ -25,7 +25,7 @@ impl fmt::Display for Language {
     }
 }
 
-/// A text in every language of the book.
+/// A text in every language of the runbook.
 ///
 /// Built-in components provide both languages, with [`Words::new`]. Teams that share one language can use plain text,
 /// which is then the same in both.

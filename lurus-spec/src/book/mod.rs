@@ -122,10 +122,10 @@ impl<'a> Book<'a> {
     }
 }
 
-/// The picture, beside the entrance of the book.
+/// The picture, beside the entrance of the runbook.
 const PICTURE: &str = "topology.svg";
 
-/// The facts for the book, in any language.
+/// The facts for the runbook, in any language.
 struct Facts<'a> {
     checked: &'a Checked<'a>,
     /// The targets of the cluster; never empty.
@@ -145,7 +145,7 @@ impl<'a> Facts<'a> {
         parts.find(|part| part.target.name() == target)
     }
 
-    /// Whether the book is written in this language: in all languages if the description sets none.
+    /// Whether the runbook is written in this language: in all languages if the description sets none.
     fn is_in(&self, language: Language) -> bool {
         let mut named = self.checked.cluster.languages.iter().peekable();
         named.peek().is_none() || named.any(|set| set.value == language)

@@ -13,7 +13,7 @@ use crate::words::Language;
 pub(super) use chinese::CHINESE;
 pub(super) use english::ENGLISH;
 
-/// Every phrase of the book, in one language.
+/// Every phrase of the runbook, in one language.
 ///
 /// Fields are in the order of the chapters; those that end in `_head` are the heads of tables.
 pub(super) struct Phrases {
@@ -28,7 +28,7 @@ pub(super) struct Phrases {
     pub(super) none: &'static str,
     /// The name of the language, in that language.
     pub(super) name: &'static str,
-    /// What stands before the extension of a page, if the book has both languages.
+    /// What stands before the extension of a page, if the runbook has both languages.
     pub(super) suffix: &'static str,
 
     /// Components, members, hosts.

@@ -10,7 +10,7 @@ use crate::literal::Name;
 use crate::markdown::Markdown;
 use crate::plan::ProcedureKind;
 
-/// A page of the book.
+/// A page of the runbook.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Page<'a> {
     /// The entrance: the README of the cluster's folder.
@@ -42,7 +42,7 @@ impl<'a> Page<'a> {
         }
     }
 
-    /// Its path below the folder of the cluster. Code hosting sites show `README.md` automatically, so a book in a single language
+    /// Its path below the folder of the cluster. Code hosting sites show `README.md` automatically, so a runbook in a single language
     /// always has names without a language.
     pub(super) fn path(self, facts: &Facts<'_>, phrases: &Phrases) -> String {
         let suffix = if facts.has_both() { phrases.suffix } else { "" };

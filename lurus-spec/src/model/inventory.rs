@@ -229,7 +229,7 @@ pub struct Host {
 }
 
 impl Host {
-    /// The memory reserved for the operating system, the container engine and the page cache: a tenth of the total, and
+    /// The memory reserved for the operating system, Docker and the page cache: a tenth of the total, and
     /// at least 1 GiB.
     pub(crate) fn system_memory(&self) -> Size {
         Size::gib(1).max(Size::of_bytes(self.memory.bytes() / 10))

@@ -55,7 +55,7 @@ pub(in crate::product) fn low_ports(lowest: u16) -> KernelSetting {
     KernelSetting {
         key: "net.ipv4.ip_unprivileged_port_start",
         value: lowest.to_string(),
-        why: "Ports of the web are listened on without root and without a capability.",
+        why: "Lets the web ports be bound without root and without a capability.",
     }
 }
 

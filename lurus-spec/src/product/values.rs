@@ -14,11 +14,12 @@ pub(super) const RULES: &[Rule] = &[LOAD, MEANT];
 const MEANT: Rule = Rule {
     code: "L0613",
     ensures: "Ensure the value of an option does what it seems to say.",
-    explain: r"Many programs read 0 as no limit, as their own default, or as a mistake with which they do not start. Others refuse a value that is
-too large, or take it and then compute a date in the past. Some values are too small for the program itself: a memory limit with which
-it is killed when it starts, or a time in which nothing can be done.
+    explain: r"Many programs read 0 as no limit, as their own default, or as an error that keeps them from starting.
+Others refuse a value that is too large, or take it and then compute a date in the past. Some values are too small for
+the program itself: a memory limit that gets it OOM-killed on startup, or a timeout that nothing can meet.
 
-The finding says what the program makes of the value, and what to write. If you leave the option out, its default works.",
+The finding says how the program interprets the value, and what to write. If you leave the option out, its default
+works.",
     source: "the manuals and sources of the programs; `values.tsv` beside this rule has each value",
     check: Check::Described(meant),
 };
@@ -26,9 +27,9 @@ The finding says what the program makes of the value, and what to write. If you 
 const LOAD: Rule = Rule {
     code: "L0515",
     ensures: "Warn of programs that accept more connections than they have memory for.",
-    explain: r"Each connection takes some memory: buffers for both directions, and the state of its encryption. A program that accepts more
-connections than its memory limit has room for is killed at its highest load, and all of its clients lose their connections at once.
-They come back together, and it is killed again.
+    explain: r"Each connection takes some memory: buffers for both directions, and its TLS state. A program that accepts
+more connections than its memory limit has room for is OOM-killed at peak load, and all of its clients lose their
+connections at once. They all reconnect at once, and it is killed again.
 
 Raise `.memory(…)`, or let one instance accept fewer connections.",
     source: "HAProxy, management guide: memory limits; PgBouncer, features: 2 kB for each connection; nginx, ssl_buffer_size",

@@ -147,7 +147,7 @@ fn fits(name: &str, argument: Part, wanted: Kind) -> Result<(), Mistake> {
             format!("`{name}` needs a range; put it around the series: `{name}(…[5m])`")
         }
         (Kind::Series, Kind::Span) => {
-            format!("`{name}` needs values at one moment; leave out the range `[…]`")
+            format!("`{name}` needs an instant vector; leave out the range `[…]`")
         }
         (Kind::Series, Kind::Number) => {
             format!("`{name}` takes series here, and this is a number")

@@ -231,7 +231,7 @@ impl Reader<'_> {
 
     /// The moment behind `@`.
     fn moment(&mut self) -> Result<(), Mistake> {
-        let why = "`@` is followed by the seconds of a moment, `start()` or `end()`";
+        let why = "`@` is followed by a Unix timestamp, `start()` or `end()`";
         for word in ["start", "end"] {
             if self.next_is(word) {
                 self.open(word)?;

@@ -117,7 +117,7 @@ fn functions_are_held_to_what_they_take() {
         5,
         "put it around the series: `rate(…[5m])`",
     );
-    refused("abs(up[5m])", 4, "one moment");
+    refused("abs(up[5m])", 4, "an instant vector");
     refused("vector(up)", 7, "`scalar(…)`");
     refused("scalar(1)", 7, "this is a number");
     refused("clamp(up, 1)", 0, "takes 3 arguments, and here are 2");

@@ -16,7 +16,7 @@ impl Record {
         let upgrade = self.too_far(name, after, before)?;
         match upgrade.step {
             VersionStep::NeverBack | VersionStep::NextMinor => Some(upgrade.instead),
-            // Such a step is refused, or the book has its way back.
+            // Such a step is refused, or the runbook has its way back.
             VersionStep::SameMajor
             | VersionStep::Through(_)
             | VersionStep::Beside(_)

@@ -22,27 +22,27 @@ const PATRONI_SUPPORT: &str = "Patroni publishes no dates";
 
 const PATRONI: &[Fault] = &[
     fault(
-        "may stop all writes when etcd is lost member by member, although every member of PostgreSQL is up",
+        "may stop all writes when etcd members fail one by one, although every PostgreSQL member is up",
         &["4.0.7"],
         "Patroni release notes of 4.0.7, #3404; seen with 3.2.0 in 2 of 3 losses",
     ),
     fault(
-        "forgets after half a minute what a stopped replica still needs, so that it may never follow again",
+        "drops the replication slot of a stopped replica after half a minute, so that the replica may never catch up",
         &["4.0.0"],
         "Patroni release notes of 4.0.0, member_slots_ttl; seen with 3.2.0",
     ),
     fault(
-        "keeps a replication slot that was given up, so that the next longer stop breaks the same replica again",
+        "keeps an invalidated replication slot, so that the next longer outage breaks the same replica again",
         &["4.1.4"],
         "Patroni release notes of 4.1.4, #3659",
     ),
     fault(
-        "calls a replica ready that does not follow, and a rollout of pods continues with the next one",
+        "reports a replica as ready although it is not replicating, so a rolling restart of pods continues with the next one",
         &["4.1.0"],
         "Patroni release notes of 4.1.0, readiness of replicas",
     ),
     fault(
-        "may write a metric that Prometheus refuses with the whole page, which looks as if the member were down",
+        "may export a metric that makes Prometheus reject the whole scrape, which looks as if the member were down",
         &["4.0.2"],
         "Patroni release notes of 4.0.2, #3165",
     ),
@@ -59,7 +59,7 @@ pub const PROGRAMS: &[Program] = &[
         lines: &[],
         needs: &[],
         faults: &[fault(
-            "has PostgreSQL 16.10 inside, with which any user who can create a table runs programs on the server's host (CVE-2026-6460)",
+            "contains PostgreSQL 16.10, which lets any user who can create a table execute code on the server (CVE-2026-6460)",
             &[],
             "citusdata/docker: the newest image of 12.1 is built on PostgreSQL 16.10",
         )],
@@ -73,32 +73,32 @@ pub const PROGRAMS: &[Program] = &[
         needs: &[],
         faults: &[
             fault(
-                "may damage its data when it is defragmented while it takes over a snapshot",
+                "may corrupt its data when it is defragmented while it applies a snapshot",
                 &["3.5.23", "3.6.5"],
                 "etcd CHANGELOG-3.5 and 3.6, pull requests 20653 and 20650",
             ),
             fault(
-                "may answer with old data after its process was paused, so that Patroni sees a former primary",
+                "may serve stale reads after its process was paused, so that Patroni sees a former primary",
                 &["3.5.28", "3.6.9"],
                 "etcd CHANGELOG-3.5 and 3.6, pull requests 21421 and 21417",
             ),
             fault(
-                "may answer with old data while its leader changes, so that Patroni sees a former primary",
+                "may serve stale reads while its leader changes, so that Patroni sees a former primary",
                 &["3.5.28", "3.6.9"],
                 "etcd CHANGELOG-3.5 and 3.6, pull requests 21387 and 21378",
             ),
             fault(
-                "may go back to an older revision after a crash, so that members of PostgreSQL see an old primary",
+                "may go back to an older revision after a crash, so that PostgreSQL members see an old primary",
                 &["3.5.14"],
                 "etcd CHANGELOG-3.5, v3.5.14",
             ),
             fault(
-                "may end the lock of a healthy primary when a former leader of etcd wakes up",
+                "may revoke the leader lock of a healthy primary when a former etcd leader resumes",
                 &["3.5.13"],
                 "etcd CHANGELOG-3.5, v3.5.13; seen: the primary took its lock again after 23 s",
             ),
             fault(
-                "may not tell of changes after a compaction, which comes every hour",
+                "may drop watch events after a compaction, which runs every hour",
                 &["3.5.13"],
                 "etcd CHANGELOG-3.5, v3.5.13",
             ),
@@ -137,7 +137,7 @@ pub const PROGRAMS: &[Program] = &[
         needs: &[],
         faults: &[
             fault(
-                "lets any user who can create a table run programs on the server's host (CVE-2026-6460, and 51 holes more)",
+                "lets any user who can create a table execute code on the server (CVE-2026-6460, and 51 more vulnerabilities)",
                 &["15.20", "16.16", "17.12", "18.7"],
                 "PostgreSQL, release of 2026-11-12",
             ),
@@ -147,7 +147,7 @@ pub const PROGRAMS: &[Program] = &[
                 "PostgreSQL, release of 2026-05-14",
             ),
             fault(
-                "writes past its memory for some inputs that an application passes on (CVE-2026-6473)",
+                "has a buffer overflow for some inputs that an application passes on (CVE-2026-6473)",
                 &["15.18", "16.14", "17.10", "18.4"],
                 "PostgreSQL, release of 2026-05-14",
             ),
@@ -167,7 +167,7 @@ pub const PROGRAMS: &[Program] = &[
         ],
         needs: &[],
         faults: &[fault(
-            "may let connections to the database wait although one is free, or open more than it may",
+            "may queue database connections although one is free, or exceed its connection limit",
             &["2.8.14"],
             "HAProxy, changelog of 2.8.13 and 2.8.14: queues of servers",
         )],
@@ -202,7 +202,7 @@ pub const PROGRAMS: &[Program] = &[
                 "PgBouncer, changelog of 1.25.2",
             ),
             fault(
-                "keeps a connection for good after one `COPY … FROM STDIN`, until none is left",
+                "leaks a server connection after each `COPY … FROM STDIN`, until none is left",
                 &["1.22.1"],
                 "PgBouncer, changelog of 1.22.1, #1025; seen with 1.21.0",
             ),
@@ -222,7 +222,7 @@ pub const PROGRAMS: &[Program] = &[
         needs: &[],
         faults: &[
             fault(
-                "lets anyone with its password run programs on its host (CVE-2025-49844)",
+                "lets anyone with its password execute code on its host (CVE-2025-49844)",
                 &["7.2.11", "7.4.6", "8.0.4", "8.2.2"],
                 "Redis 7.2 release notes, 7.2.11",
             ),
@@ -234,7 +234,7 @@ pub const PROGRAMS: &[Program] = &[
             Fault {
                 warned: false,
                 ..fault(
-                    "can be made to crash by a message to the port on which members of a cluster talk (CVE-2026-92925)",
+                    "can be made to crash by a message to its cluster bus port (CVE-2026-92925)",
                     &["8.10.0"],
                     "security-tracker.debian.org/tracker/CVE-2026-92925: no release of 7.2 fixes it, and only hosts of the cluster reach that port",
                 )
@@ -254,7 +254,7 @@ pub const PROGRAMS: &[Program] = &[
         needs: &[],
         faults: &[
             fault(
-                "may throw away its own streams when it starts or stops",
+                "may delete its own streams when it starts or stops",
                 &["2.10.19"],
                 "nats-server, commits e8b0ee7af and 913e43f22, in 2.10.19",
             ),
@@ -281,7 +281,7 @@ pub const PROGRAMS: &[Program] = &[
             Fault {
                 since: Some("1.9.5"),
                 ..fault(
-                    "lets anyone on the internet crash it by HTTP/2, and perhaps run programs (CVE-2026-123007)",
+                    "lets anyone on the internet crash it over HTTP/2, and perhaps execute code (CVE-2026-123007)",
                     &["1.30.7", "1.31.9"],
                     "nginx.org/en/security_advisories.html",
                 )
@@ -316,12 +316,12 @@ pub const PROGRAMS: &[Program] = &[
         needs: &[],
         faults: &[
             fault(
-                "ends when a webhook with a token answers with an error, as it does in a storm of alerts",
+                "crashes when a webhook with a token answers with an error, as it does in a storm of alerts",
                 &["0.28.0"],
                 "prometheus/alertmanager #3800",
             ),
             fault(
-                "takes a mail for sent that the server refused",
+                "treats an email as sent although the server rejected it",
                 &["0.28.0"],
                 "prometheus/alertmanager #4006",
             ),

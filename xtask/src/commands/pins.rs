@@ -217,7 +217,7 @@ mod tests {
     fn a_fault_is_shown_with_its_fix_and_its_source() {
         let (text, to_do) = known("nats:2.10.18-alpine", "2025-01-01");
         assert!(to_do);
-        let does = "throw away its own streams";
+        let does = "delete its own streams";
         for part in ["fixed in 2.10.19", does, "[nats-server", "write `nats:"] {
             assert!(text.contains(part), "{part}: {text}");
         }
