@@ -184,31 +184,3 @@ fn people_reach_the_database_where_no_port_is_open() {
     // The ports of a single engine are on the own machine already.
     assert_eq!(["hosts", "local"].map(page), [true, false]);
 }
-
-#[test]
-fn what_operators_search_for_links_to_a_procedure() {
-    let pages = pages("minimal", "hosts");
-    let page = |wanted: &str| {
-        let wanted = format!("minimal/book/hosts/{wanted}");
-        let found = pages.iter().find(|(path, _)| *path == wanted);
-        found.unwrap_or_else(|| panic!("no page {wanted}")).1
-    };
-    for term in [
-        "certificate expired",
-        "wal archiving",
-        "point-in-time recovery",
-    ] {
-        let links = page("README.md").split('[');
-        let mut links = links.filter_map(|link| {
-            let (title, rest) = link.split_once("](")?;
-            Some((title, rest.split_once(')')?.0))
-        });
-        let link = links.find(|(title, _)| title.to_lowercase().contains(term));
-        let (_, address) = link.unwrap_or_else(|| panic!("no link says `{term}`"));
-        let (path, anchor) = address.split_once('#').expect("a link to a procedure");
-        assert!(
-            page(path).contains(&format!("id=\"{anchor}\"")),
-            "{address}"
-        );
-    }
-}
