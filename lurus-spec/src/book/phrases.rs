@@ -181,11 +181,11 @@ pub(super) struct Phrases {
     pub(super) secrets: &'static str,
     pub(super) secrets_says: fn(&str) -> String,
     pub(super) secrets_head: [&'static str; 2],
-    pub(super) given_says: fn(&str) -> String,
+    pub(super) given_says: fn(&str, &str) -> String,
     pub(super) given_head: [&'static str; 2],
 
     pub(super) change_secret: &'static str,
-    pub(super) change_secret_says: fn(&str) -> String,
+    pub(super) change_secret_says: fn(&str, &str) -> String,
     /// How most secrets change.
     pub(super) change_secret_plainly: &'static str,
     /// The introduction to the secrets that change in steps of their own.

@@ -64,7 +64,7 @@ pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>) -> Vec<Block> {
         }
     }
     blocks.extend(secrets::changes(part, phrases));
-    blocks.extend(secrets::secrets(plan, phrases));
+    blocks.extend(secrets::secrets(part, phrases));
     blocks.extend(unsupported::unsupported(plan, phrases));
     blocks
 }

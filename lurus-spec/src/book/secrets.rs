@@ -16,7 +16,8 @@ use crate::words::Words;
 /// The maximum number of members in one step, so that a cluster of a thousand hosts does not need a longer book.
 const SHOWN: usize = 24;
 
-pub(super) fn secrets(plan: &Plan, phrases: &Phrases) -> Vec<Block> {
+pub(super) fn secrets(part: &Part<'_>, phrases: &Phrases) -> Vec<Block> {
+    let plan = part.plan;
     let mut blocks = vec![heading(2, phrases.secrets)];
     if plan.secrets.is_empty() {
         blocks.push(sentence(phrases.none));
@@ -43,7 +44,10 @@ pub(super) fn secrets(plan: &Plan, phrases: &Phrases) -> Vec<Block> {
     });
     let given: Vec<_> = given.collect();
     if !given.is_empty() {
-        blocks.push(sentence((phrases.given_says)(plan.folder.as_str())));
+        blocks.push(sentence((phrases.given_says)(
+            plan.folder.as_str(),
+            part.target.secrets_file(),
+        )));
         blocks.push(Block::Table(head(phrases.given_head), given));
     }
     blocks
@@ -61,7 +65,10 @@ pub(super) fn changes(part: &Part<'_>, phrases: &Phrases) -> Vec<Block> {
     let mut blocks = vec![
         chapter(CHANGE_SECRET, phrases.change_secret),
         Block::Together(vec![
-            sentence((phrases.change_secret_says)(cluster)),
+            sentence((phrases.change_secret_says)(
+                cluster,
+                part.target.secrets_file(),
+            )),
             Block::Commands(typed),
         ]),
     ];

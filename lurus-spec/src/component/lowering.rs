@@ -91,6 +91,15 @@ impl<'a> Lowering<'a> {
         self.platform.name()
     }
 
+    /// The file in which operators find the values of this target's secrets, from the root of the repository.
+    pub fn secrets_file(&self) -> String {
+        format!(
+            "generated/{}/{}",
+            self.site.folder,
+            self.platform.secrets_file()
+        )
+    }
+
     /// The members of a group, in the order of their index.
     pub fn members(&self, group: &Name) -> &[Member] {
         self.members.get(group).map_or(&[], Vec::as_slice)

@@ -18,6 +18,11 @@ pub trait Platform: fmt::Debug + Sync {
         true
     }
 
+    /// The file with the values of its secrets, below `generated/<cluster>/`.
+    fn secrets_file(&self) -> &'static str {
+        ".env"
+    }
+
     /// How peers and clients inside the cluster address a member of a group: a name or an IP address.
     fn address(&self, cluster: Identity<'_>, group: &Name, member: &Member) -> String;
 

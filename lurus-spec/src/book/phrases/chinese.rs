@@ -46,7 +46,7 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
     own_alerts: "不在此列表中的告警来自您自己的规则，位于 `spec/` 中。",
     certificate_expired: |rotate| {
         format!(
-            "**证书过期**（成员之间的 TLS）：运行 `{rotate} --certificates`。如果过期的是 CA 证书，改用 `--authority`。上面的 `status` 命令会指出是哪一种。"
+            "**证书过期**（成员之间的 TLS）：运行 `{rotate} --certificates`。如果过期的是 CA 证书，改用 `--ca`。上面的 `status` 命令会指出是哪一种。"
         )
     },
 
@@ -237,17 +237,17 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
         )
     },
     secrets_head: ["环境变量", "用途"],
-    given_says: |cluster| {
+    given_says: |cluster, file| {
         format!(
-            "以下密钥由第三方提供，无法自动生成。请将每个值原样写入 `generated/{cluster}/.env` 中对应行的 `=` 之后，不加引号，然后运行 `cargo xtask secrets {cluster}`。缺少密钥时，需要该密钥的程序不会启动。"
+            "以下密钥由第三方提供，无法自动生成。请将每个值原样写入 `generated/{cluster}/{file}` 中对应行的 `=` 之后，不加引号，然后运行 `cargo xtask secrets {cluster}`。缺少密钥时，需要该密钥的程序不会启动。"
         )
     },
     given_head: ["行", "从何处获取"],
 
     change_secret: "轮换密钥",
-    change_secret_says: |cluster| {
+    change_secret_says: |cluster, file| {
         format!(
-            "`cargo xtask secrets rotate` 会生成新值，并交给所有使用该密钥的成员。开始之前，它会列出每个步骤以及客户端受到的影响，并请您确认。最后一步完成之前，旧值一直保留在 `generated/{cluster}/.env` 中：如果命令中断，重新运行即可继续。如果新值由第三方提供，或者您想自行指定，请先将其写入该文件。`NAME` 替换为密钥的环境变量；省略则更换全部密钥："
+            "`cargo xtask secrets rotate` 会生成新值，并交给所有使用该密钥的成员。开始之前，它会列出每个步骤以及客户端受到的影响，并请您确认。最后一步完成之前，旧值一直保留在 `generated/{cluster}/{file}` 中：如果命令中断，重新运行即可继续。如果新值由第三方提供，或者您想自行指定，请先将其写入该文件。`NAME` 替换为密钥的环境变量；省略则更换全部密钥："
         )
     },
     change_secret_plainly: "使用该密钥的成员通过滚动重启换上新值，所属组件的成员在先。全部重启之前，使用旧值和新值的成员可能会互相拒绝。",

@@ -51,7 +51,7 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
     own_alerts: "Alerts that are not in this list come from your own rules, in `spec/`.",
     certificate_expired: |rotate| {
         format!(
-            "**Certificate expired** (TLS between members): run `{rotate} --certificates`. If the CA certificate has expired, use `--authority` instead. The `status` command above says which."
+            "**Certificate expired** (TLS between members): run `{rotate} --certificates`. If the CA certificate has expired, use `--ca` instead. The `status` command above says which."
         )
     },
 
@@ -252,17 +252,17 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
         )
     },
     secrets_head: ["variable", "purpose"],
-    given_says: |cluster| {
+    given_says: |cluster, file| {
         format!(
-            "These secrets come from third parties and cannot be generated. Write each value into `generated/{cluster}/.env`, after the `=` of its line, unchanged and without quotes. Then run `cargo xtask secrets {cluster}`. Programs do not start while a secret that they need is missing."
+            "These secrets come from third parties and cannot be generated. Write each value into `generated/{cluster}/{file}`, after the `=` of its line, unchanged and without quotes. Then run `cargo xtask secrets {cluster}`. Programs do not start while a secret that they need is missing."
         )
     },
     given_head: ["line", "where to get it"],
 
     change_secret: "Rotate a secret",
-    change_secret_says: |cluster| {
+    change_secret_says: |cluster, file| {
         format!(
-            "`cargo xtask secrets rotate` generates a new value and deploys it to every member that uses the secret. It first prints the steps and their impact on clients, and asks for confirmation. The old value stays in `generated/{cluster}/.env` until the last step has finished: if the command is interrupted, run it again to resume. If a third party issues the value, or you want to choose it, write it into that file first. Replace `NAME` with the secret's variable, or leave it out to rotate all secrets:"
+            "`cargo xtask secrets rotate` generates a new value and deploys it to every member that uses the secret. It first prints the steps and their impact on clients, and asks for confirmation. The old value stays in `generated/{cluster}/{file}` until the last step has finished: if the command is interrupted, run it again to resume. If a third party issues the value, or you want to choose it, write it into that file first. Replace `NAME` with the secret's variable, or leave it out to rotate all secrets:"
         )
     },
     change_secret_plainly: "The members that use the secret get the new value in a rolling restart, beginning with the component that owns it. Until it is complete, members with the old value and members with the new one may reject each other.",

@@ -27,7 +27,7 @@ pub(super) fn operations(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Proc
     });
     let data = json!({
         "first": first,
-        "cluster": lowering.site.folder,
+        "secrets_file": lowering.secrets_file(),
         "write": haproxy.write_port_or_default().value,
         "databases": databases,
         "backends": backends.collect::<Vec<Value>>(),

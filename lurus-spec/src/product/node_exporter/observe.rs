@@ -278,8 +278,8 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
             .says(
                 "TLS between members: less than 30 days until expiry ({{ $labels.of }})",
                 "Once a certificate has expired, members and their clients reject every new \
-             connection. Run `cargo xtask secrets rotate` with `--{{ $labels.of }}`; `cargo xtask \
-             status` prints the whole command.",
+             connection. Run `cargo xtask secrets rotate` with `--certificates`, or with `--ca` for the CA; \
+             `cargo xtask status` prints the whole command.",
             )
             .fires(
                 &[(&own, "2505600x90")],

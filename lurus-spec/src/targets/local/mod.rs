@@ -33,6 +33,11 @@ impl Platform for Local {
         "local"
     }
 
+    /// Its own, so that a laptop needs no production secret. Existing repositories ignore every file that is called `.env`.
+    fn secrets_file(&self) -> &'static str {
+        "local/secrets/.env"
+    }
+
     fn address(&self, cluster: Identity<'_>, _group: &Name, member: &Member) -> String {
         address::of_member(cluster, member)
     }

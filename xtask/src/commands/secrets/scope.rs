@@ -3,6 +3,7 @@
 use camino::{Utf8Path, Utf8PathBuf};
 use lurus_spec::Compiled;
 use lurus_spec::plan::{Plan, Platform as _};
+use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::local::Local;
 
 use super::keep::target_of;
@@ -31,11 +32,11 @@ impl Scope {
             .collect()
     }
 
-    /// Its store, given the folder of the cluster. Existing repositories ignore every file that is called `.env`.
+    /// Its store, given the folder of the cluster.
     pub(crate) fn store(self, folder: &Utf8Path) -> Utf8PathBuf {
         match self {
-            Self::Deployed => folder.join(".env"),
-            Self::Local => folder.join(Local.name()).join("secrets/.env"),
+            Self::Deployed => folder.join(Hosts.secrets_file()),
+            Self::Local => folder.join(Local.secrets_file()),
         }
     }
 
