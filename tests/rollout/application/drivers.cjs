@@ -32,10 +32,12 @@ async function nats({ connect }, urls) {
   for (const { host, username: user, password: pass } of servers) {
     const client = await connect({ servers: host, user, pass, tls: { caFile: process.env.NATS_CA_FILE }, reconnectTimeWait: 50 });
     while ((client.info.connect_urls ?? []).length < servers.length) await sleep(100);
-    const reached = new Set();
-    while (reached.add(client.info.server_name).size < servers.length) {
+    const reached = new Set([client.info.server_name]);
+    await client.reconnect();
+    for await (const { type } of client.status()) {
+      if (type !== "reconnect") continue;
+      if (reached.add(client.info.server_name).size === servers.length) break;
       await client.reconnect();
-      await sleep(200);
     }
     await client.close();
   }
