@@ -93,9 +93,9 @@ fn the_places_that_it_shows_are_still_there() {
     for number in [mistaken, claimed] {
         assert!(readme.contains(&format!(" spec/lib.rs:{number}:")));
     }
-    // `cache max_memory 1GiB, not said before (spec/lib.rs:35)`
+    // `cache max_memory 1GiB, previously not set (spec/lib.rs:35)`
     let (_, rest) = readme
-        .split_once("not said before (spec/lib.rs:")
+        .split_once("previously not set (spec/lib.rs:")
         .expect("a change");
     let (number, _) = rest.split_once(')').expect("a place");
     assert!(line(number).contains("Redis::new(\"cache\")"));
