@@ -17,7 +17,7 @@ pub(super) fn no_backups(facts: &Facts<'_>, phrases: &Phrases) -> Option<Block> 
     (has_data && facts.recovery.rows.is_empty()).then(|| sentence(phrases.no_backups))
 }
 
-/// What comes back; nothing if the cluster keeps no backups.
+/// Backup coverage; nothing if the cluster keeps no backups.
 pub(super) fn recovery(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     let table = facts.recovery;
     if table.rows.is_empty() {

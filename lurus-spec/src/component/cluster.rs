@@ -207,8 +207,8 @@ impl Cluster {
         self
     }
 
-    /// Overrides [`Cluster::encryption`] for one store: `cluster.encryption_of(&cache,
-    /// Encryption::Accepted)`.
+    /// Overrides [`Cluster::encryption`] for one store:
+    /// `cluster.encryption_of(&cache, Encryption::Accepted)`.
     #[track_caller]
     pub fn encryption_of(&mut self, store: &impl ComponentRef, state: Encryption) -> &mut Self {
         let state = Setting::new(state, Origin::caller());

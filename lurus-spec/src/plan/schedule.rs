@@ -16,9 +16,8 @@ use crate::report::nearest;
 
 /// When a task starts: at a time of day, on some days of the week, at a fixed interval, or by a `cron` line.
 ///
-/// Good: `03:00`, `03:00 Asia/Shanghai`, `sunday 04:30`, `mon-fri 18:00 Europe/Berlin`, `every
-/// 15m`, `0 3 1 * *`. Bad: `3am`, `every 7m` (does not divide an hour), `0 3 30 2 *` (never), `0 3
-/// 1 * 1` (`cron` takes either day).
+/// Good: `03:00`, `03:00 Asia/Shanghai`, `sunday 04:30`, `mon-fri 18:00 Europe/Berlin`, `every 15m`, `0 3 1 * *`.
+/// Bad: `3am`, `every 7m` (does not divide an hour), `0 3 30 2 *` (never), `0 3 1 * 1` (`cron` takes either day).
 ///
 /// Without a time zone, the time is UTC. In a zone with daylight saving time, one hour of the night is skipped on one
 /// day of the year and repeated on another. A task in that hour is skipped, and may run twice: see [`Schedule::gap`].
