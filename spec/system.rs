@@ -210,7 +210,7 @@ fn backups(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> BackupsRe
             .disk("20GiB")
             .data("512MiB")
             .changes("512MiB")
-            .pass_kept("the safe of the operations team"),
+            .passphrase_stored("the safe of the operations team"),
     )
 }
 

@@ -30,7 +30,7 @@ fn others() -> Cluster {
     let mut cluster = on_nodes("others");
     let cache = cluster.add(Redis::new("cache").on([NODES[0]]));
     let backups = Backups::new("backups").on([NODES[1]]).of(&cache);
-    let backups = backups.pass_kept("the safe of the operations team");
+    let backups = backups.passphrase_stored("the safe of the operations team");
     // The pins of then do not say that the image has the program.
     cluster.add(backups.image(images::PATRONI));
     cluster.add(Streaming::new("pg").on(NODES).database("orders"));

@@ -41,7 +41,7 @@ impl Server {
         cluster.omit(TargetFeature::Hosts, "local");
         let logs = cluster.add(ClickHouse::new("logs").on([NODE_1]));
         let backups = Backups::new("backups").on([NODE_2]).of(&logs);
-        let backups = backups.pass_kept("the safe of the operations team");
+        let backups = backups.passphrase_stored("the safe of the operations team");
         cluster.add(backups.image(ImageRef::new("patroni")));
         let compiled = compiled(&cluster);
         // The folders of the container are one here.

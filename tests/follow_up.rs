@@ -176,7 +176,7 @@ const CASES: &[Case] = &[
             .on([NODES[0]])
             .image(ImageRef::new("patroni"))
             .of(&nats)
-            .pass_kept("the safe");
+            .passphrase_stored("the safe");
         let backups = cluster.add(backups);
         let claim = Recovery::to(&backups);
         cluster.recovers(claim.losing(format!("1d{end}")).within(format!("2h{end}")))

@@ -1,5 +1,7 @@
 //! What happens to the copies of a store that has a program of its own: restic keeps them, and those of the release before it come back.
 
+mod ownership;
+
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
@@ -48,13 +50,23 @@ impl Repository {
     fn describe(&self, keep_seconds: u32, s3: Value) {
         let site = json!({
             "cluster": "test",
+            "target": "hosts",
             "keep_seconds": keep_seconds,
             "bind": "127.0.0.1",
             "metrics_port": 0,
             "s3": s3,
+            "s3_uri_style": "path",
             "stores": {"shelf": {"program": "shelf-books.sh"}},
         });
         fs::write(self.0.path().join("backups.json"), site.to_string()).unwrap();
+    }
+
+    /// Changes one value of the description.
+    fn set(&self, key: &str, value: Value) {
+        let file = self.0.path().join("backups.json");
+        let mut site: Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+        site[key] = value;
+        fs::write(file, site.to_string()).unwrap();
     }
 
     fn command(&self, pass: &str, words: &[&str]) -> Command {
@@ -235,7 +247,7 @@ import archive
 now = {"stop": time.time()}
 archive.info = lambda name=None: [{"db": [1], "backup": [{"type": "full", "label": "1F", "timestamp": now, "info": {"size": 1, "repository": {}}}]}]
 archive.state = lambda name: (0, 0, False)
-archive.back_up = lambda name, kind: print(kind)
+archive.back_up = lambda name, kind, adopted: print(kind)
 for doubtful in [False, True]:
     archive.copy({"archives": ["pg"], "full_seconds": 600}, doubtful)
 "#;
@@ -256,13 +268,22 @@ struct Store {
 
 impl Store {
     fn start(repository: &Repository) -> Self {
+        Self::at(repository, "", "localhost", "copies")
+    }
+
+    /// It accepts only virtual-hosted requests. No name needs to be resolved: bucket and host together are a loopback address.
+    fn virtual_hosted(repository: &Repository) -> Self {
+        Self::at(repository, "127.127.0.1", "127.0.1", "127")
+    }
+
+    fn at(repository: &Repository, address: &str, host: &str, bucket: &str) -> Self {
         let folder = repository.0.path();
         let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("program_copies");
         let script = format!(
             "mkdir -p copies/test && cp -r {}/archives copies/test/pgbackrest || exit
             openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout own.key -out own.crt -days 2 \
-              -subj /CN=localhost -addext subjectAltName=DNS:localhost 2>/dev/null || exit
-            exec python3 {}/bucket.py .",
+              -subj /CN=localhost -addext subjectAltName=DNS:localhost,DNS:127.127.0.1,IP:127.127.0.1 2>/dev/null || exit
+            exec python3 {}/bucket.py . {address}",
             own.display(),
             own.display()
         );
@@ -272,10 +293,10 @@ impl Store {
         let mut port = String::new();
         let mut output = BufReader::new(process.stdout.take().unwrap());
         output.read_line(&mut port).unwrap();
-        let endpoint = format!("https://localhost:{}", port.trim());
+        let endpoint = format!("https://{host}:{}", port.trim());
         Self {
             process,
-            place: json!({"endpoint": endpoint, "bucket": "copies", "region": "eu-1"}),
+            place: json!({"endpoint": endpoint, "bucket": bucket, "region": "eu-1"}),
         }
     }
 }
@@ -293,6 +314,7 @@ fn a_bucket_says_why_it_cannot_be_used() {
     let repository = Repository::new();
     let store = Store::start(&repository);
     repository.describe(1_000_000_000, store.place.clone());
+    repository.check("one", &["take-over"], "belong to target hosts");
     repository.check("one", &["copy", "shelf"], "shelf is copied");
     repository.check("one", &["try", "shelf"], "came back");
     let check = |key: &str| {
@@ -310,6 +332,62 @@ fn a_bucket_says_why_it_cannot_be_used() {
     assert!(said.contains("NoSuchBucket"), "{said}");
 }
 
+#[test]
+#[ignore = "needs restic and pgbackrest; .ci/run has them"]
+fn every_program_addresses_a_virtual_hosted_bucket() {
+    let repository = Repository::new();
+    let store = Store::virtual_hosted(&repository);
+    repository.describe(1_000_000_000, store.place.clone());
+    repository.set("s3_uri_style", json!("host"));
+    // curl writes the owner, pgBackRest reads it, and restic has the backup.
+    repository.check("one", &["take-over"], "belong to target hosts");
+    repository.check("one", &["copy", "shelf"], "shelf is copied");
+    repository.check("one", &["restore", "shelf", "--yes"], "back in shelf");
+}
+
+/// With a worker for each core of a large host, restic needs more memory than its container has.
+#[test]
+#[ignore = "needs restic and pgbackrest; .ci/run has them"]
+fn restic_gets_two_threads_on_any_host() {
+    let repository = Repository::new();
+    let spy = "#!/bin/sh\necho \"$GOMAXPROCS\" >>\"${0%/*}/threads\"\nPATH=${PATH#*:} exec restic \"$@\"\n";
+    let programs = folder(&[("restic", spy)]);
+    let others = std::env::var("PATH").unwrap();
+    let mut copy = repository.command("one", &["copy", "shelf"]);
+    copy.env("PATH", format!("{}:{others}", programs.path().display()));
+    assert!(copy.env("GOMAXPROCS", "48").status().unwrap().success());
+    let threads = fs::read_to_string(programs.path().join("threads")).unwrap();
+    assert!(threads.lines().all(|count| count == "2"), "{threads}");
+}
+
+/// A new passphrase encrypts the same master key again, so the old key file and the old passphrase open later backups too.
+#[test]
+#[ignore = "needs restic and pgbackrest; .ci/run has them"]
+fn only_a_new_repository_locks_out_a_leaked_passphrase() {
+    let repository = Repository::new();
+    let shell = |line: &str| {
+        let mut shell = Command::new("sh");
+        shell.args(["-c", line]).current_dir(repository.0.path());
+        shell.output().unwrap().status.success()
+    };
+    let leak_opens = || {
+        shell(
+            "rm -rf stolen && cp -r volume/restic stolen && cp leaked/* stolen/keys &&
+            RESTIC_PASSWORD=one restic --no-cache -r stolen dump latest /book",
+        )
+    };
+    repository.check("one", &["copy", "shelf"], "shelf is copied");
+    assert!(shell("cp -r volume/restic/keys leaked"));
+    repository.renew("one");
+    repository.check("two", &["copy", "shelf"], "shelf is copied");
+    assert!(leak_opens());
+    repository.check("two", &["start-over"], "the repository is empty");
+    repository.check("two", &["copy", "shelf"], "shelf is copied");
+    assert!(!leak_opens());
+    assert_eq!(repository.moments("two").len(), 1);
+    repository.check("two", &["compare"], "\trm -r ");
+}
+
 /// Otherwise, all moments until then would be lost for those who do not keep the old pass.
 #[test]
 #[ignore = "needs restic and pgbackrest; .ci/run has them"]
@@ -322,6 +400,7 @@ fn another_pass_opens_the_archive_of_postgresql_too() {
             true => {
                 let endpoint = store.place["endpoint"].as_str().unwrap();
                 repository.describe(1_000_000_000, store.place.clone());
+                repository.check("one", &["take-over"], "belong to target hosts");
                 format!(
                     "repo1-type=s3\nrepo1-path=/test/pgbackrest\nrepo1-s3-endpoint={}\nrepo1-s3-bucket=copies\nrepo1-s3-region=eu-1\nrepo1-s3-uri-style=path",
                     endpoint.trim_start_matches("https://")

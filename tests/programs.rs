@@ -263,7 +263,7 @@ fn stores() -> Cluster {
     let backups = Backups::new("backups")
         .on([NODES[2]])
         .disk("30GiB")
-        .pass_kept("a safe");
+        .passphrase_stored("a safe");
     cluster.add(backups.of(&pg).of(&redis).of(&nats).of(&logs));
     cluster
 }

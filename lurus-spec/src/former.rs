@@ -110,3 +110,36 @@ pub mod template {
     #[deprecated = "use `PathStep`"]
     pub type Step = crate::template::PathStep;
 }
+
+/// The former names of options.
+mod options {
+    use crate::literal::Input;
+    use crate::plan::Schedule;
+    use crate::product::backups::{Backups, PassPlace};
+
+    impl Backups {
+        /// Renamed to `schedule`.
+        #[deprecated = "use `schedule`"]
+        #[track_caller]
+        #[must_use = "a setter returns the component that it changed"]
+        pub fn copies(self, value: impl Into<Input<Schedule>>) -> Self {
+            self.schedule(value)
+        }
+
+        /// Renamed to `restore_tests`.
+        #[deprecated = "use `restore_tests`"]
+        #[track_caller]
+        #[must_use = "a setter returns the component that it changed"]
+        pub fn tries(self, value: impl Into<Input<Schedule>>) -> Self {
+            self.restore_tests(value)
+        }
+
+        /// Renamed to `passphrase_stored`.
+        #[deprecated = "use `passphrase_stored`"]
+        #[track_caller]
+        #[must_use = "a setter returns the component that it changed"]
+        pub fn pass_kept(self, value: impl Into<Input<PassPlace>>) -> Self {
+            self.passphrase_stored(value)
+        }
+    }
+}

@@ -46,6 +46,8 @@ pub struct Record {
     costs: BTreeMap<Subject, ChangeCosts>,
     /// What stays when an option no longer names it; empty for a record that was read from a file.
     leftovers: BTreeMap<(Subject, String), Leftover>,
+    /// The current names of options that are recorded under a former one; empty for a record that was read from a file.
+    current_names: BTreeMap<(Subject, String), &'static str>,
 }
 
 /// The subject of a setting.
@@ -205,6 +207,10 @@ impl Record {
             let leftovers =
                 leftovers.map(|left| ((subject.clone(), left.option.to_owned()), *left));
             record.leftovers.extend(leftovers);
+            let renamed = component.renamed_options().iter();
+            let names = renamed.clone();
+            let names = names.map(|(now, former)| ((subject.clone(), (*former).to_owned()), *now));
+            record.current_names.extend(names);
             for set in component.settings() {
                 let mut options = manual.all_options();
                 let option = options.find(|option| option.name == set.option);
@@ -214,7 +220,9 @@ impl Record {
                     cost: Some(set.cost),
                     cost_when_new: option.map_or(Some(set.cost), OptionDoc::cost_when_new),
                 };
-                let key = (subject.clone(), set.option.to_owned());
+                let former = renamed.clone().find(|(now, _)| *now == set.option);
+                let recorded = former.map_or(set.option, |(_, former)| *former);
+                let key = (subject.clone(), recorded.to_owned());
                 record.said.entry(key).or_default().push(said);
             }
         }
@@ -372,6 +380,11 @@ impl Record {
             }
             let all_before = old.said.get(key).unwrap_or(&none);
             let all_after = new.said.get(key).unwrap_or(&none);
+            let option = new
+                .current_names
+                .get(key)
+                .copied()
+                .unwrap_or(option.as_str());
             let leftover = new.leftovers.get(key);
             let default = new.defaults.get(key).copied();
             let value = |said: Option<&Said>| {
@@ -405,7 +418,7 @@ impl Record {
                 });
                 changes.push(Change {
                     subject: subject.clone(),
-                    option: option.clone(),
+                    option: option.to_owned(),
                     before: value(before),
                     after: value(after),
                     origin: after.and_then(|said| said.origin.clone()),

@@ -1,5 +1,7 @@
-"""bucket.py FOLDER: a store that answers as S3 does, on a port of this machine, which it prints. It has the bucket `copies` and the key `key`
-with the secret `secret`, and reads every signature. FOLDER has its certificate with its key, and below `copies/` what is in the bucket. It is busy when something is read or written for the first time."""
+"""bucket.py FOLDER [ADDRESS]: a store that answers as S3 does, on a port of this machine, which it prints. It has the bucket `copies` and the key `key`
+with the secret `secret`, and reads every signature. FOLDER has its certificate with its key, and below `copies/` what is in the bucket. It is busy when something is read or written for the first time.
+
+With a loopback ADDRESS it accepts only virtual-hosted requests, and the first number of the address is the name of the bucket."""
 
 import hashlib
 import hmac
@@ -11,6 +13,7 @@ import urllib.parse
 from xml.sax.saxutils import escape
 
 BUCKET = pathlib.Path(sys.argv[1], "copies")
+ADDRESS = "".join(sys.argv[2:])
 BUSY = {"GET", "PUT"}
 OBJECTS = {str(file.relative_to(BUCKET)): file.read_bytes() for file in BUCKET.rglob("*") if file.is_file()}
 
@@ -41,6 +44,10 @@ class Answer(http.server.BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         url = urllib.parse.urlsplit(self.path)
         _, bucket, *name = urllib.parse.unquote(url.path).split("/", 2)
+        if ADDRESS:
+            bucket, name = "copies", urllib.parse.unquote(url.path)[1:]
+            if not self.headers["Host"].startswith(f"{ADDRESS}:") or name.split("/")[0] == ADDRESS.split(".")[0]:
+                return self.refuse(403, "SecondLevelDomainForbidden", "Use virtual-hosted style.")
         name, query = "".join(name), dict(urllib.parse.parse_qsl(url.query, keep_blank_values=True))
         if "Credential=key/" not in self.headers.get("Authorization", ""):
             return self.refuse(403, "InvalidAccessKeyId", "The AWS Access Key Id you provided does not exist in our records.")
@@ -104,7 +111,7 @@ def listing(prefix, delimiter):
     return f"<ListBucketResult><IsTruncated>false</IsTruncated>{''.join(lines)}</ListBucketResult>"
 
 
-server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Answer)
+server = http.server.ThreadingHTTPServer((ADDRESS or "127.0.0.1", 0), Answer)
 context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
 context.load_cert_chain(f"{sys.argv[1]}/own.crt", f"{sys.argv[1]}/own.key")
 server.socket = context.wrap_socket(server.socket, server_side=True)

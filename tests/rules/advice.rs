@@ -21,7 +21,7 @@ const KINDS: &[(&str, Add)] = &[
     }),
     ("backups", |cluster, hosts| {
         let nats = cluster.add(Nats::new("nats").on(NODES));
-        let backups = Backups::new("it").on(on(hosts)).pass_kept("a safe");
+        let backups = Backups::new("it").on(on(hosts)).passphrase_stored("a safe");
         cluster.add(backups.image(ImageRef::new("patroni")).of(&nats));
     }),
     ("caddy", |cluster, hosts| {

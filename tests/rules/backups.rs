@@ -11,7 +11,7 @@ fn sound() -> Backups {
     Backups::new("backups")
         .on([NODE_1])
         .image(ImageRef::new("patroni"))
-        .pass_kept("the safe of the operations team")
+        .passphrase_stored("the safe of the operations team")
 }
 
 /// A cluster with something to copy.
@@ -30,7 +30,7 @@ pub(crate) fn l1301() -> Cluster {
         Backups::new("idle")
             .on([NODE_2])
             .image(ImageRef::new("patroni"))
-            .pass_kept("the safe of the operations team"),
+            .passphrase_stored("the safe of the operations team"),
     );
     let plain = cluster.add(Sketch::new("plain").on([NODE_2]));
     let elsewhere = Sketch::new("elsewhere").reference();
@@ -64,15 +64,15 @@ pub(crate) fn l1305() -> Cluster {
 pub(crate) fn l1306() -> Cluster {
     of(Backups::new("backups")
         .on([NODE_1])
-        .pass_kept("the safe of the operations team"))
+        .passphrase_stored("the safe of the operations team"))
 }
 
 /// A copy a year, which is not even kept for a day.
 pub(crate) fn l1307() -> Cluster {
-    of(sound().copies("0 3 1 1 *").keep("0d"))
+    of(sound().schedule("0 3 1 1 *").keep("0d"))
 }
 
 /// Copies that are due again before one of them can end.
 pub(crate) fn l1308() -> Cluster {
-    of(sound().copies("every 1m"))
+    of(sound().schedule("every 1m"))
 }

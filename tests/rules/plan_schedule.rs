@@ -13,9 +13,9 @@ pub(crate) fn l1011() -> Plan {
         Backups::new("backups")
             .on([NODE_1])
             .image(ImageRef::new("patroni"))
-            .pass_kept("the safe of the operations team")
+            .passphrase_stored("the safe of the operations team")
             .of(&nats)
-            .copies("02:30 Europe/Berlin"),
+            .schedule("02:30 Europe/Berlin"),
     );
     cluster.add(
         Service::new("report", ImageRef::new("app"))

@@ -89,7 +89,7 @@ fn streaming(primary: HostRef) -> Cluster {
             .of(&cache)
             .disk("20GiB")
             .changes("512MiB")
-            .pass_kept("the files of the test"),
+            .passphrase_stored("the files of the test"),
     );
     let claim = || Recovery::to(&backups).within("30m");
     cluster

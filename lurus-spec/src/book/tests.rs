@@ -51,7 +51,7 @@ fn everything() -> Cluster {
             .disk("20GiB")
             .data("512MiB")
             .changes("512MiB")
-            .pass_kept("the safe of the operations team"),
+            .passphrase_stored("the safe of the operations team"),
     );
     cluster.add(RedisCluster::new("redis").on(NODES));
     cluster.add(
@@ -149,7 +149,7 @@ fn links_lead_somewhere() {
     cluster.survives.clear();
     cluster.add(cache);
     let copies = copies.disk("2GiB").data("64MiB").changes("64MiB");
-    cluster.add(copies.pass_kept("the safe of the operations team"));
+    cluster.add(copies.passphrase_stored("the safe of the operations team"));
     let compiled = compile(&cluster).unwrap();
     let files = compiled.tree.iter();
     let files: BTreeMap<&str, &str> = files

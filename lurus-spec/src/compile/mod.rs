@@ -174,9 +174,12 @@ impl Pipeline<'_> {
     fn planned(&self) -> &(Option<Plan>, Report) {
         self.planned.get_or_init(|| {
             let cluster = self.whole.cluster;
-            // If a target omits components, its part of the cluster is checked separately.
+            // If a target omits or changes components, its part of the cluster is checked separately.
             let has = cluster.components_on(Some(self.target)).len();
-            let part = (has < cluster.components.len())
+            let mut components = cluster.components.iter();
+            let differs = !self.target.is_production()
+                && components.any(|component| component.differs_in_development());
+            let part = (differs || has < cluster.components.len())
                 .then(|| check_view(&View::on(cluster, self.target)));
             match (self.whole.checked(), &part) {
                 (Err(_), _) => (None, Report::default()),

@@ -365,6 +365,11 @@ impl<'a> Site<'a> {
             .is_some_and(|on| on.platform.platform_services().contains(&duty))
     }
 
+    /// False on a target for development, for a component that [differs there](Component::differs_in_development).
+    pub fn is_production(&self) -> bool {
+        self.platform.is_none_or(|on| on.platform.is_production())
+    }
+
     /// The host behind a handle; `None` when the handle belongs to another site.
     pub fn host(&self, host: HostRef) -> Option<&'a Host> {
         self.inventory.host(host)

@@ -89,6 +89,16 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
         &[]
     }
 
+    /// Options that were renamed, each with its former name. `settings.txt` keeps the former one, so a rename is not a change.
+    fn renamed_options(&self) -> &'static [(&'static str, &'static str)] {
+        &[]
+    }
+
+    /// True if it reads [`Site::is_production`]. It is then declared again for each target that is for development.
+    fn differs_in_development(&self) -> bool {
+        false
+    }
+
     /// True for a component that collects metrics from others. Without any such component, no exporters run.
     fn collects(&self) -> bool {
         false

@@ -23,6 +23,11 @@ pub trait Platform: fmt::Debug + Sync {
         ".env"
     }
 
+    /// Whether it runs the real cluster. One for development must not touch what production keeps elsewhere, such as its backups.
+    fn is_production(&self) -> bool {
+        true
+    }
+
     /// How peers and clients inside the cluster address a member of a group: a name or an IP address.
     fn address(&self, cluster: Identity<'_>, group: &Name, member: &Member) -> String;
 

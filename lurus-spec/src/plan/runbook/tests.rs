@@ -64,7 +64,7 @@ fn clusters() -> [Cluster; 5] {
         .of(&pg)
         .of(&nats)
         .of(&cache);
-    let backups = backups.disk("30GiB").pass_kept("a safe");
+    let backups = backups.disk("30GiB").passphrase_stored("a safe");
     stores.add(backups);
     let app = Service::new("app", ImageRef::new("app"))
         .on(NODES)
@@ -130,7 +130,7 @@ fn clusters() -> [Cluster; 5] {
     let pg = small.add(pg.database("shop"));
     small.add(HaProxy::new("haproxy").on([NODES[0]]).postgres(&pg));
     let backups = Backups::new("backups").on([NODES[2]]).of(&pg);
-    small.add(backups.pass_kept("a safe"));
+    small.add(backups.passphrase_stored("a safe"));
     [stores, many, edge, others, small]
 }
 

@@ -49,6 +49,8 @@ pub struct Bucket {
     store: Option<StoreUrl>,
     name: Option<BucketName>,
     pub(super) region: Region,
+    is_virtual_hosted: bool,
+    pub(super) is_disposable: bool,
     pub(super) refused: Vec<Refused>,
 }
 
@@ -75,6 +77,8 @@ impl Bucket {
             region: checked(store.as_ref().and_then(region_in).unwrap_or(NO_REGION)),
             store,
             name,
+            is_virtual_hosted: false,
+            is_disposable: false,
             refused,
         }
     }
@@ -88,9 +92,44 @@ impl Bucket {
         self.region = region.unwrap_or(self.region);
         self
     }
+
+    /// Addresses the bucket as `BUCKET.HOST` (virtual-hosted style) instead of `HOST/BUCKET` (path style). Alibaba OSS and Tencent COS
+    /// accept nothing else. The address stays that of the object store, without the bucket.
+    #[must_use]
+    #[track_caller]
+    pub fn virtual_hosted(mut self) -> Self {
+        self.is_virtual_hosted = true;
+        if let (Some(store), Some(name)) = (&self.store, &self.name)
+            && let Some(why) = not_virtual_hosted(store, name)
+        {
+            self.refused.push(Refused {
+                option: "s3",
+                text: store.to_string(),
+                why,
+                origin: Origin::caller(),
+            });
+        }
+        self
+    }
 }
 
 impl Bucket {
+    /// For the recovery test, which starts an object store of its own beside `local`: targets for development use this bucket too.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn disposable(mut self) -> Self {
+        self.is_disposable = true;
+        self
+    }
+
+    /// Where the bucket's name stands in a URL, in the words of pgBackRest.
+    pub(super) fn uri_style(&self) -> &'static str {
+        match self.is_virtual_hosted {
+            true => "host",
+            false => "path",
+        }
+    }
+
     /// The address of the store, as an author wrote it; empty if it was refused.
     pub(super) fn store(&self) -> &str {
         self.store.as_ref().map_or("", StoreUrl::as_str)
@@ -104,13 +143,21 @@ impl Bucket {
     /// Where requests go: a name or an address, and the port there. `None` if the text was refused.
     pub(super) fn place(&self) -> Option<(Whereabouts, Port)> {
         let (host, port) = parts(self.store())?;
+        let host = match self.is_virtual_hosted {
+            true => format!("{}.{host}", self.name()),
+            false => host.to_owned(),
+        };
         Some((host.parse().ok()?, port))
     }
 }
 
 impl fmt::Display for Bucket {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{} ({})", self.store(), self.name(), self.region)
+        write!(f, "{}/{} ({})", self.store(), self.name(), self.region)?;
+        match self.is_virtual_hosted {
+            true => f.write_str(", virtual-hosted"),
+            false => Ok(()),
+        }
     }
 }
 
@@ -130,6 +177,24 @@ fn without(store: &StoreUrl, bucket: &BucketName) -> Option<String> {
     let alone = host.strip_prefix(bucket.as_str())?.strip_prefix('.')?;
     let is_aws = alone.starts_with("s3") && alone.contains(".amazonaws.com");
     is_aws.then(|| format!("{scheme}://{alone}"))
+}
+
+/// Why `BUCKET.HOST` cannot be the address of a bucket.
+fn not_virtual_hosted(store: &StoreUrl, bucket: &BucketName) -> Option<String> {
+    let (host, _) = parts(store.as_str())?;
+    let prefix = format!("{bucket}.");
+    if host.parse::<Ipv4Addr>().is_ok() {
+        Some("`.virtual_hosted()` needs a host name: write one, or remove that call".to_owned())
+    } else if host.starts_with(&prefix) {
+        let alone = store.as_str().replacen(&prefix, "", 1);
+        Some(format!("leave the bucket out of the address: `{alone}`"))
+    } else if bucket.as_str().contains('.') && store.as_str().starts_with("https:") {
+        Some(format!(
+            "no wildcard certificate covers `{prefix}{host}`: use a bucket without dots, or remove `.virtual_hosted()`"
+        ))
+    } else {
+        None
+    }
 }
 
 /// The host and the port of an address.

@@ -54,7 +54,7 @@ pub(super) fn rotations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Rotat
             [anew].into_iter().chain(recreate()).collect(),
         ),
     ];
-    if backups.s3.is_some() {
+    if backups.bucket(&lowering.site).is_some() {
         let key = Words::new(
             "The key of the bucket is in two secrets. Create a new key in the console of the store, and change both secrets together: until they fit, no backups are made, and PostgreSQL keeps its log. Delete the old key afterwards.",
             "存储桶的密钥由两个密钥项组成。请在对象存储的控制台中创建新密钥，并同时更换两项：在两者匹配之前不会生成备份，PostgreSQL 会保留其日志。完成后删除旧密钥。",
@@ -67,7 +67,7 @@ pub(super) fn rotations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Rotat
 
 /// What another pass costs.
 fn pass(backups: &Backups, archives: bool) -> Words {
-    let place = backups.pass_kept.as_ref();
+    let place = backups.passphrase_stored.as_ref();
     let place = place.map_or_else(
         || "?".to_owned(),
         |set| Markdown::text(&set.value).to_string(),

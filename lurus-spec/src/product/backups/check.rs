@@ -51,7 +51,7 @@ const PASS: Rule = Rule {
 cluster. If the whole site is lost, the backups may be left, and the pass is gone with the site: nothing can read them then.
 
 Store the value of the secret `<backups>-pass` somewhere else, such as in the password manager of the team or on paper in a
-safe, and write down where: `.pass_kept("the safe of the operations team")`. The book prints this place where it describes how to
+safe, and write down where: `.passphrase_stored("the safe of the operations team")`. The book prints this place where it describes how to
 bring the site back."#,
     source: "pgBackRest, repo-cipher-pass: without it a repository cannot be read",
     check: Check::Described(pass),
@@ -113,13 +113,13 @@ not check components that name their own image with `.image(…)`.",
 const KEPT: Rule = Rule {
     code: "L1307",
     ensures: "Warn of backups that are kept for less than a day, or for less time than passes until the next one.",
-    explain: r#"`.keep(…)` says from how long ago data can come back, and `.copies(…)` says when copies are made. If a copy is made once a year
+    explain: r#"`.keep(…)` says from how long ago data can come back, and `.schedule(…)` says when copies are made. If a copy is made once a year
 and kept for two weeks, there is only one copy for nearly all of the year, and it lacks everything that was written since.
 PostgreSQL has its log too, but then all of that year is read again before the data is back.
 
 PostgreSQL keeps its backups for whole days, so less than a day means a day there.
 
-Copy more often, such as `.copies("every 6h")`, or write a longer `.keep(…)`, of at least `1d`."#,
+Copy more often, such as `.schedule("every 6h")`, or write a longer `.keep(…)`, of at least `1d`."#,
     source: "pgBackRest, repo-retention-full: a number of days, from 1 on; the newest copy is never deleted",
     check: Check::Described(kept),
 };
@@ -130,7 +130,7 @@ const PACE: Rule = Rule {
     explain: r#"A run that still goes on when the next one is due is broken off. If all data takes longer than the pause between two runs, no run
 ever ends, and there are no backups at all. The compiler computes one minute to begin and 50 MiB a second for all data.
 
-Leave more time between two runs, such as `.copies("every 6h")`, or correct `.data(…)` if there is less data."#,
+Leave more time between two runs, such as `.schedule("every 6h")`, or correct `.data(…)` if there is less data."#,
     source: "the time limit of scheduled tasks; the sequential speed of a network disk",
     check: Check::Described(pace),
 };
@@ -141,8 +141,8 @@ fn pace(view: &View<'_>, report: &mut Report) {
         let data = backups.data_or_default().value;
         let needed = Promise::time_for(data);
         for (option, set) in [
-            ("copies", backups.copies_or_default()),
-            ("tries", backups.tries_or_default()),
+            ("schedule", backups.schedule_or_default()),
+            ("restore_tests", backups.restore_tests_or_default()),
         ] {
             let pause = set.value.shortest_pause();
             if needed <= pause {
@@ -245,7 +245,7 @@ fn one_host(view: &View<'_>, report: &mut Report) {
 
 fn pass(view: &View<'_>, report: &mut Report) {
     for (backups, _) in view.all::<Backups>() {
-        if backups.pass_kept.is_some() {
+        if backups.passphrase_stored.is_some() {
             continue;
         }
         let name = &backups.meta.name;
@@ -257,7 +257,7 @@ fn pass(view: &View<'_>, report: &mut Report) {
             ))
             .primary(name.origin.clone(), "nothing can read the backups without it")
             .help(format!(
-                "keep a copy of the secret `{secret}` outside the cluster, and write where it is: `.pass_kept(\"the safe of the operations team\")`"
+                "keep a copy of the secret `{secret}` outside the cluster, and write where it is: `.passphrase_stored(\"the safe of the operations team\")`"
             )),
         );
     }
@@ -271,7 +271,7 @@ fn room(view: &View<'_>, report: &mut Report) {
         let changes = backups.changes_or_default().value;
         let kept = days(backups.keep_or_default().value);
         // A full backup is made only when a copy is due.
-        let pause = backups.copies_or_default().value.longest_pause();
+        let pause = backups.schedule_or_default().value.longest_pause();
         let full = days(backups.full_or_default().value.max(pause));
         // The oldest moment needs the full backup before it.
         let backups_kept = kept.div_ceil(full) + 1;
@@ -349,7 +349,7 @@ fn kept(view: &View<'_>, report: &mut Report) {
     for (backups, _) in view.all::<Backups>() {
         let name = &backups.meta.name.value;
         let (keep, kept_at) = backups.keep_or_default().into_parts();
-        let (copies, copied_at) = backups.copies_or_default().into_parts();
+        let (copies, copied_at) = backups.schedule_or_default().into_parts();
         if keep < DAY {
             report.push(
                 KEPT.warning(format!("`{name}` keeps backups for less than a day"))
@@ -369,7 +369,7 @@ fn kept(view: &View<'_>, report: &mut Report) {
                 .primary(copied_at, format!("up to {pause} from one copy to the next"))
                 .secondary(kept_at, format!("copies are kept for {keep}"))
                 .help(format!(
-                    "copy more often, such as `.copies(\"every 6h\")`, or write `.keep(\"{pause}\")`"
+                    "copy more often, such as `.schedule(\"every 6h\")`, or write `.keep(\"{pause}\")`"
                 )),
             );
         }

@@ -31,6 +31,7 @@ pub(super) struct S3 {
     endpoint: String,
     bucket: String,
     region: String,
+    uri_style: &'static str,
 }
 
 /// The archive of a group of servers.
@@ -54,15 +55,17 @@ pub(super) struct Server {
 const SITE: &str = "backups.json";
 
 /// The program, its modules, and the scripts that it calls.
-const PROGRAM: [(&str, &str); 10] = [
+const PROGRAM: [(&str, &str); 12] = [
     ("backups.py", include_str!("files/backups.py")),
     ("archive.py", include_str!("files/archive.py")),
     ("changes.py", include_str!("files/changes.py")),
     ("former.py", include_str!("files/former.py")),
     ("metrics.py", include_str!("files/metrics.py")),
+    ("owner.py", include_str!("files/owner.py")),
     ("programs.py", include_str!("files/programs.py")),
     ("repository.py", include_str!("files/repository.py")),
     ("restic.py", include_str!("files/restic.py")),
+    ("s3.py", include_str!("files/s3.py")),
     ("link.sh", archive::LINK),
     ("recover.sh", archive::RECOVER),
 ];
@@ -95,22 +98,27 @@ impl Common<'_> {
             let port = member.and_then(|member| member.port(port));
             port.map_or(Node::Null, Node::from)
         };
-        let bucket = backups.s3.as_ref().map(|set| {
+        let bucket = backups.bucket(&self.lowering.site);
+        // Not a part of `s3`, whose change moves the backups.
+        let uri_style = bucket.map_or(Node::Null, |bucket| Node::str(bucket.uri_style()));
+        let bucket = bucket.map(|bucket| {
             map([
-                ("endpoint", set.value.store()),
-                ("bucket", set.value.name()),
-                ("region", set.value.region.as_str()),
+                ("endpoint", bucket.store()),
+                ("bucket", bucket.name()),
+                ("region", bucket.region.as_str()),
             ])
         });
         let stores = self.stores.iter();
         let stores = stores.map(|store| (store.name.to_string(), self.store(store)));
         map([
             ("cluster", Node::str(cluster.as_str())),
+            ("target", Node::str(self.lowering.target())),
             ("keep_seconds", seconds(backups.keep_or_default().value)),
             ("bind", Node::str(Symbol::OwnBind.token())),
             ("archive_port", port(ARCHIVE)),
             ("metrics_port", port(METRICS)),
             ("s3", bucket.unwrap_or(Node::Null)),
+            ("s3_uri_style", uri_style),
             ("stores", map(stores)),
         ])
     }
@@ -141,11 +149,12 @@ impl Common<'_> {
             return None;
         }
         let backups = self.backups;
-        let bucket = backups.s3.as_ref().map(|set| S3 {
+        let bucket = backups.bucket(&self.lowering.site).map(|bucket| S3 {
             path: format!("/{}/pgbackrest", self.lowering.site.cluster),
-            endpoint: set.value.store().trim_start_matches("https://").to_owned(),
-            bucket: set.value.name().to_owned(),
-            region: set.value.region.to_string(),
+            endpoint: bucket.store().trim_start_matches("https://").to_owned(),
+            bucket: bucket.name().to_owned(),
+            region: bucket.region.to_string(),
+            uri_style: bucket.uri_style(),
         });
         let own = self.lowering.peers(&backups.meta.name.value, ARCHIVE);
         let configuration = Configuration {
@@ -186,17 +195,22 @@ impl Common<'_> {
     }
 
     /// Where copies are found. With another place, those that exist are not.
-    pub(super) fn key_costs() -> Vec<KeyCost> {
+    pub(super) fn key_costs(&self) -> Vec<KeyCost> {
         let moved = Words::new(
             "copies that exist stay in the old place, and nothing restores from there",
             "已有的备份仍留在原处，不再用于恢复",
         );
-        let keys = ["cluster", "s3"].map(|key| KeyCost {
+        // Release 0.2.0 gave the bucket to development too. Taking it away there endangers nothing.
+        let is_withheld = self.backups.s3.is_some() && !self.lowering.site.is_production();
+        let keys = ["cluster"]
+            .into_iter()
+            .chain((!is_withheld).then_some("s3"));
+        let keys = keys.map(|key| KeyCost {
             file: SITE,
             key: key.to_owned(),
             cost: Cost::DataDanger(moved.clone()),
         });
-        keys.into()
+        keys.collect()
     }
 }
 

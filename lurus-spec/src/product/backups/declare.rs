@@ -10,7 +10,7 @@ use crate::component::{
 };
 use crate::literal::{Name, Port, Size};
 use crate::plan::PortName;
-use crate::product::backups::{Backups, IMAGE, MEMORY, METRICS, Store, base_of, observe};
+use crate::product::backups::{Backups, Bucket, IMAGE, MEMORY, METRICS, Store, base_of, observe};
 use crate::product::postgres::archive::{self, ARCHIVE};
 use crate::product::probe;
 use crate::report::Origin;
@@ -47,7 +47,7 @@ pub(super) fn declare(backups: &Backups, site: &Site<'_>) -> Declaration {
             })
         })
         .collect();
-    let given = backups.s3.iter().flat_map(|_| {
+    let given = backups.bucket(site).into_iter().flat_map(|_| {
         [
             (
                 meta.secret("s3-key"),
@@ -71,8 +71,8 @@ pub(super) fn declare(backups: &Backups, site: &Site<'_>) -> Declaration {
         // While a store is away, the backups of all others go on.
         optional: needs.iter().map(|need| need.endpoint.clone()).collect(),
         needs,
-        calls: backups.calls(&groups),
-        secrets: backups.secrets(),
+        calls: backups.calls(site, &groups),
+        secrets: backups.secrets(site),
         given: given.collect(),
         // With another pass, the copies that exist cannot be read.
         in_data: BTreeSet::from([meta.secret("pass")]),
@@ -154,7 +154,7 @@ impl Backups {
         })
     }
 
-    fn secrets(&self) -> Vec<SecretDeclaration> {
+    fn secrets(&self, site: &Site<'_>) -> Vec<SecretDeclaration> {
         let secret = |suffix, english: &'static str, chinese: &'static str| {
             SecretDeclaration::new(&self.meta, suffix, Words::new(english, chinese))
         };
@@ -170,7 +170,7 @@ impl Backups {
                 "备份的加密口令；请在集群之外另存一份",
             ),
         ];
-        if self.s3.is_some() {
+        if self.bucket(site).is_some() {
             secrets.push(secret(
                 "s3-key",
                 "the key for the bucket with the backups: its name",
@@ -186,8 +186,8 @@ impl Backups {
     }
 
     /// Connections to the bucket, from everything that keeps or reads copies.
-    fn calls(&self, groups: &[Group]) -> Vec<Call> {
-        let place = self.s3.as_ref().and_then(|set| set.value.place());
+    fn calls(&self, site: &Site<'_>, groups: &[Group]) -> Vec<Call> {
+        let place = self.bucket(site).and_then(Bucket::place);
         let Some((to, port)) = place else {
             return Vec::new();
         };

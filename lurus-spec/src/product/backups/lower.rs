@@ -65,7 +65,7 @@ impl Common<'_> {
                 mount: checked(FILES),
                 files: self.files(),
             }],
-            key_costs: Self::key_costs(),
+            key_costs: self.key_costs(),
             volumes: vec![Volume {
                 name: VOLUME,
                 mount: checked(REPOSITORY),
@@ -107,7 +107,7 @@ impl Common<'_> {
                 copying,
                 MEMORY,
                 "copy",
-                backups.copies_or_default().value,
+                backups.schedule_or_default().value,
             ),
             self.task(
                 store,
@@ -115,7 +115,7 @@ impl Common<'_> {
                 trying,
                 backups.memory_to_try(&store.copied),
                 "try",
-                backups.tries_or_default().value,
+                backups.restore_tests_or_default().value,
             ),
         ]
     }
@@ -201,7 +201,8 @@ impl Common<'_> {
     fn env(&self) -> BTreeMap<EnvName, Text> {
         let meta = &self.backups.meta;
         let secret = |suffix| Text::from(Symbol::Secret(meta.secret(suffix)));
-        let of_bucket = self.backups.s3.iter().flat_map(|_| {
+        let bucket = self.backups.bucket(&self.lowering.site);
+        let of_bucket = bucket.into_iter().flat_map(|_| {
             [
                 ("PGBACKREST_REPO1_S3_KEY", secret("s3-key")),
                 ("PGBACKREST_REPO1_S3_KEY_SECRET", secret("s3-key-secret")),

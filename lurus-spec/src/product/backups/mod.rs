@@ -93,9 +93,9 @@ pub struct Backups {
     #[option(
         default_value = "every 6h",
         cost = "procedure",
-        call = r#".copies("every 6h")"#
+        call = r#".schedule("every 6h")"#
     )]
-    copies: Option<Setting<Schedule>>,
+    schedule: Option<Setting<Schedule>>,
     /// How old the last full backup of PostgreSQL may be until the next one is a full backup again.
     #[option(default_value = "7d", cost = "restart")]
     full: Option<Setting<Duration>>,
@@ -107,17 +107,17 @@ pub struct Backups {
     #[option(
         default_value = "sunday 05:00",
         cost = "procedure",
-        call = r#".tries("sunday 05:00")"#
+        call = r#".restore_tests("sunday 05:00")"#
     )]
-    tries: Option<Setting<Schedule>>,
+    restore_tests: Option<Setting<Schedule>>,
     /// Where people keep a copy of the secret `<backups>-pass`, outside the cluster. Without it, no backup can be read. The
     /// book prints the place.
     #[option(
         default = "none",
         cost = "nothing",
-        call = r#".pass_kept("the safe of the operations team")"#
+        call = r#".passphrase_stored("the safe of the operations team")"#
     )]
-    pass_kept: Option<Setting<PassPlace>>,
+    passphrase_stored: Option<Setting<PassPlace>>,
     /// Keeps the copies in this bucket instead of on the disk of the host. Its key is in two secrets of the component. Older
     /// copies stay where they are, and cannot be had from the new place.
     #[option(
@@ -180,6 +180,12 @@ impl Backups {
             Data::Expendable(_) => None,
         });
         stores.collect()
+    }
+
+    /// The bucket that has the backups. A target for development keeps its own on its volume, and never gets the bucket's key.
+    fn bucket(&self, site: &Site<'_>) -> Option<&Bucket> {
+        let bucket = self.s3.as_ref().map(|set| &set.value);
+        bucket.filter(|bucket| site.is_production() || bucket.is_disposable)
     }
 
     /// The task that makes backups of a store.
@@ -247,6 +253,18 @@ impl Component for Backups {
         )))
     }
 
+    fn renamed_options(&self) -> &'static [(&'static str, &'static str)] {
+        &[
+            ("schedule", "copies"),
+            ("restore_tests", "tries"),
+            ("passphrase_stored", "pass_kept"),
+        ]
+    }
+
+    fn differs_in_development(&self) -> bool {
+        self.s3.is_some()
+    }
+
     fn backs_up(&self) -> Vec<&Name> {
         self.of.iter().map(|set| &set.value).collect()
     }
@@ -259,11 +277,11 @@ impl Component for Backups {
         let (losing, decided_by) = match copied.means {
             Means::Archive(_) => (self.archives_or_default(), "archives"),
             Means::Program(_) => {
-                let (schedule, origin) = self.copies_or_default().into_parts();
+                let (schedule, origin) = self.schedule_or_default().into_parts();
                 let pause = schedule.longest_pause();
                 let run = self.runs(schedule).longest;
                 let longest = Duration::secs(pause.as_secs().saturating_add(run.as_secs()));
-                (Setting::new(longest, origin), "copies")
+                (Setting::new(longest, origin), "schedule")
             }
         };
         Some(Promise {
@@ -274,7 +292,10 @@ impl Component for Backups {
                 Some(_) => Vec::new(),
                 None => self.host().into_iter().collect(),
             },
-            pass: self.pass_kept.as_ref().map(|set| set.value.to_string()),
+            pass: self
+                .passphrase_stored
+                .as_ref()
+                .map(|set| set.value.to_string()),
         })
     }
 

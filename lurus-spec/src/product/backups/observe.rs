@@ -34,7 +34,7 @@ pub(super) fn declare(backups: &Backups, declaration: &mut Declaration, stores: 
     if let Some(store) = stores.first() {
         rules = runs(rules, backups, store);
     }
-    let longest = backups.runs(backups.copies_or_default().value);
+    let longest = backups.runs(backups.schedule_or_default().value);
     let pause = longest.schedule.longest_pause().as_secs();
     let between = Duration::secs(pause.saturating_add(longest.longest.as_secs()));
     rules = lost(rules, "RestoreLosesCopies", &copied, between);
@@ -155,8 +155,8 @@ fn repository(rules: RuleGroup) -> RuleGroup {
 
 /// Alerts about the tasks: one of them did not succeed in time, or never.
 fn runs(rules: RuleGroup, backups: &Backups, store: &Name) -> RuleGroup {
-    let copies = backups.runs(backups.copies_or_default().value);
-    let tries = backups.runs(backups.tries_or_default().value);
+    let copies = backups.runs(backups.schedule_or_default().value);
+    let tries = backups.runs(backups.restore_tests_or_default().value);
     let [made, not_made, proven, not_proven] = [
         "backup_last_success_timestamp_seconds",
         "backup_last_failure_timestamp_seconds",

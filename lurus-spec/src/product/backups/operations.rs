@@ -32,8 +32,9 @@ pub(super) fn operations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Proc
     let shown: Vec<Value> = stores.iter().map(|store| around.shown(store)).collect();
     let mut archives = shown.iter().filter_map(|store| store["groups"].get(0));
     let alone = stores.iter().filter(|store| around.is_on_one_host(store));
-    let place = backups.pass_kept.as_ref();
+    let place = backups.passphrase_stored.as_ref();
     let place = place.map(|set| Markdown::text(&set.value).to_string());
+    let bucket = backups.bucket(&lowering.site);
     let data = backups.data_or_default().value;
     let data = json!({
         "stores": shown,
@@ -47,9 +48,12 @@ pub(super) fn operations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Proc
         // One of the servers that send their log all the time.
         "sender": archives.next().map(|group| &group["first"]),
         "on_one_host": alone.map(|store| store.name).collect::<Vec<_>>(),
-        "bucket": backups.s3.is_some(),
-        "copies": backups.copies_or_default().value.to_string(),
-        "tries": backups.tries_or_default().value.to_string(),
+        "bucket": bucket.is_some(),
+        // The description has a bucket, which this target does not use.
+        "bucket_elsewhere": bucket.is_none() && backups.s3.is_some(),
+        "target": lowering.target(),
+        "copies": backups.schedule_or_default().value.to_string(),
+        "tries": backups.restore_tests_or_default().value.to_string(),
         "keep": backups.keep_or_default().value.to_string(),
         "queue": Size::of_bytes(archive::VOLUME.bytes() / 4).to_string(),
         "data": data.to_string(),

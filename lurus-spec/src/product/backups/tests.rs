@@ -20,6 +20,7 @@ use crate::product::etcd::Etcd;
 use crate::product::haproxy::HaProxy;
 use crate::product::postgres::{Citus, Patroni, Streaming};
 use crate::product::redis::Redis;
+use crate::record::Record;
 use crate::targets::TARGETS;
 use crate::template::check_against;
 
@@ -51,7 +52,7 @@ fn empty(patroni: &'static str) -> Cluster {
 fn backups() -> Backups {
     Backups::new("backups")
         .on([NODES[2]])
-        .pass_kept("the safe of the operations team")
+        .passphrase_stored("the safe of the operations team")
 }
 
 /// PostgreSQL and a shelf, both of which are backed up by what a test makes of the backups.
@@ -126,12 +127,12 @@ fn figures_that_cannot_hold_are_refused() {
         ("warning L1307", |backups| backups.keep("23h")),
         ("", |backups| backups.keep("1d")),
         ("warning L1307", |backups| {
-            backups.copies("0 3 1 1 *").changes("1MiB")
+            backups.schedule("0 3 1 1 *").changes("1MiB")
         }),
-        ("", |backups| backups.copies("sunday 03:00").keep("7d")),
-        ("warning L1308", |backups| backups.copies("every 1m")),
-        ("", |backups| backups.copies("every 2m")),
-        ("warning L1308", |backups| backups.tries("every 1m")),
+        ("", |backups| backups.schedule("sunday 03:00").keep("7d")),
+        ("warning L1308", |backups| backups.schedule("every 1m")),
+        ("", |backups| backups.schedule("every 2m")),
+        ("warning L1308", |backups| backups.restore_tests("every 1m")),
         // Nothing is divided by it.
         ("error L1304", |backups| backups.full("0s").keep("365d")),
     ];
@@ -377,11 +378,13 @@ fn the_repository_knows_what_it_keeps() {
         site,
         json!({
             "cluster": "test",
+            "target": "hosts",
             "keep_seconds": 1_209_600,
             "bind": "10.0.1.13",
             "archive_port": 8433,
             "metrics_port": 9854,
             "s3": null,
+            "s3_uri_style": null,
             "stores": {
                 "pg": { "archives": ["pg"], "full_seconds": 604_800 },
                 "shelf": { "program": "shelf-books.sh" },
@@ -445,6 +448,92 @@ fn a_bucket_takes_the_place_of_the_disk() {
         assert!(bucket.refused.is_empty(), "{store}");
         assert_eq!(bucket.region.as_str(), region, "{store}");
     }
+}
+
+/// A laptop's backups would become the newest ones of production.
+#[test]
+fn local_knows_neither_the_bucket_nor_its_key() {
+    let with = |bucket| crate::compile(&whole(WITH, |backups| backups.s3(bucket))).unwrap();
+    let bucket = Bucket::new("https://s3.example.com", "lurus-backups");
+    let uses_bucket = |compiled: &crate::Compiled, target: &str| {
+        let plan = &compiled.plans[target];
+        let names = |word: &str| {
+            let mut files = compiled.tree.iter();
+            files.any(|(path, file)| {
+                path.as_str().starts_with(&format!("test/{target}/")) && file.text.contains(word)
+            })
+        };
+        let mut secrets = plan.secrets.iter();
+        let mut rotated = plan.rotations.keys();
+        let repository = plan.workload(&checked("backups")).expect("it runs");
+        [
+            names("s3.example.com"),
+            names("BACKUPS_S3_KEY"),
+            secrets.any(|secret| secret.name.as_str().contains("s3-key")),
+            rotated.any(|secret| secret.as_str().contains("s3-key")),
+            !plan.egress.is_empty(),
+            // Otherwise `gen` would refuse to take the bucket from the files of release 0.2.0.
+            repository.key_costs.iter().any(|cost| cost.key == "s3"),
+        ]
+    };
+    let compiled = with(bucket.clone());
+    assert_eq!(uses_bucket(&compiled, "hosts"), [true; 6]);
+    assert_eq!(uses_bucket(&compiled, "local"), [false; 6]);
+    // The recovery test depends on this.
+    let compiled = with(bucket.disposable());
+    assert_eq!(uses_bucket(&compiled, "local")[..5], [true; 5]);
+}
+
+#[test]
+fn a_virtual_hosted_bucket_is_a_part_of_the_host_name() {
+    let store = "https://oss.example.com";
+    let bucket = Bucket::new(store, "lurus-backups").virtual_hosted();
+    let cluster = whole(WITH, |backups| backups.s3(bucket));
+    let folder = "hosts/node-3/config/backups-1/backups";
+    let archive = file(&cluster, &format!("{folder}/pgbackrest.conf"));
+    assert!(archive.contains("\nrepo1-s3-uri-style=host\n"), "{archive}");
+    let site = file(&cluster, &format!("{folder}/backups.json"));
+    let site: Json = serde_json::from_str(&site).expect("it is JSON");
+    assert_eq!(site["s3_uri_style"], "host");
+    let plan = plan(&cluster, "hosts");
+    let ways = plan.egress.iter().map(|way| way.to.to_string());
+    let expected = ["lurus-backups.oss.example.com:443"; 5];
+    assert_eq!(ways.collect::<Vec<_>>(), expected);
+    for (store, name) in [
+        ("https://10.0.1.50:9000", "lurus-backups"),
+        ("https://lurus-backups.oss.example.com", "lurus-backups"),
+        (store, "lurus.backups"),
+    ] {
+        let bucket = Bucket::new(store, name).virtual_hosted();
+        assert_eq!(bucket.refused.len(), 1, "{store} {name}");
+    }
+}
+
+#[test]
+#[expect(deprecated, reason = "the names of release 0.2.0")]
+fn renamed_options_are_no_change() {
+    let former = Record::of(&whole(WITH, |backups| {
+        let backups = backups.copies("every 3h").tries("monday 04:00");
+        backups.pass_kept("a safe")
+    }));
+    let text = former.to_string();
+    for line in [
+        "component backups copies = \"every 3h\"",
+        "component backups tries = \"monday 04:00\"",
+        "component backups pass_kept = \"a safe\"",
+    ] {
+        assert!(text.lines().any(|found| found == line), "{line}: {text}");
+    }
+    let changed = |schedule: &str| {
+        let now = Record::of(&whole(WITH, |backups| {
+            let backups = backups.schedule(schedule).restore_tests("monday 04:00");
+            backups.passphrase_stored("a safe")
+        }));
+        let changes = Record::parse(&text).changes(&now).into_iter();
+        changes.map(|change| change.option).collect::<Vec<_>>()
+    };
+    assert!(changed("every 3h").is_empty());
+    assert_eq!(changed("every 4h"), ["schedule"]);
 }
 
 #[test]

@@ -83,7 +83,7 @@ fn the_runbook_says_whether_a_lost_volume_comes_back() {
         let logs = cluster.add(logs());
         if copied {
             let backups = Backups::new("backups").on([NODES[2]]).of(&logs);
-            let backups = backups.pass_kept("the safe of the operations team");
+            let backups = backups.passphrase_stored("the safe of the operations team");
             cluster.add(backups.image(ImageRef::new("patroni")));
         }
         let plan = plan(&cluster, "hosts");
@@ -108,7 +108,7 @@ fn clients_write_only_after_a_copy_is_restored() {
     cluster.add(writer("report").schedule("03:00"));
     cluster.add(writer("shop"));
     let backups = Backups::new("backups").on([NODES[2]]).of(&logs);
-    let backups = backups.pass_kept("the safe of the operations team");
+    let backups = backups.passphrase_stored("the safe of the operations team");
     cluster.add(backups.image(ImageRef::new("patroni")));
     let plan = plan(&cluster, "hosts");
     let mut procedures = plan.operations[&checked::<Name>("backups")].iter();

@@ -38,6 +38,10 @@ impl Platform for Local {
         "local/secrets/.env"
     }
 
+    fn is_production(&self) -> bool {
+        false
+    }
+
     fn address(&self, cluster: Identity<'_>, _group: &Name, member: &Member) -> String {
         address::of_member(cluster, member)
     }

@@ -91,12 +91,6 @@ pub(super) fn prepare(
     let cluster = cluster.prefix(PREFIX);
     let compiled = files.compile(&cluster)?;
     let plan = &compiled.plans[Local.name()];
-    let mut given = plan.secrets.iter();
-    if given.any(|secret| secret.owner == backups && secret.given.is_some()) {
-        bail!(Refusal::usage(format!(
-            "{backups} keeps the backups of {name} outside of the cluster, where no test may write"
-        )));
-    }
     let moved = files.compile(&in_bucket(described()?.prefix(PREFIX)))?;
     let own = files.at(root.join("generated"));
     let local = own.write(&compiled)?.join(Local.name());
@@ -172,7 +166,7 @@ fn in_bucket(mut cluster: Cluster) -> Cluster {
     for component in &mut cluster.components {
         let component: &mut dyn Any = component.as_mut();
         if let Some(backups) = component.downcast_mut::<Backups>() {
-            *backups = backups.clone().s3(Bucket::new(STORE, BUCKET));
+            *backups = backups.clone().s3(Bucket::new(STORE, BUCKET).disposable());
         }
     }
     cluster

@@ -75,7 +75,7 @@ fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Cluster 
             .on(on().skip(2).take(1))
             .of(&pg)
             .disk("30GiB")
-            .pass_kept("the password manager of the team"),
+            .passphrase_stored("the password manager of the team"),
     );
     // The compiler checks both claims. If any one host fails, everything except the cache keeps working, and new backups wait.
     // If the PostgreSQL data is lost, a restore loses at most a minute (RPO) and takes at most half an hour (RTO).

@@ -1,6 +1,5 @@
 """PostgreSQL: backups and the log are in the archive of pgBackRest. Each group of members has one."""
 
-import hashlib
 import json
 import os
 import random
@@ -9,6 +8,7 @@ import shutil
 import subprocess
 import time
 
+import s3
 from repository import HERE, PASS, VOLUME, Problem, write_whole
 
 CONFIG = f"{HERE}/pgbackrest.conf"
@@ -98,23 +98,42 @@ def watch(archives):
     return {"archive_missing_segments": sum(lost), "archive_newest_timestamp_seconds": min(newest)}, any(needed)
 
 
-def back_up(archive, kind):
-    """Tries again when the primary changes meanwhile, or when the first segment was among those that were dropped."""
+MISMATCH = re.compile(r"version ([0-9.]+), system-id ([0-9]+) do not match stanza version ([0-9.]+), system-id ([0-9]+)")
+
+
+def back_up(archive, kind, adopted):
+    """Retries after a failover, or when the first WAL segment was among those that were dropped."""
     for pause in [15, 30, None]:
         try:
             return pgbackrest(archive, "backup", f"--type={kind}")
         except Problem as problem:
+            if mismatch := MISMATCH.search(str(problem)):
+                upgrade_stanza(archive, *mismatch.groups(), adopted)
             if pause is None:
                 raise
-            print(f"{problem}: tries again", flush=True)
-            if "do not match stanza" in str(problem):
-                # PostgreSQL has a new major version, or was created anew. Older backups stay until their time is over.
-                pgbackrest(archive, "stanza-upgrade")
-            else:
+            if not mismatch:
+                print(f"{problem}: retrying", flush=True)
                 time.sleep(pause)
 
 
-def copy(store, doubtful):
+def upgrade_stanza(archive, version, system, stanza_version, stanza_system, adopted):
+    """Lets a stanza continue with another database system: after a major version upgrade, for which pg_upgrade creates a new system,
+    after the rollback of one, or when an operator names the system. Older backups stay until they expire."""
+    known = {(database["version"], str(database["system-id"])) for stanza in info(archive) for database in stanza["db"]}
+    is_upgrade = float(version) > float(stanza_version)
+    is_rollback = float(version) < float(stanza_version) and (version, system) in known
+    if not (is_upgrade or is_rollback or system == adopted):
+        raise Problem(
+            f"{archive}: the repository holds database system {stanza_system} (PostgreSQL {stanza_version}), but the running one is {system}"
+            f" (PostgreSQL {version}). No backup was made, and its WAL is refused. If it started empty by mistake, restore it from the"
+            f" backups. If it is meant to replace the old one, run this in the repository's container:"
+            f" python3 {VOLUME}/program/backups.py adopt {archive} {system}"
+        )
+    pgbackrest(archive, "stanza-upgrade")
+    print(f"{archive}: backups continue with database system {system} (PostgreSQL {version}) in place of {stanza_system}", flush=True)
+
+
+def copy(store, doubtful, adopted=None):
     """A backup of each archive: what has changed, or all of it if the last full one is too old or may be damaged."""
     began, size, oldest = time.time(), 0, []
     for archive in store["archives"]:
@@ -125,7 +144,7 @@ def copy(store, doubtful):
             print(f"{archive}: {lost} segments of the log are missing: moments can be had again from this backup on", flush=True)
         full = [backup["timestamp"]["stop"] for backup in backups(archive) if backup["type"] == "full"]
         kind = "incr" if full and time.time() - full[-1] < store["full_seconds"] and not doubtful else "full"
-        back_up(archive, kind)
+        back_up(archive, kind, adopted)
         known = backups(archive)
         size += known[-1]["info"]["repository"].get("size") or known[-1]["info"]["size"]
         oldest.append(known[0]["timestamp"]["stop"])
@@ -189,21 +208,7 @@ def put(site, path, data):
     """Replaces a file of the archives, for which pgBackRest has no command."""
     if not site["s3"]:
         return write_whole(f"{VOLUME}/pgbackrest/{path}", data)
-    s3, file = site["s3"], f"{VOLUME}/side/.put"
-    endpoint = s3["endpoint"] if "://" in s3["endpoint"] else f"https://{s3['endpoint']}"
-    url = f"{endpoint.rstrip('/')}/{s3['bucket']}/{site['cluster']}/pgbackrest/{path}"
-    signed = ["--aws-sigv4", f"aws:amz:{s3['region']}:s3", "--header", f"x-amz-content-sha256: {hashlib.sha256(data).hexdigest()}"]
-    key = ":".join(os.environ[f"PGBACKREST_REPO1_S3_KEY{end}"] for end in ["", "_SECRET"])
-    key = key.replace("\\", "\\\\").replace('"', '\\"')
-    write_whole(file, data)
-    try:
-        # Everybody on the host sees the words of a command.
-        curl = ["curl", "--config", "-", "--silent", "--show-error", "--fail", "--retry", "5", *signed, "--upload-file", file, url]
-        done = subprocess.run(curl, input=f'user = "{key}"\n', capture_output=True, text=True)
-    finally:
-        os.unlink(file)
-    if done.returncode:
-        raise Problem(f"{url}: {done.stderr.strip()}")
+    s3.upload(site, f"pgbackrest/{path}", data)
 
 
 def examine(archive):

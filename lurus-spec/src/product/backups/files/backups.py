@@ -1,15 +1,18 @@
 """Keeps the backups of a cluster.
 
-  serve                          receives the log of PostgreSQL, and says how the backups are
+  serve                          receives WAL from PostgreSQL, and serves the backup metrics
   copy STORE                     makes a backup now
-  try STORE                      brings the newest backup back beside the real store, reads it, and throws it away
-  moments [STORE]                says which moments can be had
-  restore STORE [TIME] [--yes]   puts the newest copy, or the last before TIME, into a store that runs and is empty
-          … --only PATTERN       puts back only what matches and is missing; the store may be in use
-  check                          says whether backups can be kept
-  compare                        says what is kept and not described, or the other way round
-  forget STORE                   deletes the backups of a store that is not described any more
-  renew                          reads another pass and the old one, and lets only the other one open the backups
+  try STORE                      runs a restore test: restores the newest backup beside the live store, reads it, and deletes it
+  moments [STORE]                lists the points in time that can be restored
+  restore STORE [TIME] [--yes]   restores the newest backup, or the last one before TIME, into a running, empty store
+          … --only PATTERN       restores only what matches and is missing; the store may be in use
+  check                          checks that the repository can take backups
+  compare                        reports stores without backups, and backups of stores that are no longer described
+  forget STORE                   deletes the backups of a store that is no longer described
+  adopt STANZA SYSTEM_ID         continues a stanza with a database that was re-created on purpose, and backs it up
+  take-over                      makes this target the owner of the backups in the bucket
+  renew                          reads a new passphrase and the old one from standard input, and changes the passphrase
+  start-over                     moves all backups on the disk aside, and begins an empty repository with new encryption keys
 """
 
 import contextlib
@@ -27,6 +30,7 @@ sys.dont_write_bytecode = True
 import archive
 import changes
 import metrics
+import owner
 import programs
 from former import Former
 from programs import shown
@@ -54,21 +58,20 @@ def main(words):
             for name in names or site["stores"]:
                 moments(keepers, name, store_of(site, name))
         case ["copy" | "try" as word, name]:
-            store = store_of(site, name)
-            try:
-                with alone(name) as side:
-                    # While another run was waited for, the pass may have changed, or the disk become full.
-                    ready(site, keepers)
-                    metrics.save(name, word, run(site, keepers, word, name, store, side))
-            except Exception:
-                # A full disk may be the reason.
-                with contextlib.suppress(OSError):
-                    metrics.failed(name, word)
-                raise
+            recorded(site, keepers, word, name)
+        case ["adopt", stanza, system]:
+            names = [name for name, store in site["stores"].items() if stanza in store.get("archives", [])]
+            if not names:
+                raise Problem(f"there is no stanza {stanza}: take the command from the log of the failed backup")
+            recorded(site, keepers, "copy", names[0], system)
+        case ["take-over"]:
+            owner.take_over(site)
+        case ["start-over"]:
+            changes.start_over(site, keepers)
         case ["restore", name, *moment, "--only", pattern] if len(moment) < 2:
-            restore(keepers, name, store_of(site, name), moment, [pattern], sure)
+            restore(site, keepers, name, store_of(site, name), moment, [pattern], sure)
         case ["restore", name, *moment] if len(moment) < 2:
-            restore(keepers, name, store_of(site, name), moment, [], sure)
+            restore(site, keepers, name, store_of(site, name), moment, [], sure)
         case ["compare"]:
             changes.compare(site, keepers)
         case ["forget", name]:
@@ -87,10 +90,25 @@ def store_of(site, name):
     return site["stores"][name]
 
 
-def run(site, keepers, word, name, store, side):
+def recorded(site, keepers, word, name, adopted=None):
+    """Runs a backup or a restore test, and leaves its result in the metrics."""
+    store = store_of(site, name)
+    try:
+        with alone(name) as side:
+            # While another run was waited for, the passphrase may have changed, or the disk become full.
+            ready(site, keepers)
+            metrics.save(name, word, run(site, keepers, word, name, store, side, adopted))
+    except Exception:
+        # A full disk may be the reason.
+        with contextlib.suppress(OSError):
+            metrics.failed(name, word)
+        raise
+
+
+def run(site, keepers, word, name, store, side, adopted):
     if "archives" in store:
         subprocess.run(["sh", f"{HERE}/link.sh", "/tmp/link"], check=True)
-        return archive.copy(store, metrics.doubtful(site, name)) if word == "copy" else archive.drill(site, store, side)
+        return archive.copy(store, metrics.doubtful(site, name), adopted) if word == "copy" else archive.drill(site, store, side)
     if word == "copy":
         return programs.copy(keepers, name, store, site["keep_seconds"], side, metrics.doubtful(site, name))
     return programs.drill(keepers, name, store, side)
@@ -98,6 +116,7 @@ def run(site, keepers, word, name, store, side):
 
 def ready(site, keepers):
     """Ensures that there is a pass, a place that takes copies, and room for one more of everything."""
+    owner.claim(site)
     keepers[0].check()
     need = max(LEAST, sum(metrics.of(store)["size_bytes"] for store in site["stores"]))
     free = shutil.disk_usage(VOLUME).free
@@ -116,7 +135,7 @@ def serve(site, keepers):
     archives = {name: store["archives"] for name, store in site["stores"].items() if "archives" in store}
     if archives:
         subprocess.run(["sh", f"{HERE}/link.sh", "/tmp/link"], check=True)
-        threading.Thread(target=receive, daemon=True).start()
+        threading.Thread(target=receive, args=(site,), daemon=True).start()
     copying, said = {}, None
     while True:
         # A list of what is in a bucket costs money.
@@ -142,10 +161,21 @@ def serve(site, keepers):
         time.sleep(pause)
 
 
-def receive():
-    """Takes the log of the members."""
+def receive(site):
+    """Runs the server that receives WAL from the members, except while the backups are another target's. pgBackRest itself would
+    accept the WAL of a database that was restored from them, and its timeline would become the newest."""
+    server, refused, due = None, False, 0
     while True:
-        subprocess.run(["pgbackrest", "server"])
+        if time.monotonic() >= due:
+            # An unreachable bucket takes no WAL anyway, and the main loop reports it.
+            with contextlib.suppress(Exception):
+                refused = not owner.is_ours(site)
+                due = 0 if refused else time.monotonic() + 60
+        runs = server and server.poll() is None
+        if refused and runs:
+            server.terminate()
+        elif not refused and not runs:
+            server = subprocess.Popen(["pgbackrest", "server"])
         time.sleep(5)
 
 
@@ -164,7 +194,7 @@ def moments(keepers, name, store):
     print("\n".join(lines) or f"{name}  no backup yet")
 
 
-def restore(keepers, name, store, moment, only, sure):
+def restore(site, keepers, name, store, moment, only, sure):
     if "archives" in store:
         raise Problem(f"{name} comes back in its own members: sh /etc/pgbackrest/restore.sh, or one-table.sh for a table")
     at = None
@@ -187,7 +217,7 @@ def restore(keepers, name, store, moment, only, sure):
                 raise Problem("nothing was changed")
         _, said = programs.run(store, "restore", side, *only)
         print(f"back in {name}: {said}", flush=True)
-        if not only:
+        if not only and owner.is_ours(site):
             programs.restored(keepers, name, chosen)
 
 

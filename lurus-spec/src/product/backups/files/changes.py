@@ -6,6 +6,7 @@ import sys
 import time
 
 import archive
+import owner
 import programs
 from repository import HERE, PASS, VOLUME, Problem, alone
 from restic import Missing
@@ -23,6 +24,7 @@ def left(site, keepers):
 
 def compare(site, keepers):
     """A line for each difference. What follows a tab is a command that ends it."""
+    owner.claim(site)
     keepers[0].check()
     for name, store in site["stores"].items():
         known = [bool(archive.backups(group)) for group in store.get("archives", [])] or [bool(programs.copies(keepers, name))]
@@ -36,6 +38,7 @@ def compare(site, keepers):
 
 
 def forget(site, keepers, name):
+    owner.claim(site)
     if name not in left(site, keepers):
         raise Problem(f"{name} is still described, or has no backups")
     for keeper in keepers:
@@ -50,9 +53,14 @@ def renew(site, keepers):
     """Changes the pass. The first line of the input is the new one, the second the old one."""
     restic = keepers[0]
     new, old = (sys.stdin.readline().rstrip("\n") for _ in range(2))
-    with contextlib.ExitStack() as runs:
-        for name in site["stores"]:
-            runs.enter_context(alone(name))
+    try:
+        owner.claim(site)
+    except owner.Foreign as foreign:
+        if not foreign.owner:
+            raise
+        print(f"the backups belong to target {foreign.owner}, and keep their passphrase until it is rotated there")
+        return
+    with no_runs(site):
         if os.path.exists(archive.CONFIG):
             archive.renew(site, new, old)
         if restic.used():
@@ -63,15 +71,32 @@ def renew(site, keepers):
                 os.environ[PASS] = old
                 restic.check()
             restic.renew(new)
-        set_aside()
-    print("all copies open with the new pass only")
+        # Those of the release before restic open with the old passphrase only.
+        set_aside(["copies", "proof"])
+    print("all backups now open with the new passphrase")
 
 
-def set_aside():
-    """Copies of a former release, which only the old pass can open."""
+def start_over(site, keepers):
+    """Begins an empty repository, which gets encryption keys of its own. A new passphrase only encrypts the old keys again."""
+    if site["s3"]:
+        raise Problem("the backups are in a bucket: create an empty one, name it in `.s3(…)`, and deploy that")
+    with no_runs(site), keepers[0].alone():
+        set_aside(["pgbackrest", "restic", "copies", "proof"])
+    print("the repository is empty: back up every store now")
+
+
+@contextlib.contextmanager
+def no_runs(site):
+    with contextlib.ExitStack() as runs:
+        for name in site["stores"]:
+            runs.enter_context(alone(name))
+        yield
+
+
+def set_aside(names):
     aside = time.strftime(f"{ASIDE}%Y%m%dT%H%M%SZ", time.gmtime())
-    for name in ["copies", "proof"]:
+    for name in names:
         if os.path.exists(f"{VOLUME}/{name}"):
             os.makedirs(aside, exist_ok=True)
             os.rename(f"{VOLUME}/{name}", f"{aside}/{name}")
-            print(f"{name} with the old pass is in {aside}")
+            print(f"moved {name} to {aside}")

@@ -35,7 +35,7 @@ class Former:
         s3 = site["s3"]
         options = {"path": VOLUME}
         if s3:
-            endpoint, uri = s3["endpoint"].removeprefix("https://"), "path"
+            endpoint, uri = s3["endpoint"].removeprefix("https://"), site["s3_uri_style"]
             options = {"path": f"/{site['cluster']}", "type": "s3", "s3-endpoint": endpoint, "s3-uri-style": uri}
             options |= {"s3-bucket": s3["bucket"], "s3-region": s3["region"]}
         self.options = [f"--repo1-{key}={value}" for key, value in options.items()]
@@ -50,20 +50,30 @@ class Former:
             raise Problem(f"{words[0]}: {(done.stdout + done.stderr).decode(errors='replace').strip()}")
         return done.stdout
 
+    def probe(self, *words):
+        """What it prints, without waiting long for a bucket. Fails with the object store's own reason."""
+        try:
+            return self.ask(*words, "--io-timeout=5")
+        except Problem as problem:
+            reason = re.search("<Code>(.*?)</Code>\\s*<Message>(.*?)</Message>", str(problem), re.DOTALL)
+            if reason:
+                raise Problem(f"the object store refuses to read the bucket: {': '.join(reason.groups())}")
+            _, error, why = str(problem).partition("ERROR: ")
+            if error:
+                raise Problem(f"the bucket cannot be reached: {why}")
+            if "--ignore-missing" in words:
+                return b""
+            raise
+
+    def read(self, path):
+        """The content of a file; nothing if it is missing."""
+        return self.probe("repo-get", path, "--ignore-missing")
+
     def reach(self):
-        """Fails with the reason of the store if its bucket cannot be read."""
+        """Fails with the object store's reason if the bucket cannot be read."""
         # The answer about a file names a wrong key, and the one about a folder a missing bucket.
-        for words in ("repo-get", "none", "--ignore-missing"), ("repo-ls", "copies"):
-            try:
-                self.ask(*words, "--io-timeout=5")
-            except Problem as problem:
-                reason = re.search("<Code>(.*?)</Code>\\s*<Message>(.*?)</Message>", str(problem), re.DOTALL)
-                if reason:
-                    raise Problem(f"the store does not let its bucket be read: {': '.join(reason.groups())}")
-                # That the file is missing is no error.
-                _, error, why = str(problem).partition("ERROR: ")
-                if error:
-                    raise Problem(f"the bucket cannot be reached: {why}")
+        self.read("none")
+        self.probe("repo-ls", "copies")
 
     def copies(self):
         files = json.loads(self.ask("repo-ls", "copies", "--recurse", "--output=json"))

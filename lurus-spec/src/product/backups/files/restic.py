@@ -13,6 +13,7 @@ import time
 import urllib.parse
 from datetime import datetime
 
+import s3
 from programs import shown
 from repository import PASS, VOLUME, Problem, write_whole
 
@@ -54,28 +55,28 @@ def is_whole(path):
 class Restic:
     def __init__(self, site, former):
         self.opened, self.s3, self.former = None, site["s3"], former
-        s3 = self.s3
+        self.lookup = "dns" if site["s3_uri_style"] == "host" else "path"
         self.needed = any("program" in store for store in site["stores"].values())
         self.settings = {
             "RESTIC_REPOSITORY": f"{VOLUME}/restic",
             "TZ": "UTC",
             "TMPDIR": WORK,
             "GOGC": "20",  # Half the memory for a little more work.
+            "GOMAXPROCS": "2",  # Otherwise restic has a worker with buffers for each core of the host, and outgrows its memory limit.
         }
-        if s3:
-            endpoint = s3["endpoint"] if "://" in s3["endpoint"] else f"https://{s3['endpoint']}"
+        if self.s3:
             self.settings |= {
-                "RESTIC_REPOSITORY": f"s3:{endpoint.rstrip('/')}/{s3['bucket']}/{site['cluster']}/restic",
+                "RESTIC_REPOSITORY": f"s3:{s3.endpoint(site)}/{self.s3['bucket']}/{site['cluster']}/restic",
                 "AWS_ACCESS_KEY_ID": os.environ.get("PGBACKREST_REPO1_S3_KEY", ""),
                 "AWS_SECRET_ACCESS_KEY": os.environ.get("PGBACKREST_REPO1_S3_KEY_SECRET", ""),
-                "AWS_DEFAULT_REGION": s3["region"],
+                "AWS_DEFAULT_REGION": self.s3["region"],
             }
 
     def ask(self, *words, folder=None):
         """What it prints."""
         os.makedirs(WORK, exist_ok=True)
         # Each connection has a part of a copy in memory.
-        options = ["--cache-dir", f"{WORK}/cache", "-o", "s3.bucket-lookup=path", "-o", "s3.connections=2"]
+        options = ["--cache-dir", f"{WORK}/cache", "-o", f"s3.bucket-lookup={self.lookup}", "-o", "s3.connections=2"]
         env = {**os.environ, **self.settings, "RESTIC_PASSWORD": os.environ[PASS]}
         try:
             done = subprocess.run(["restic", *options, *words], cwd=folder, env=env, capture_output=True, text=True)

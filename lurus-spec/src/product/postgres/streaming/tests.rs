@@ -120,7 +120,7 @@ fn only_the_archive_has_settings_in_a_file_of_its_own() {
     let mut cluster = cluster();
     let pg = cluster.add(streaming().image(ImageRef::new("patroni")));
     let backups = Backups::new("backups").on([NODES[2]]).of(&pg);
-    let backups = backups.pass_kept("the safe of the operations team");
+    let backups = backups.passphrase_stored("the safe of the operations team");
     cluster.add(backups.image(ImageRef::new("patroni")));
     let settings = file(&cluster, "local/config/pg-1/postgresql/postgresql.conf");
     let included = settings.lines().filter(|line| line.starts_with("include"));

@@ -203,7 +203,7 @@ fn the_runbook_says_whether_a_lost_volume_comes_back() {
         let cache = cluster.add(cache());
         if copied {
             let backups = Backups::new("backups").on([NODES[2]]).of(&cache);
-            let backups = backups.pass_kept("the safe of the operations team");
+            let backups = backups.passphrase_stored("the safe of the operations team");
             cluster.add(backups.image(ImageRef::new("patroni")));
         }
         let plan = plan(&cluster, "hosts");
@@ -225,7 +225,7 @@ fn a_copy_comes_back_however_large_it_is() {
         let cache = cluster.add(cache().max_memory(data));
         let backups = Backups::new("backups").on([NODES[2]]).of(&cache);
         let backups = backups.image(ImageRef::new("patroni")).data(data);
-        cluster.add(backups.disk("500GiB").pass_kept("the safe"));
+        cluster.add(backups.disk("500GiB").passphrase_stored("the safe"));
         let plan = plan(&cluster, "hosts");
         let drill = plan.workload(&checked("backups-cache-try"));
         let memory = drill.expect("copies are tried").resources.memory;
