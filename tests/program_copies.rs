@@ -132,11 +132,11 @@ impl Repository {
 fn the_newest_copy_is_what_the_store_has() {
     let repository = Repository::new();
     repository.check("one", &["moments"], "shelf  no backup yet\n");
-    repository.check("one", &["try", "shelf"], "there is no copy of shelf yet");
+    repository.check("one", &["try", "shelf"], "there is no backup of shelf yet");
     repository.check(
         "one",
         &["copy", "shelf"],
-        "looks around\nshelf is copied: 2 books, and some on loan\n",
+        "looks around\nshelf is backed up: 2 books, and some on loan\n",
     );
     // A run that was killed has left its lock, which no later run may wait for.
     fs::write(
@@ -145,7 +145,7 @@ fn the_newest_copy_is_what_the_store_has() {
     )
     .unwrap();
     std::thread::sleep(std::time::Duration::from_secs(1));
-    repository.check("one", &["copy", "shelf"], "shelf is copied");
+    repository.check("one", &["copy", "shelf"], "shelf is backed up");
     let copies = repository.moments("one");
     let [(first, _), (second, what)] = &copies[..] else {
         panic!("{copies:?}");
@@ -160,10 +160,10 @@ fn the_newest_copy_is_what_the_store_has() {
     repository.check(
         "one",
         &["restore", "shelf", first, "--yes"],
-        "\nrestore\nback in shelf: 2 things\n",
+        "\nrestore\nrestored into shelf: 2 things\n",
     );
-    assert!(repository.moments("one")[1].1.contains("given up"));
-    let newest = format!("The copy of {first} has ");
+    assert!(repository.moments("one")[1].1.contains("superseded"));
+    let newest = format!("The backup of {first} has ");
     repository.check(
         "one",
         &["restore", "shelf", "--yes", "--only", "a*"],
@@ -172,7 +172,7 @@ fn the_newest_copy_is_what_the_store_has() {
     repository.check(
         "one",
         &["restore", "shelf", second, "--yes"],
-        "back in shelf",
+        "restored into shelf",
     );
     assert_eq!(repository.moments("one"), copies);
 }
@@ -187,7 +187,7 @@ fn another_pass_opens_the_same_copies() {
     for _ in 0..2 {
         repository.renew("one");
         assert_eq!(repository.moments("two"), copies);
-        repository.check("one", &["moments"], "made with another pass");
+        repository.check("one", &["moments"], "made with another passphrase");
     }
 }
 
@@ -209,10 +209,10 @@ fn damage_is_found_and_not_in_the_next_copy() {
     let [_, second] = &repository.moments("one")[..] else {
         panic!("two copies");
     };
-    repository.check("one", &["try", "shelf"], "Some copies are damaged.");
+    repository.check("one", &["try", "shelf"], "Some backups are damaged.");
     let said = copy();
     assert!(said.contains("was damaged, and is deleted"), "{said}");
-    repository.check("one", &["try", "shelf"], "came back");
+    repository.check("one", &["try", "shelf"], "passed its restore test");
     let copies = repository.moments("one");
     assert_eq!((copies.len(), &copies[0]), (2, second));
 
@@ -230,10 +230,13 @@ fn damage_is_found_and_not_in_the_next_copy() {
         fs::remove_file(&part).unwrap();
         fs::write(part, content).unwrap();
     }
-    repository.check("one", &["try", "shelf"], "restic restore ended with 1");
+    repository.check("one", &["try", "shelf"], "restic restore exited with 1");
     let said = copy();
-    assert!(said.contains("a part of the copies is damaged"), "{said}");
-    repository.check("one", &["try", "shelf"], "came back");
+    assert!(
+        said.contains("a pack file of the backups is damaged"),
+        "{said}"
+    );
+    repository.check("one", &["try", "shelf"], "passed its restore test");
     assert_eq!(repository.moments("one").len(), 1);
 }
 
@@ -315,8 +318,8 @@ fn a_bucket_says_why_it_cannot_be_used() {
     let store = Store::start(&repository);
     repository.describe(1_000_000_000, store.place.clone());
     repository.check("one", &["take-over"], "belong to target hosts");
-    repository.check("one", &["copy", "shelf"], "shelf is copied");
-    repository.check("one", &["try", "shelf"], "came back");
+    repository.check("one", &["copy", "shelf"], "shelf is backed up");
+    repository.check("one", &["try", "shelf"], "passed its restore test");
     let check = |key: &str| {
         let mut command = repository.command("one", &["check"]);
         let output = command.env("PGBACKREST_REPO1_S3_KEY", key).output();
@@ -341,8 +344,8 @@ fn every_program_addresses_a_virtual_hosted_bucket() {
     repository.set("s3_uri_style", json!("host"));
     // curl writes the owner, pgBackRest reads it, and restic has the backup.
     repository.check("one", &["take-over"], "belong to target hosts");
-    repository.check("one", &["copy", "shelf"], "shelf is copied");
-    repository.check("one", &["restore", "shelf", "--yes"], "back in shelf");
+    repository.check("one", &["copy", "shelf"], "shelf is backed up");
+    repository.check("one", &["restore", "shelf", "--yes"], "restored into shelf");
 }
 
 /// With a worker for each core of a large host, restic needs more memory than its container has.
@@ -376,13 +379,13 @@ fn only_a_new_repository_locks_out_a_leaked_passphrase() {
             RESTIC_PASSWORD=one restic --no-cache -r stolen dump latest /book",
         )
     };
-    repository.check("one", &["copy", "shelf"], "shelf is copied");
+    repository.check("one", &["copy", "shelf"], "shelf is backed up");
     assert!(shell("cp -r volume/restic/keys leaked"));
     repository.renew("one");
-    repository.check("two", &["copy", "shelf"], "shelf is copied");
+    repository.check("two", &["copy", "shelf"], "shelf is backed up");
     assert!(leak_opens());
     repository.check("two", &["start-over"], "the repository is empty");
-    repository.check("two", &["copy", "shelf"], "shelf is copied");
+    repository.check("two", &["copy", "shelf"], "shelf is backed up");
     assert!(!leak_opens());
     assert_eq!(repository.moments("two").len(), 1);
     repository.check("two", &["compare"], "\trm -r ");
@@ -453,12 +456,12 @@ fn copies_of_the_former_release_come_back_and_expire() {
     repository.check(
         "one",
         &restore,
-        "\nwar and peace\nrestore\nback in shelf: 2 things\n",
+        "\nwar and peace\nrestore\nrestored into shelf: 2 things\n",
     );
-    repository.check("one", &["try", "shelf"], "came back");
+    repository.check("one", &["try", "shelf"], "passed its restore test");
     // The pass is told apart from damage, also where nothing else was made with the right one.
     fs::remove_dir_all(volume.join("restic")).unwrap_or_default();
-    repository.check("two", &restore, "made with another pass");
+    repository.check("two", &restore, "made with another passphrase");
     let folders = fs::read_dir(volume.join("copies/shelf")).unwrap();
     let folder = folders.last().unwrap().unwrap().path();
     let part = folder.join("copy.tar.gz.enc.0000");
@@ -468,7 +471,7 @@ fn copies_of_the_former_release_come_back_and_expire() {
     fs::write(&part, whole).unwrap();
     repository.describe(0, Value::Null);
     for _ in 0..2 {
-        repository.check("one", &["copy", "shelf"], "shelf is copied");
+        repository.check("one", &["copy", "shelf"], "shelf is backed up");
         std::thread::sleep(std::time::Duration::from_secs(1));
     }
     assert!(!folder.exists());

@@ -33,7 +33,7 @@ fn only_one_target_writes_to_a_bucket() {
     let metrics = hosts.0.path().join("volume/metrics");
     fs::create_dir(&metrics).unwrap();
     fs::write(metrics.join("shelf.copy.json"), "{}").unwrap();
-    hosts.check("one", &["copy", "shelf"], "shelf is copied");
+    hosts.check("one", &["copy", "shelf"], "shelf is backed up");
 
     let refused = "belong to target hosts, so target k3s does not write there";
     for words in [&["check"][..], &["copy", "shelf"], &["forget", "other"]] {
@@ -41,11 +41,11 @@ fn only_one_target_writes_to_a_bucket() {
     }
     k3s.renew("one");
     assert_eq!(k3s.moments("one").len(), 1);
-    k3s.check("one", &["restore", "shelf", "--yes"], "back in shelf");
+    k3s.check("one", &["restore", "shelf", "--yes"], "restored into shelf");
     beside(&hosts, &store, "hosts").check("one", &["check"], "backups can be kept");
 
     k3s.check("one", &["take-over"], "belong to target k3s");
-    k3s.check("one", &["copy", "shelf"], "shelf is copied");
+    k3s.check("one", &["copy", "shelf"], "shelf is backed up");
     hosts.check("one", &["copy", "shelf"], "belong to target k3s, so");
 }
 

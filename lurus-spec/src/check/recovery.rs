@@ -1,8 +1,8 @@
 //! Checks every claim `recovers(…)` of a cluster.
 //!
 //! In: a described cluster, and what the components that keep backups promise. Out: a finding for each claim that is not
-//! complete or does not hold, what becomes of the data of each component, and the table of what comes back. The figures are
-//! computed: only drills show that a backup can be read. This module must not know any product.
+//! complete or does not hold, what becomes of the data of each component, and the table of what can be restored. The figures are
+//! computed: only restore tests show that a backup can be read. This module must not know any product.
 
 mod apart;
 mod claims;

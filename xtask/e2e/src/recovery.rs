@@ -1,7 +1,7 @@
-//! The steps of a recovery test: fill every store, copy it while clients write, type each restore although the stores run, drop a table and
-//! damage a database and bring them back, stop the repository for shorter and for longer than the log can wait, kill a primary in the
-//! middle of its backup, delete everything on a host, put a copy into more shards, try every copy, move the backups into a bucket, and
-//! at last delete every volume and bring the site back as the runbook says.
+//! The steps of a recovery test: fill every store, back it up while clients write, type each restore although the stores run, drop a table and
+//! damage a database and restore them, stop the repository for shorter and for longer than WAL can be queued, kill a primary in the
+//! middle of its backup, delete everything on a host, restore into more shards, run every restore test, move the backups into a bucket, and
+//! at last delete every volume and restore the site as the runbook says.
 //!
 //! In: a description. Out: progress on standard error, tables of times and of each store on standard output, and whether every check
 //! passed. This module does not know how backups are made.
@@ -57,7 +57,7 @@ use crate::service::{self, Hazard, Service};
 use crate::table::table;
 use crate::tls::Trust;
 
-/// Loses data in several ways while clients write, and brings it back as the runbook says
+/// Loses data in several ways while clients write, and restores it as the runbook says
 #[derive(Parser)]
 #[command(name = "cargo xtask e2e CLUSTER -- --recovery")]
 pub(crate) struct Options {
@@ -174,7 +174,8 @@ impl Trial {
         self.come_up().await?;
         self.fill_stores().await?;
         self.receive_changes().await?;
-        self.each("first copies", |store| store.copy.as_str()).await;
+        self.each("first backups", |store| store.copy.as_str())
+            .await;
         self.restore_by_mistake().await;
         for database in self.databases.clone() {
             self.drop_table(&database).await?;
@@ -193,10 +194,11 @@ impl Trial {
         };
         self.audit(when).await?;
         self.change_shards().await;
-        lane::start(&mut self.lanes, "the drills", self.bounds.others).await?;
+        lane::start(&mut self.lanes, "the restore tests", self.bounds.others).await?;
         let begun = SystemTime::now().duration_since(UNIX_EPOCH)?;
         let rivals = self.rivals().await?;
-        self.each("drills", |store| store.r#try.as_str()).await;
+        self.each("restore tests", |store| store.r#try.as_str())
+            .await;
         self.judge_rivals(rivals).await;
         self.judge_drills(begun).await?;
         self.move_to_bucket().await?;
@@ -230,7 +232,7 @@ impl Trial {
             let steps = store.exercise(|service| self.project.has(service)).await;
             self.score.check_all(&store.entry.component, steps);
         }
-        lane::start(&mut self.lanes, "the first copies", self.bounds.others).await
+        lane::start(&mut self.lanes, "the first backups", self.bounds.others).await
     }
 
     /// Reads back everything that clients wrote. They stop for this.
@@ -265,11 +267,11 @@ impl Trial {
             let held = || -> Result<()> {
                 let seconds = |name: &str| metrics.seconds(name, component);
                 let proven = seconds("backup_last_proven_restore_timestamp_seconds")?;
-                ensure!(proven >= begun, "the metrics are of an older drill");
+                ensure!(proven >= begun, "the metrics are of an older restore test");
                 let lost = seconds("backup_restore_lost_seconds")?;
                 store.allows(lost, seconds("backup_restore_duration_seconds")?)
             };
-            let title = format!("{component}: its drill holds the claim");
+            let title = format!("{component}: its restore test meets the claim");
             self.score.check(component, &title, held());
         }
         Ok(())

@@ -13,13 +13,13 @@ use crate::report::Report;
 pub(super) const APART: Rule = Rule {
     code: "L0218",
     ensures: "Ensure no host, and no zone if the cluster claims to survive zones, holds data with all its backups.",
-    explain: r"If one host holds a database and its only backups, its loss takes both, and nothing is left to come back from. The same
+    explain: r"If one host holds a database and its only backups, its loss takes both, and nothing is left to restore from. The same
 applies to a zone, if the cluster claims to survive the loss of one.
 
-A host may hold the backups and one of several members. When it is lost, the past is lost, but not the data: the other
-members still have its newest state. The book says so.
+A host may hold the backups and one of several members. When it is lost, the backups are lost, but not the data: the other
+members still have its newest state. The runbook says so.
 
-Place the backups on a host without the data, or where one of several members runs, or keep the copies outside of the
+Place the backups on a host without the data, or where one of several members runs, or keep the backups outside the
 cluster.",
     source: "the meaning of a backup: it has to outlive the data that it holds",
     check: Check::Described(apart),
@@ -59,12 +59,12 @@ fn apart(view: &View<'_>, report: &mut Report) {
                     ))
                     .primary(
                         meta.blame(meta.on.as_ref()),
-                        format!("`{backups}` keeps the copies here"),
+                        format!("`{backups}` keeps the backups here"),
                     )
                     .primary(first.origin.clone(), format!("`{store}` has its data here"))
-                    .secondary(claim.origin.clone(), "the cluster claims that it comes back")
+                    .secondary(claim.origin.clone(), "the cluster claims that it can be restored")
                     .help(format!(
-                        "place `{backups}` on another {domain}, or keep the copies outside of the cluster"
+                        "place `{backups}` on another {domain}, or keep the backups outside the cluster"
                     )),
             );
         }

@@ -1,4 +1,4 @@
-//! Whether claims are complete, and about data that is copied.
+//! Whether claims are complete, and about data that is backed up.
 
 use crate::check::recovery::variable;
 use crate::check::shared;
@@ -9,14 +9,14 @@ use crate::report::{Diagnostic, Origin, Report};
 
 pub(super) const CLAIMS: Rule = Rule {
     code: "L0214",
-    ensures: "Ensure a claim `recovers(…)` is about data that is copied, and that each component is in one claim only.",
-    explain: r#"`cluster.recovers(Recovery::to(&backups).of(&pg).losing("1m").within("30m"))` claims that the data of `pg` comes back from
-the copies that `backups` keeps. If `backups` does not copy `pg`, there is nothing to bring back. Two claims about one
-component would promise two different things, and readers of the book could not tell which one holds.
+    ensures: "Ensure a claim `recovers(…)` is about data that is backed up, and that each component is in one claim only.",
+    explain: r#"`cluster.recovers(Recovery::to(&backups).of(&pg).losing("1m").within("30m"))` claims that `pg` can be restored from
+`backups`. If `backups` does not back up `pg`, there is nothing to restore. Two claims about one
+component would promise two different things, and readers of the runbook could not tell which one holds.
 
-A claim without `.of(…)` is about everything that its backups copy and that no other claim names. `.except(&cache, "it
+A claim without `.of(…)` is about everything that is backed up there and that no other claim names. `.except(&cache, "it
 fills again")` says that the data of a component may be lost. Later readers have to know whether the reason still holds,
-so it is required. Data that is copied is not lost, so it needs no exception.
+so it is required. Data that is backed up is not lost, so it needs no exception.
 
 Name the component where the backups are described, such as `Backups::new("backups").of(&pg)`, and once in a claim."#,
     source: "the meaning of the claim",
@@ -25,12 +25,13 @@ Name the component where the backups are described, such as `Backups::new("backu
 
 pub(super) const FIGURES: Rule = Rule {
     code: "L0215",
-    ensures: "Ensure a claim `recovers(…)` says how much may be missing, and how long it takes until the data is back.",
-    explain: r#"Every backup brings something back at some time. A claim that names neither a loss nor a time holds with a copy of last
-year that takes a week to read, so it says nothing to the people who rely on it.
+    ensures: "Ensure a claim `recovers(…)` has an RPO (how much data may be lost) and an RTO (how long a restore may take).",
+    explain: r#"Every backup restores something eventually. A claim with neither an RPO nor an RTO is met by last year's
+backup that takes a week to restore, so it says nothing to the people who rely on it.
 
-Ask how much work people can repeat, and how long they can wait. Then write both: `.losing("1h")` means that everything
-that was written in the last hour may be missing, `.within("2h")` that the data is back two hours after somebody began."#,
+Ask how much work people can repeat, and how long they can wait. Then write both: `.losing("1h")` is the recovery point
+objective (RPO): the last hour of writes may be lost. `.within("2h")` is the recovery time objective (RTO): the data is
+restored two hours after somebody starts."#,
     source: "the meaning of the claim",
     check: Check::Described(figures),
 };
@@ -46,10 +47,10 @@ fn claims(view: &View<'_>, report: &mut Report) {
             let name = name_of(keeper);
             report.push(
                 CLAIMS
-                    .error(format!("`{name}` has no backups from which data could come back"))
-                    .primary(claim.origin.clone(), format!("claims that data comes back from `{name}`"))
-                    .secondary(keeper.meta().name.origin.clone(), "copies no data")
-                    .help("name a component that copies data, such as `Backups::new(\"backups\").of(&pg)`"),
+                    .error(format!("`{name}` has no backups to restore from"))
+                    .primary(claim.origin.clone(), format!("claims that data can be restored from `{name}`"))
+                    .secondary(keeper.meta().name.origin.clone(), "backs up nothing")
+                    .help("name a component that makes backups, such as `Backups::new(\"backups\").of(&pg)`"),
             );
             continue;
         }
@@ -69,15 +70,15 @@ fn claimed(view: &View<'_>, claim: &Recovery, keeper: &dyn Component, report: &m
         } else if !copied.contains(&store) {
             let place = keeper.meta().name.origin.clone();
             let title =
-                format!("`{store}` cannot come back from `{backups}`, which does not copy it");
+                format!("`{store}` cannot be restored from `{backups}`, which does not back it up");
             report.push(
                 CLAIMS
                     .error(title)
                     .primary(
                         set.origin.clone(),
-                        format!("claims that `{store}` comes back"),
+                        format!("claims that `{store}` can be restored"),
                     )
-                    .secondary(place, format!("copies {}", ticked(&copied)))
+                    .secondary(place, format!("backs up {}", ticked(&copied)))
                     .help(format!(
                         "add `.of(&{})` where `{backups}` is described",
                         variable(store)
@@ -98,11 +99,13 @@ fn excepted(view: &View<'_>, claim: &Recovery, keeper: &dyn Component, report: &
             let place = keeper.meta().name.origin.clone();
             report.push(
                 CLAIMS
-                    .error(format!("`{store}` may be lost, but `{backups}` copies it"))
+                    .error(format!(
+                        "`{store}` may be lost, but `{backups}` backs it up"
+                    ))
                     .primary(origin.clone(), "says that its data may be lost")
-                    .secondary(place, format!("copies {}", ticked(&copied)))
+                    .secondary(place, format!("backs up {}", ticked(&copied)))
                     .help(format!(
-                        "remove the exception, or do not let `{backups}` copy it"
+                        "remove the exception, or take it out of `{backups}`"
                     )),
             );
         } else if !reason.value.chars().any(char::is_alphabetic) {
@@ -122,7 +125,8 @@ fn named_once(cluster: &Cluster, report: &mut Report) {
     for (store, places) in shared(named.map(|set| (&set.value, &set.origin))) {
         let finding = CLAIMS.error(format!("`{store}` is claimed {} times", places.len()));
         let places = places.into_iter();
-        let places = places.map(|origin| (origin, format!("claims that `{store}` comes back")));
+        let places =
+            places.map(|origin| (origin, format!("claims that `{store}` can be restored")));
         report.push(at_each(finding, places).help(format!("name `{store}` in one claim only")));
     }
     let general = cluster.recovers.iter();
@@ -171,19 +175,19 @@ fn figures(view: &View<'_>, report: &mut Report) {
         let no_time = within.is_none() && !is_refused("within");
         let (what, help) = match (no_loss, no_time) {
             (false, false) => continue,
-            (true, false) => ("how much may be missing", "add `.losing(\"1h\")`"),
-            (false, true) => ("how long it takes", "add `.within(\"2h\")`"),
-            (true, true) => (
-                "how much may be missing or how long it takes",
-                "add `.losing(\"1h\").within(\"2h\")`",
-            ),
+            (true, false) => ("how much may be lost (RPO)", "add `.losing(\"1h\")`"),
+            (false, true) => ("how long a restore takes (RTO)", "add `.within(\"2h\")`"),
+            (true, true) => ("its RPO or its RTO", "add `.losing(\"1h\").within(\"2h\")`"),
         };
         report.push(
             FIGURES
-                .error(format!("a claim about lost data does not say {what}"))
-                .primary(claim.origin.clone(), "claims that lost data comes back")
+                .error(format!("a recovery claim does not state {what}"))
+                .primary(
+                    claim.origin.clone(),
+                    "claims that lost data can be restored",
+                )
                 .help(format!(
-                    "{help}, with what the people who need the data can bear"
+                    "{help}, with values that the data's users can accept"
                 )),
         );
     }

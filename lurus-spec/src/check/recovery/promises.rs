@@ -9,27 +9,27 @@ use crate::report::{Origin, Report};
 
 pub(super) const LOSING: Rule = Rule {
     code: "L0216",
-    ensures: "Ensure backups are made often enough for what the cluster claims to lose at most.",
-    explain: r#"A copy holds what was there when it was made. Everything that was written since then is missing when the copy is all that
-is left. With copies every 6 hours that take up to one hour, this is up to 7 hours of writes. A database that sends its log
-to the backups all the time loses only the part that was not sent yet.
+    ensures: "Ensure backups are made often enough for the claimed recovery point objective (RPO).",
+    explain: r#"A backup holds what was there when it was made. Everything that was written since then is lost if the backup is all that
+is left. With backups every 6 hours that take up to one hour, that is up to 7 hours of writes. A database with continuous
+WAL archiving loses only the WAL that was not archived yet.
 
-Claim what the schedule can hold, or copy more often. If only some components need it, make a claim of their own:
+Claim an RPO that the schedule can meet, or back up more often. If only some components need it, give them a claim of their own:
 `cluster.recovers(Recovery::to(&backups).of(&pg).losing("1m").within("30m"))`."#,
-    source: "PostgreSQL, continuous archiving: archive_timeout; for copies, the longest pause of their schedule",
+    source: "PostgreSQL, continuous archiving: archive_timeout; for scheduled backups, the longest interval of their schedule",
     check: Check::Described(losing),
 };
 
 pub(super) const WITHIN: Rule = Rule {
     code: "L0217",
-    ensures: "Ensure data can be back in the time that the cluster claims.",
-    explain: r#"Lost data is read from the repository, sent to its host and written there. The compiler computes one minute to begin and
-50 MiB a second for all data that there can be. This is careful for a disk and a network of today, and no promise: the
-drills measure how long it really takes, and the metric `backup_restore_duration_seconds` has the result.
+    ensures: "Ensure data can be restored within the claimed recovery time objective (RTO).",
+    explain: r#"Lost data is read from the repository, sent to its host and written there. The compiler assumes one minute to start and
+50 MiB a second for all data that there can be. This is conservative for current disks and networks, but no guarantee:
+restore tests measure how long it really takes, and the metric `backup_restore_duration_seconds` has the result.
 
 Claim a time that the amount of data allows. If the backups are described with more data than there will be, lower that
 figure."#,
-    source: "the sequential speed of a network disk; drills measure the real one",
+    source: "the sequential speed of a network disk; restore tests measure the real one",
     check: Check::Described(within),
 };
 
@@ -63,9 +63,9 @@ fn losing(view: &View<'_>, report: &mut Report) {
             report.push(
                 LOSING
                     .error(format!(
-                        "`{name}` does not say how old its copies of `{store}` can be"
+                        "`{name}` does not say how old its backups of `{store}` can be"
                     ))
-                    .primary(keeper.meta().name.origin.clone(), format!("copies `{store}`"))
+                    .primary(keeper.meta().name.origin.clone(), format!("backs up `{store}`"))
                     .secondary(claim.origin.clone(), "this claim cannot be checked")
                     .help(format!(
                         "implement `Component::promises` of `{name}`, and `Component::data` of `{store}`"
@@ -138,10 +138,7 @@ fn within(view: &View<'_>, report: &mut Report) {
                     "restoring `{store}` takes {promised}, but the claim is {longest}"
                 ))
                 .primary(claimed.origin.clone(), format!("claims at most {longest}"))
-                .secondary(
-                    place,
-                    format!("`{backups}` has this much data to bring back"),
-                )
+                .secondary(place, format!("`{backups}` has this much data to restore"))
                 .help(format!(
                     "write `.within(\"{promised}\")`, or describe `{backups}` with less data"
                 )),

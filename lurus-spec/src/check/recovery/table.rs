@@ -1,4 +1,4 @@
-//! What becomes of the data of each component, for the plan and for the book, whether the cluster claims anything or not.
+//! What becomes of the data of each component, for the plan and for the runbook, whether the cluster claims anything or not.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,50 +9,50 @@ use crate::model::{HostRef, Recovery};
 use crate::plan::{Fate, Recovers};
 use crate::words::Words;
 
-/// What comes back after data was lost, and what does not. It is empty if the cluster keeps no backups.
+/// What can be restored after data was lost, and what cannot. It is empty if the cluster keeps no backups.
 #[derive(Clone, Debug, Default)]
 pub struct RecoveryTable {
-    /// The data that comes back, by component.
+    /// The data that can be restored, by component.
     pub rows: Vec<RecoveryRow>,
-    /// The components that keep copies, by name.
+    /// The components that keep backups, by name.
     pub keepers: Vec<Keeper>,
     /// The components whose data may be lost, with the reason of each.
     pub may_be_lost: BTreeMap<Name, Words>,
-    /// The components that are not copied, without a reason. A component without data can be among them.
+    /// The components that are not backed up, without a reason. A component without data can be among them.
     pub not_copied: BTreeSet<Name>,
 }
 
-/// How the data of one component comes back. All computed figures follow from schedules and sizes.
+/// How the data of one component is restored. All computed figures follow from schedules and sizes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecoveryRow {
     /// Whose data it is.
     pub component: Name,
-    /// The component that keeps the copies.
+    /// The component that keeps the backups.
     pub backups: Name,
     /// The most that is missing then, as computed.
     pub losing: Duration,
     /// The most that the cluster claims to lose, if it claims anything.
     pub claimed_losing: Option<Duration>,
-    /// The time until it is back, as computed.
+    /// The time until it is restored, as computed.
     pub within: Duration,
     /// The time that the cluster claims, if it claims anything.
     pub claimed_within: Option<Duration>,
 }
 
-/// A component that keeps copies.
+/// A component that keeps backups.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Keeper {
     /// The component.
     pub name: Name,
-    /// The hosts that have the copies; empty if these are outside of the cluster.
+    /// The hosts that have the backups; empty if these are outside of the cluster.
     pub hosts: Vec<HostRef>,
-    /// The components with copied data that have a member on one of these hosts, by name.
+    /// The components with backed-up data that have a member on one of these hosts, by name.
     pub beside: Vec<Name>,
-    /// Where people keep its pass outside of the cluster.
+    /// Where people keep its passphrase outside of the cluster.
     pub pass: Option<String>,
 }
 
-/// What comes back in a checked cluster.
+/// What can be restored in a checked cluster.
 pub fn recovery_table(checked: &Checked<'_>) -> RecoveryTable {
     let (cluster, site) = (checked.cluster, &checked.site);
     let copied = backups(cluster, site, checked.components.iter().copied());

@@ -1,4 +1,4 @@
-//! A bucket of an S3-compatible store, in which copies are kept outside the cluster.
+//! A bucket of an S3-compatible object store, in which backups are kept outside the cluster.
 //!
 //! In: the address, the bucket and the region, as an author wrote them. Out: the same texts, which are safe in a URL and in
 //! the configuration of the programs that read them, and the address apart from its port. Keys are secrets of the component.
@@ -13,7 +13,7 @@ use crate::plan::checked;
 use crate::report::Origin;
 
 literal! {
-    /// The address of an S3-compatible store, without a path.
+    /// The address of an S3-compatible object store, without a path.
     ///
     /// Good: `https://s3.example.com`, `https://10.0.1.50:9000`. Bad: `s3.example.com`, `https://s3.example.com/backups`.
     ///
@@ -42,7 +42,7 @@ literal! {
 /// The region that stores expect when they have none.
 const NO_REGION: &str = "us-east-1";
 
-/// A bucket of an S3-compatible store outside the cluster.
+/// A bucket of an S3-compatible object store outside the cluster.
 #[derive(Clone, Debug)]
 pub struct Bucket {
     /// `None` if the text was refused.
@@ -56,7 +56,7 @@ pub struct Bucket {
 
 #[lurus_macros::manual]
 impl Bucket {
-    /// The bucket of this name in the store at this address, such as `https://s3.example.com`. The bucket has to exist.
+    /// The bucket of this name in the object store at this address, such as `https://s3.example.com`. The bucket has to exist.
     #[track_caller]
     pub fn new(store: impl Into<Input<StoreUrl>>, name: impl Into<Input<BucketName>>) -> Self {
         let origin = Origin::caller();
@@ -83,7 +83,7 @@ impl Bucket {
         }
     }
 
-    /// The region of the bucket. Unless set, it is the one in an address of AWS, or else `us-east-1`, which stores without regions
+    /// The region of the bucket. Unless set, it is the one in an AWS address, or else `us-east-1`, which stores without regions
     /// expect.
     #[must_use]
     #[track_caller]
@@ -217,7 +217,7 @@ fn check_store(text: &str) -> Result<(), LiteralError> {
         return Ok(());
     }
     Err(LiteralError::not_a(
-        "the address of a store",
+        "the address of an object store",
         text,
         "write `https://` and the host, and a port if it is not the usual one, as in `https://s3.example.com`",
     ))

@@ -1,4 +1,4 @@
-//! How backups are compared with their description, and how their secrets change while they go on.
+//! How backups are compared with their description, and how their secrets change while they keep running.
 //!
 //! In: the member that keeps the backups. Out: commands of its program (`files/changes.py`), and what each change costs.
 
@@ -31,10 +31,10 @@ pub(super) fn rotations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Rotat
         explains,
         turns,
     };
-    let anew = RotationStep::Tell {
+    let renew = RotationStep::Tell {
         says: Words::new(
-            "Let the backups open with the new pass",
-            "让备份改用新口令打开",
+            "Re-encrypt the repository's keys with the new passphrase",
+            "用新口令重新加密备份仓库的密钥",
         ),
         members: repository(backups, lowering),
         command: words("renew"),
@@ -43,21 +43,21 @@ pub(super) fn rotations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Rotat
     let mut means = stores.iter().map(|store| &store.copied.means);
     let archives = means.any(|means| matches!(means, Means::Archive(_)));
     let link = Words::new(
-        "PostgreSQL keeps working. Until all of its members and the repository have the new value, the members keep their log, and send it afterwards. A backup that runs in that time fails.",
-        "PostgreSQL 照常工作。在其所有成员和备份仓库都换上新值之前，日志保留在成员中，之后再补发。期间运行的备份会失败。",
+        "PostgreSQL keeps working. Until all of its members and the repository have the new value, the members queue their WAL, and archive it afterwards. A backup that runs in that time fails.",
+        "PostgreSQL 照常工作。在其所有成员和备份仓库都换上新值之前，WAL 暂存在成员中，之后再归档。期间运行的备份会失败。",
     );
     let mut rotations = vec![
         rotation("link", link, recreate()),
         rotation(
             "pass",
             pass(backups, archives),
-            [anew].into_iter().chain(recreate()).collect(),
+            [renew].into_iter().chain(recreate()).collect(),
         ),
     ];
     if backups.bucket(&lowering.site).is_some() {
         let key = Words::new(
-            "The key of the bucket is in two secrets. Create a new key in the console of the store, and change both secrets together: until they fit, no backups are made, and PostgreSQL keeps its log. Delete the old key afterwards.",
-            "存储桶的密钥由两个密钥项组成。请在对象存储的控制台中创建新密钥，并同时更换两项：在两者匹配之前不会生成备份，PostgreSQL 会保留其日志。完成后删除旧密钥。",
+            "The bucket's key is in two secrets. Create a new key in the object store's console, and rotate both secrets together: until they match, no backups are made, and PostgreSQL queues its WAL. Delete the old key afterwards.",
+            "存储桶的密钥由两个密钥项组成。请在对象存储的控制台中创建新密钥，并同时更换两项：在两者匹配之前不会生成备份，PostgreSQL 会暂存其 WAL。完成后删除旧密钥。",
         );
         let both = ["s3-key", "s3-key-secret"];
         rotations.extend(both.map(|suffix| rotation(suffix, key.clone(), recreate())));
@@ -65,7 +65,7 @@ pub(super) fn rotations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Rotat
     rotations
 }
 
-/// What another pass costs.
+/// What a new passphrase costs, and what it protects.
 fn pass(backups: &Backups, archives: bool) -> Words {
     let place = backups.passphrase_stored.as_ref();
     let place = place.map_or_else(
@@ -75,16 +75,16 @@ fn pass(backups: &Backups, archives: bool) -> Words {
     let (english, chinese) = match archives {
         false => ("", ""),
         true => (
-            " PostgreSQL keeps working: its members keep their log until the repository has the new pass, and send it afterwards.",
-            "PostgreSQL 照常工作：在备份仓库换上新口令之前，日志保留在成员中，之后再补发。",
+            " PostgreSQL keeps working: its members queue their WAL until the repository has the new passphrase, and archive it afterwards.",
+            "PostgreSQL 照常工作：在备份仓库换上新口令之前，WAL 暂存在成员中，之后再归档。",
         ),
     };
     Words::new(
         format!(
-            "Existing backups then open with the new pass, and a backup that runs meanwhile fails.{english} Write the new pass down where the old one is: {place}. Whoever has taken a copy of the backups before can open that copy with the old pass."
+            "Existing backups then open with the new passphrase, and a backup that runs meanwhile fails.{english} Store the new passphrase where the old one is: {place}. The encryption keys stay the same, so this locks out only those who never had the repository's key files: with an old copy of them, the old passphrase also decrypts future backups. After a leak, follow \"The backup passphrase has leaked\"."
         ),
         format!(
-            "已有的备份此后用新口令打开；期间运行的备份会失败。{chinese}请把新口令记录在旧口令所在之处：{place}。此前被他人复制走的备份仍可用旧口令打开。"
+            "已有的备份此后用新口令打开；期间运行的备份会失败。{chinese}请把新口令记录在旧口令所在之处：{place}。加密密钥本身不变，因此只能挡住从未得到仓库密钥文件的人：持有这些文件的旧副本时，旧口令也能解密今后的备份。口令泄露后，请按照“备份口令泄露”操作。"
         ),
     )
 }

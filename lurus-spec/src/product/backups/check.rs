@@ -1,4 +1,4 @@
-//! Rules about backups: whose data is copied, where copies are kept, and whether there is room for them.
+//! Rules about backups: what is backed up, where backups are kept, and whether there is space for them.
 
 use std::collections::BTreeMap;
 
@@ -19,13 +19,13 @@ pub const RULES: &[Rule] = &[STORES, ONE_HOST, PASS, ROOM, ARCHIVES, PROGRAM, KE
 
 const STORES: Rule = Rule {
     code: "L1301",
-    ensures: "Ensure backups copy something, and that it is in the cluster, has data that can be copied, and has one place for its backups.",
-    explain: r#"`Backups::new("backups").of(&pg)` copies the data of `pg`. If `pg` was never added to the cluster, or if it has no data of
-its own, there is nothing to copy, and the line only seems to protect something. Without any `.of(…)`, nothing is copied at all.
-A component says itself how its data is copied, or why nothing of value is lost with it. The data of a managed service is
-copied by its provider.
+    ensures: "Ensure something is backed up, and that it is in the cluster, has data that can be backed up, and is backed up only once.",
+    explain: r#"`Backups::new("backups").of(&pg)` backs up `pg`. If `pg` was never added to the cluster, or if it has no data of
+its own, there is nothing to back up, and the line only seems to protect something. Without any `.of(…)`, nothing is backed up at all.
+Each component declares how its data is backed up, or why losing it costs nothing. A managed service is backed up by its
+provider.
 
-PostgreSQL sends its log to one archive only, so two components cannot both keep backups of it.
+PostgreSQL archives its WAL to one place only, so two components cannot both back it up.
 
 Leave out the line, or add the component to the cluster. In a component of your own, implement `Component::data`."#,
     source: "the meaning of `of`; PostgreSQL 16, continuous archiving: `archive_command` is one command",
@@ -34,11 +34,11 @@ Leave out the line, or add the component to the cluster. In a component of your 
 
 const ONE_HOST: Rule = Rule {
     code: "L1302",
-    ensures: "Ensure one host keeps the copies.",
-    explain: r"The copies of one moment belong together: a backup of PostgreSQL contains only what has changed since the one before it.
+    ensures: "Ensure the backup repository is on one host.",
+    explain: r"Backups depend on each other: an incremental backup of PostgreSQL contains only what has changed since the one before it.
 The repository is therefore one folder, on one host, and a second host in the list would do nothing.
 
-If losing this host must not lose the past of the data, keep the copies in a bucket outside the cluster with `.s3(…)`, or
+If losing this host must not lose the backups, keep them in a bucket outside the cluster with `.s3(…)`, or
 choose a host that carries no member of the components that are backed up.",
     source: "pgBackRest, configuration: a repository is one path or one bucket",
     check: Check::Described(one_host),
@@ -46,43 +46,43 @@ choose a host that carries no member of the components that are backed up.",
 
 const PASS: Rule = Rule {
     code: "L1303",
-    ensures: "Ensure people know where a copy of the pass for the backups is, outside the cluster.",
-    explain: r#"Backups are encrypted, so that the disk or the bucket alone does not give the data away. The pass is a secret of the
-cluster. If the whole site is lost, the backups may be left, and the pass is gone with the site: nothing can read them then.
+    ensures: "Ensure the description says where the backup passphrase is stored outside the cluster.",
+    explain: r#"Backups are encrypted, so that the disk or the bucket alone does not give the data away. The passphrase is a secret of the
+cluster. If the whole site is lost, the backups may survive while the passphrase does not, and then nothing can read them.
 
-Store the value of the secret `<backups>-pass` somewhere else, such as in the password manager of the team or on paper in a
-safe, and write down where: `.passphrase_stored("the safe of the operations team")`. The book prints this place where it describes how to
-bring the site back."#,
+Store the value of the secret `<backups>-pass` somewhere else, such as in the team's password manager or on paper in a
+safe, and write down where: `.passphrase_stored("the safe of the operations team")`. The runbook prints this in its
+procedure for restoring a lost site."#,
     source: "pgBackRest, repo-cipher-pass: without it a repository cannot be read",
     check: Check::Described(pass),
 };
 
 const ROOM: Rule = Rule {
     code: "L1304",
-    ensures: "Ensure the copies that are kept, and a drill, fit into the disk space of the backups.",
-    explain: r#"Old backups are deleted only after the next one is complete. So there has to be room for one full backup more than are
-kept, for everything that is written in the time that is kept, and for one more copy of the data, which a drill
-restores and throws away. When the disk is full, no more backups are made, and the log of PostgreSQL piles up in its members.
+    ensures: "Ensure the retained backups and a restore test fit on the backup disk.",
+    explain: r#"Old backups are deleted only after the next one is complete. So there must be space for one full backup more than are
+retained, for everything that is written during the retention period, and for the data that a restore test restores and
+deletes. When the disk is full, no more backups are made, and WAL piles up on the PostgreSQL members.
 
-The oldest moment of PostgreSQL needs the full backup before it, and the whole log since then. With `.keep("14d")` and
-`.full("7d")`, this is the log of up to 21 days. If only this older part of the log does not fit, the finding is a warning.
+Recovery to the oldest point in time needs the full backup before it, and all WAL since then. With `.keep("14d")` and
+`.full("7d")`, that is up to 21 days of WAL. If only this older WAL does not fit, the finding is a warning.
 
 The rule computes with `.data(…)`, which is how much all stores hold together, and `.changes(…)`, which is how much is written
-in a day. Compression usually saves more than half of it; that is the reserve. If the copies are in a bucket, the disk holds
-only the copy that is being made and the drill.
+in a day. Compression usually saves more than half of it; that is the reserve. If the backups are in a bucket, the disk holds
+only the backup in progress and the restore test.
 
 Write a larger `.disk(…)`, a shorter `.keep(…)`, or the real sizes if the data is smaller."#,
-    source: "pgBackRest, retention: expiry follows a successful backup; the volumes of a drill",
+    source: "pgBackRest, retention: expiry follows a successful backup; the volumes of a restore test",
     check: Check::Described(room),
 };
 
 const ARCHIVES: Rule = Rule {
     code: "L1305",
-    ensures: "Ensure PostgreSQL sends its log at intervals of whole seconds, and of at least 10 seconds.",
-    explain: r"PostgreSQL writes its log in files of 16 MB and sends each one when it is full. `.archives(…)` is the longest time until it
-sends a file that is not full yet. Each of these files takes the same time and nearly the same room as a full one while it is
-written. With a few seconds, a server is busy with sending empty files, and the archive has tens of thousands of them
-in a day.
+    ensures: "Ensure the WAL archiving interval is a whole number of seconds, and at least 10 seconds.",
+    explain: r"PostgreSQL writes WAL in segments of 16 MB and archives each one when it is full. `.archives(…)` is the longest time before it
+archives a segment that is not full yet. Such a segment takes the same time and nearly the same space as a full one while it is
+written. With a few seconds, a server is busy archiving empty segments, and the archive gets tens of thousands of them
+a day.
 
 Write at least 10 seconds; a minute is usual. Data that must survive the loss of a member without any gap needs a
 synchronous replica, not a shorter interval.",
@@ -92,17 +92,17 @@ synchronous replica, not a shorter interval.",
 
 const PROGRAM: Rule = Rule {
     code: "L1306",
-    ensures: "Ensure images that make backups, or are backed up, have the programs for it, in releases that fit together.",
-    explain: r"No registry offers the images of PostgreSQL's members and of its backups, so a recipe is generated for each. Both install pgBackRest
+    ensures: "Ensure images that make backups, or are backed up, have the backup programs, in compatible releases.",
+    explain: r"No registry offers the PostgreSQL member image or the backup image, so a Dockerfile is generated for each. Both install pgBackRest
 only if the tag of the members' image says so, as `4.1.5-pg16-backrest2.60.1` does: a host that already has an image with this tag does
 not build it again, and would run the image without the program. PostgreSQL would then archive nothing, and its disk would fill.
 
-Both sides of an archive must have the same release, because pgBackRest refuses any other. Releases before 2.59.1 lose a part
-of the log after some failovers of Patroni.
+Both sides of an archive must have the same release, because pgBackRest refuses any other. Releases before 2.59.1 lose WAL
+after some Patroni failovers.
 
-The image of the backups is built on the one that the inventory calls `postgres`, also where no PostgreSQL runs. It gets the programs
-that copy Redis and NATS from their images for Debian, in the release at the beginning of the tag that they run: 7.2.17 for
-`redis:7.2.17-alpine`. With `redis:alpine` it would have no `redis-cli`, and no copy would ever be made.
+The backup image is built on the one that the inventory calls `postgres`, also where no PostgreSQL runs. It gets the programs
+that back up Redis and NATS from their Debian images, in the release at the beginning of the tag that they run: 7.2.17 for
+`redis:7.2.17-alpine`. With `redis:alpine` it would have no `redis-cli`, and no backup would ever be made.
 
 Write the line that the finding names into `spec/images.toml`, and build the image before you start members with it. This rule does
 not check components that name their own image with `.image(…)`.",
@@ -112,23 +112,23 @@ not check components that name their own image with `.image(…)`.",
 
 const KEPT: Rule = Rule {
     code: "L1307",
-    ensures: "Warn of backups that are kept for less than a day, or for less time than passes until the next one.",
-    explain: r#"`.keep(…)` says from how long ago data can come back, and `.schedule(…)` says when copies are made. If a copy is made once a year
-and kept for two weeks, there is only one copy for nearly all of the year, and it lacks everything that was written since.
-PostgreSQL has its log too, but then all of that year is read again before the data is back.
+    ensures: "Warn of backups that are kept for less than a day, or for less than the interval between two backups.",
+    explain: r#"`.keep(…)` is the retention period, and `.schedule(…)` says when backups are made. If a backup is made once a year
+and kept for two weeks, there is only one backup for nearly all of the year, and it lacks everything that was written since.
+PostgreSQL has its WAL archive too, but a restore then has to replay the whole year.
 
 PostgreSQL keeps its backups for whole days, so less than a day means a day there.
 
-Copy more often, such as `.schedule("every 6h")`, or write a longer `.keep(…)`, of at least `1d`."#,
-    source: "pgBackRest, repo-retention-full: a number of days, from 1 on; the newest copy is never deleted",
+Back up more often, such as `.schedule("every 6h")`, or write a longer `.keep(…)`, of at least `1d`."#,
+    source: "pgBackRest, repo-retention-full: a number of days, from 1 on; the newest backup is never deleted",
     check: Check::Described(kept),
 };
 
 const PACE: Rule = Rule {
     code: "L1308",
-    ensures: "Warn of backups that are due again before the last one may have ended.",
-    explain: r#"A run that still goes on when the next one is due is broken off. If all data takes longer than the pause between two runs, no run
-ever ends, and there are no backups at all. The compiler computes one minute to begin and 50 MiB a second for all data.
+    ensures: "Warn of backups that are due again before the last one may have finished.",
+    explain: r#"A run that is still in progress when the next one is due is aborted. If the data takes longer than the interval between two runs, no run
+ever finishes, and there are no backups at all. The compiler assumes one minute to start and 50 MiB a second for all data.
 
 Leave more time between two runs, such as `.schedule("every 6h")`, or correct `.data(…)` if there is less data."#,
     source: "the time limit of scheduled tasks; the sequential speed of a network disk",
@@ -150,7 +150,7 @@ fn pace(view: &View<'_>, report: &mut Report) {
             }
             report.push(
                 PACE.warning(format!(
-                    "runs of `{name}` may be broken off before they end"
+                    "runs of `{name}` may be aborted before they finish"
                 ))
                 .primary(set.origin, format!("a run is due again after {pause}"))
                 .note(format!("{data} may take {needed}"))
@@ -182,18 +182,18 @@ fn stores(view: &View<'_>, report: &mut Report) {
         if backups.of.is_empty() {
             report.push(
                 STORES
-                    .error(format!("`{keeper}` copies nothing"))
+                    .error(format!("`{keeper}` backs up nothing"))
                     .primary(described_at.clone(), "no component is named")
-                    .help("add each component whose data it copies, such as `.of(&pg)`"),
+                    .help("add each component to back up, such as `.of(&pg)`"),
             );
         }
         for Setting { value, origin } in &backups.of {
             let places = kept.entry(value).or_default();
-            places.push((origin, format!("`{keeper}` copies it")));
+            places.push((origin, format!("`{keeper}` backs it up")));
             if !declared.contains_key(value) {
-                let title = format!("`{keeper}` copies `{value}`, which is not in the cluster");
+                let title = format!("`{keeper}` backs up `{value}`, which is not in the cluster");
                 let finding = STORES.error(title);
-                report.push(finding.primary(origin.clone(), "there is nothing to copy").help(
+                report.push(finding.primary(origin.clone(), "there is nothing to back up").help(
                     format!("add `{value}` to this cluster with `cluster.add(…)`, or leave it out here"),
                 ));
                 continue;
@@ -201,13 +201,13 @@ fn stores(view: &View<'_>, report: &mut Report) {
             let (title, why, help) = match view.site.data_of(value) {
                 Some(Data::Copied(_)) => continue,
                 Some(Data::Expendable(why)) => (
-                    format!("`{keeper}` cannot copy `{value}`, which has nothing of value"),
+                    format!("`{keeper}` cannot back up `{value}`, which has nothing of value"),
                     why.to_string(),
                     "leave it out here".to_owned(),
                 ),
                 None => (
-                    format!("`{keeper}` cannot copy `{value}`"),
-                    "it has no data here, or does not say how its data is copied".to_owned(),
+                    format!("`{keeper}` cannot back up `{value}`"),
+                    "it has no data here, or does not say how its data is backed up".to_owned(),
                     "leave it out here; or, if it is your own component, implement `Component::data`"
                         .to_owned(),
                 ),
@@ -231,13 +231,13 @@ fn one_host(view: &View<'_>, report: &mut Report) {
             report.push(
                 ONE_HOST
                     .error(format!(
-                        "`{name}` is on {count} hosts, but one keeps the copies"
+                        "`{name}` is on {count} hosts, but the repository uses one"
                     ))
                     .primary(
                         meta.blame(meta.on.as_ref()),
                         "only the first one would be used",
                     )
-                    .help("name one host; to keep copies outside the cluster, add `.s3(…)`"),
+                    .help("name one host; to keep backups outside the cluster, add `.s3(…)`"),
             );
         }
     }
@@ -257,7 +257,7 @@ fn pass(view: &View<'_>, report: &mut Report) {
             ))
             .primary(name.origin.clone(), "nothing can read the backups without it")
             .help(format!(
-                "keep a copy of the secret `{secret}` outside the cluster, and write where it is: `.passphrase_stored(\"the safe of the operations team\")`"
+                "store the secret `{secret}` outside the cluster, and write down where: `.passphrase_stored(\"the safe of the operations team\")`"
             )),
         );
     }
@@ -289,13 +289,13 @@ fn room(view: &View<'_>, report: &mut Report) {
             Some(_) => (
                 data.saturating_mul(2),
                 data.saturating_mul(2),
-                format!("{data} for the copy that is being made, and {data} for a drill"),
+                format!("{data} for the backup in progress, and {data} for a restore test"),
             ),
             None => (
                 with_log_of(kept),
                 with_log_of(logged),
                 format!(
-                    "{backups_kept} full backups are kept while the next one is made, each of {data}; {changes} are written on each of {logged} days since the oldest one; and a drill takes {data}"
+                    "{backups_kept} full backups are kept while the next one is made, each of {data}; {changes} are written on each of {logged} days since the oldest one; and a restore test takes {data}"
                 ),
             ),
         };
@@ -303,7 +303,7 @@ fn room(view: &View<'_>, report: &mut Report) {
             continue;
         }
         let wanted = Size::gib(needed.bytes().div_ceil(Size::gib(1).bytes()));
-        let title = format!("`{name}` has no room for the backups that it keeps");
+        let title = format!("`{name}` has no space for the backups that it retains");
         // Compression often saves as much as the older part of the log takes.
         let finding = match least <= disk {
             true => ROOM.warning(title),
@@ -336,7 +336,7 @@ fn archives(view: &View<'_>, report: &mut Report) {
         report.push(
             ARCHIVES
                 .error(format!(
-                    "PostgreSQL cannot send its log to `{name}` every {longest}"
+                    "PostgreSQL cannot archive WAL to `{name}` every {longest}"
                 ))
                 .primary(origin, why)
                 .help(format!("write `.archives(\"{mended}\")`")),
@@ -364,12 +364,12 @@ fn kept(view: &View<'_>, report: &mut Report) {
         if pause > keep {
             report.push(
                 KEPT.warning(format!(
-                    "`{name}` keeps copies for less time than passes until the next one"
+                    "`{name}` keeps backups for less than the interval between them"
                 ))
-                .primary(copied_at, format!("up to {pause} from one copy to the next"))
-                .secondary(kept_at, format!("copies are kept for {keep}"))
+                .primary(copied_at, format!("up to {pause} from one backup to the next"))
+                .secondary(kept_at, format!("backups are kept for {keep}"))
                 .help(format!(
-                    "copy more often, such as `.schedule(\"every 6h\")`, or write `.keep(\"{pause}\")`"
+                    "back up more often, such as `.schedule(\"every 6h\")`, or write `.keep(\"{pause}\")`"
                 )),
             );
         }
@@ -456,7 +456,7 @@ fn baseless(view: &View<'_>, backups: &Backups) -> Option<Diagnostic> {
             ))
             .primary(
                 origin.clone(),
-                format!("its image is built on the image of {}", POSTGRES.server),
+                format!("its image is built on the {} image", POSTGRES.server),
             ),
         Some(pin) if (POSTGRES.major)(&pin.image.version()).is_none() => PROGRAM
             .error(format!(
@@ -485,10 +485,10 @@ fn unnumbered(view: &View<'_>, backups: &Backups, store: &Setting<Name>) -> Opti
     Some(
         PROGRAM
             .error(format!(
-                "`{keeper}` has no programs that copy `{}`",
+                "`{keeper}` has no programs to back up `{}`",
                 store.value
             ))
-            .primary(pin.origin.clone(), "the tag begins with no release")
+            .primary(pin.origin.clone(), "the tag does not begin with a version")
             .secondary(store.origin.clone(), "its backups need programs of the same release")
             .help(format!(
                 "write the release that runs at the beginning of the tag, as in `{} = \"{}:7.2.17-alpine\"`",
@@ -523,9 +523,11 @@ fn lacking(
             format!("image {} has no pgBackRest", pin.written),
             match names_backrest(&pin.image) {
                 true => {
-                    format!("its tag names no whole release: write three numbers, as in `{GOOD}`")
+                    format!(
+                        "its tag has an incomplete version: write three numbers, as in `{GOOD}`"
+                    )
                 }
-                false => "its tag names no release of it".to_owned(),
+                false => "its tag names no pgBackRest version".to_owned(),
             },
         ),
         Some(release) if release < OLDEST => (
@@ -533,7 +535,7 @@ fn lacking(
             format!("{} is older than {}", written(release), written(OLDEST)),
         ),
         Some(release) if Some(release) != newest => (
-            format!("image {} has another pgBackRest than others", pin.written),
+            format!("image {} has a different pgBackRest version", pin.written),
             format!("{} cannot talk to {good}", written(release)),
         ),
         Some(_) => return None,

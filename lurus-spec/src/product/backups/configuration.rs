@@ -1,4 +1,4 @@
-//! The files of the repository: its program, what it copies and how often, and the configuration of pgBackRest.
+//! The files of the repository: its program, what it backs up and how often, and the configuration of pgBackRest.
 //!
 //! In: the settings, and the stores with their members. Out: files for one folder.
 
@@ -197,7 +197,7 @@ impl Common<'_> {
     /// Where copies are found. With another place, those that exist are not.
     pub(super) fn key_costs(&self) -> Vec<KeyCost> {
         let moved = Words::new(
-            "copies that exist stay in the old place, and nothing restores from there",
+            "existing backups stay in the old place, and are no longer used for restores",
             "已有的备份仍留在原处，不再用于恢复",
         );
         // Release 0.2.0 gave the bucket to development too. Taking it away there endangers nothing.

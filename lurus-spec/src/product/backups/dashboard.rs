@@ -21,15 +21,15 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
                 "backup_last_success_timestamp_seconds",
             ),
             age(
-                "Age of the newest backup that was brought back",
+                "Time since the last successful restore test",
                 "backup_last_proven_restore_timestamp_seconds",
             ),
             age(
-                "How far back the backups reach",
+                "Age of the oldest restore point",
                 "backup_oldest_moment_timestamp_seconds",
             ),
             Panel::lines(
-                "Free room for backups",
+                "Free space for backups",
                 Unit::Ratio,
                 &[(
                     "backup_repository_free_bytes{$job} / backup_repository_size_bytes{$job}",
@@ -41,18 +41,14 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
                 Unit::Bytes,
                 "backup_size_bytes",
             ),
+            line("Backup duration", Unit::Seconds, "backup_duration_seconds"),
             line(
-                "Time that a backup takes",
-                Unit::Seconds,
-                "backup_duration_seconds",
-            ),
-            line(
-                "Time until a backup was back",
+                "Restore duration (RTO) in the last restore test",
                 Unit::Seconds,
                 "backup_restore_duration_seconds",
             ),
             line(
-                "What would have been lost",
+                "Data loss (RPO) in the last restore test",
                 Unit::Seconds,
                 "backup_restore_lost_seconds",
             ),

@@ -30,7 +30,7 @@ pub(super) fn declare(backups: &Backups, site: &Site<'_>) -> Declaration {
         ..Group::new(name.clone(), backups.one(site, name, MEMORY, &ports))
     };
     let survival = Survival::any(
-        Words::new("the host that keeps the copies", "保存备份的主机"),
+        Words::new("the backup host", "保存备份的主机"),
         repository.member_names(),
     );
     let stores = backups.stores(site);
@@ -52,14 +52,14 @@ pub(super) fn declare(backups: &Backups, site: &Site<'_>) -> Declaration {
             (
                 meta.secret("s3-key"),
                 Words::new(
-                    "the console of the store: create a key that may list, read, write and delete in this bucket",
+                    "the object store's console: create a key that may list, read, write and delete in this bucket",
                     "在对象存储的控制台中创建密钥，允许在该存储桶中列出、读取、写入和删除",
                 ),
             ),
             (
                 meta.secret("s3-key-secret"),
                 Words::new(
-                    "the console of the store shows it once, when the key is created",
+                    "the object store's console shows it once, when the key is created",
                     "对象存储的控制台只在创建密钥时显示一次",
                 ),
             ),
@@ -161,24 +161,24 @@ impl Backups {
         let mut secrets = vec![
             secret(
                 "link",
-                "connections between the repository and PostgreSQL",
+                "authenticates connections between the backup repository and PostgreSQL",
                 "备份仓库与 PostgreSQL 之间的连接",
             ),
             secret(
                 "pass",
-                "encryption of the backups; keep a copy outside the cluster",
+                "the backup passphrase; also store it outside the cluster",
                 "备份的加密口令；请在集群之外另存一份",
             ),
         ];
         if self.bucket(site).is_some() {
             secrets.push(secret(
                 "s3-key",
-                "the key for the bucket with the backups: its name",
+                "the access key ID for the backup bucket",
                 "备份所在存储桶的访问密钥 ID",
             ));
             secrets.push(secret(
                 "s3-key-secret",
-                "the key for the bucket with the backups: its secret",
+                "the secret access key for the backup bucket",
                 "备份所在存储桶的访问密钥",
             ));
         }

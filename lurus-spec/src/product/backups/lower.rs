@@ -57,8 +57,8 @@ impl Common<'_> {
             Symbol::OwnPort(METRICS.into())
         );
         let summary = Words::new(
-            "the repository of backups, which takes the log of PostgreSQL",
-            "备份仓库，接收 PostgreSQL 的日志",
+            "the backup repository, which receives WAL from PostgreSQL",
+            "备份仓库，接收 PostgreSQL 的 WAL 归档",
         );
         Workload {
             config: vec![ConfigDir {
@@ -90,15 +90,12 @@ impl Common<'_> {
         let backups = self.backups;
         let name = store.name;
         let (copies, tries) = (backups.copies_of(name), backups.tries_of(name));
-        let copying = Words::new(
-            format!("makes backups of {name}"),
-            format!("备份 {name} 的数据"),
-        );
+        let copying = Words::new(format!("backs up {name}"), format!("备份 {name} 的数据"));
         let trying = Words::new(
             format!(
-                "brings the newest backup of {name} back beside the real data, reads it and throws it away"
+                "restore test: restores the newest backup of {name} to a scratch directory, reads it and deletes it"
             ),
-            format!("在真实数据之外恢复 {name} 的最新备份，读取后丢弃"),
+            format!("恢复测试：在真实数据之外恢复 {name} 的最新备份，读取后丢弃"),
         );
         [
             self.task(
@@ -187,7 +184,7 @@ impl Common<'_> {
             env_costs: BTreeMap::from([(
                 checked(PASS),
                 Cost::DataDanger(Words::new(
-                    "backups that exist can be read only with their own pass",
+                    "existing backups can be read only with their own passphrase",
                     "已有的备份只能用原来的口令读取",
                 )),
             )]),

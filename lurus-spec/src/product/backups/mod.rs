@@ -1,11 +1,11 @@
-//! Backups: copies of the data of other components, kept on one host or in a bucket of S3, and tried by schedule.
+//! Backups of other components, kept on one host or in an S3 bucket, with scheduled restore tests.
 //!
-//! In: references to the components whose data is copied. How that is done they say themselves
-//! ([`Component::data`]): PostgreSQL sends its log to an archive all the time, and everything else has a program that makes a
-//! copy. Out: the repository, and for each store a task that makes backups and one that tries them. This module knows no
-//! store by name, except that the archive of PostgreSQL has an image with the program for it.
+//! In: references to the components to back up. They say how themselves
+//! ([`Component::data`]): PostgreSQL archives its WAL continuously, and every other store has a backup
+//! program. Out: the repository, and for each store a backup task and a restore test task. This module knows no
+//! store by name, except that PostgreSQL's WAL archive needs an image with pgBackRest.
 //!
-//! Each store goes on while the repository is away, and the repository while a store is away: neither needs the other.
+//! Each store keeps running while the repository is down, and the repository while a store is down: neither needs the other.
 
 mod bucket;
 mod changes;
@@ -36,11 +36,11 @@ pub use bucket::{Bucket, BucketName, Region, StoreUrl};
 pub use check::RULES;
 
 literal! {
-    /// A place where people find something, in one line of their own words.
+    /// Where the backup passphrase is stored, in one line of your own words.
     ///
     /// Good: `the safe of the operations team`. Bad: the empty text, a text with a line break.
     ///
-    /// Exists because the book prints it within a sentence.
+    /// Exists because the runbook prints it within a sentence.
     pub struct PassPlace(check_place);
 }
 
@@ -51,22 +51,22 @@ fn check_place(text: &str) -> Result<(), LiteralError> {
         return Ok(());
     }
     Err(LiteralError::not_a(
-        "a place that people find",
+        "a description of a place",
         text,
         "write one line of text, such as `the safe of the operations team`",
     ))
 }
 
-/// Backups of other components: a repository on one host, copies by schedule, and drills that bring them back beside the real
-/// data.
+/// Backups of other components: a repository on one host or in a bucket, scheduled backups, and restore tests that do not touch
+/// the live data.
 ///
-/// PostgreSQL can come back to any moment of the time that is kept, and everything else to its copies. They are encrypted
-/// before they are written.
+/// PostgreSQL gets WAL archiving and point-in-time recovery for the whole retention period; other stores are restored to one of
+/// their backups. Backups are encrypted before they are written.
 #[derive(Component, Clone, Debug)]
 #[component(kind = "backups")]
 pub struct Backups {
     meta: Meta,
-    /// A component whose data is copied. PostgreSQL then sends its log to the repository, for which its members are recreated.
+    /// A component to back up. For PostgreSQL this turns on WAL archiving, which recreates its members.
     #[option(
         each = "of",
         default = "none",
@@ -75,51 +75,51 @@ pub struct Backups {
         call = ".of(&pg)"
     )]
     of: Vec<Setting<Name>>,
-    /// Disk space for copies and for drills, in bytes.
+    /// Disk space for backups and restore tests, in bytes.
     #[option(default_value = "50GiB", cost = "nothing")]
     disk: Option<Setting<Size>>,
-    /// How long backups are kept: any moment of this time can be had from PostgreSQL, and the copies of this time from all
-    /// others. A shorter time deletes older backups.
+    /// The retention period. Point-in-time recovery of PostgreSQL covers all of it; other stores keep the backups made in it.
+    /// Shortening it deletes older backups.
     #[option(default_value = "14d", cost = "data-danger")]
     keep: Option<Setting<Duration>>,
-    /// How much data all stores hold together, counted once, in bytes. The room for copies, the time limits and the time to get
-    /// everything back are computed from it.
+    /// How much data all stores hold together, counted once, in bytes. The space for backups, the timeouts and the restore
+    /// time (RTO) are computed from it.
     #[option(default_value = "1GiB", cost = "nothing")]
     data: Option<Setting<Size>>,
     /// How much is written to all stores in a day, in bytes.
     #[option(default_value = "1GiB", cost = "nothing")]
     changes: Option<Setting<Size>>,
-    /// When copies are made: `every 6h`, `03:00`, or the five fields of `cron`. PostgreSQL gets a backup of what has changed.
+    /// When backups are made: `every 6h`, `03:00`, or the five fields of `cron`. PostgreSQL gets an incremental backup.
     #[option(
         default_value = "every 6h",
         cost = "procedure",
         call = r#".schedule("every 6h")"#
     )]
     schedule: Option<Setting<Schedule>>,
-    /// How old the last full backup of PostgreSQL may be until the next one is a full backup again.
+    /// The interval between full backups of PostgreSQL.
     #[option(default_value = "7d", cost = "restart")]
     full: Option<Setting<Duration>>,
-    /// How long PostgreSQL waits at most until it sends the newest part of its log, in whole seconds, at least 10. That much is
-    /// lost when everything but the repository is lost.
+    /// The longest time before PostgreSQL archives an unfinished WAL segment (`archive_timeout`), in whole seconds, at least 10.
+    /// This is its RPO if everything but the repository is lost.
     #[option(default_value = "1m", cost = "reload")]
     archives: Option<Setting<Duration>>,
-    /// When each backup is tried: it is restored beside the real data, started, read and thrown away.
+    /// When restore tests run. Each restores the newest backup to a scratch directory, starts a server on it, reads it and deletes it.
     #[option(
         default_value = "sunday 05:00",
         cost = "procedure",
         call = r#".restore_tests("sunday 05:00")"#
     )]
     restore_tests: Option<Setting<Schedule>>,
-    /// Where people keep a copy of the secret `<backups>-pass`, outside the cluster. Without it, no backup can be read. The
-    /// book prints the place.
+    /// Where the backup passphrase (the secret `<backups>-pass`) is stored outside the cluster. No backup can be read without it.
+    /// The runbook prints this text.
     #[option(
         default = "none",
         cost = "nothing",
         call = r#".passphrase_stored("the safe of the operations team")"#
     )]
     passphrase_stored: Option<Setting<PassPlace>>,
-    /// Keeps the copies in this bucket instead of on the disk of the host. Its key is in two secrets of the component. Older
-    /// copies stay where they are, and cannot be had from the new place.
+    /// Keeps the backups in this bucket instead of on the host's disk. Its key is in two secrets of the component. Only one target
+    /// writes to it, and `local` never does. Existing backups are not moved, and cannot be restored from the new place.
     #[option(
         default = "the disk of its host",
         cost = "data-danger",
@@ -128,10 +128,10 @@ pub struct Backups {
         values(Bucket)
     )]
     s3: Option<Setting<Bucket>>,
-    /// Port on which the repository takes the log of PostgreSQL.
+    /// Port on which the repository receives WAL from PostgreSQL.
     #[option(default_value = "8433", cost = "recreate")]
     archive_port: Option<Setting<Port>>,
-    /// Port of the metrics about backups and drills.
+    /// Port of the metrics about backups and restore tests.
     #[option(default_value = "9854", cost = "recreate")]
     metrics_port: Option<Setting<Port>>,
 }
@@ -143,10 +143,10 @@ const METRICS: &str = "metrics";
 /// on its way into a bucket.
 const MEMORY: Size = Size::mib(256);
 
-/// The memory limit of a drill that starts a small PostgreSQL server.
+/// The memory limit of a restore test that starts a small PostgreSQL server.
 const MEMORY_TO_TRY: Size = Size::mib(512);
 
-/// The image that has the program for archives, and the servers that drills start.
+/// The image that has the program for archives, and the servers that restore tests start.
 const IMAGE: &str = "patroni";
 
 /// The data of a component that is copied.
@@ -158,7 +158,7 @@ struct Store<'a> {
 }
 
 impl Backups {
-    /// Copies the data of this component. Each call adds one.
+    /// Backs up this component. Each call adds one.
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
     pub fn of(mut self, component: &impl ComponentRef) -> Self {
@@ -212,7 +212,7 @@ impl Backups {
         self.meta.hosts().first().copied()
     }
 
-    /// The memory of a drill. Some servers hold all of their data in it, and take more than its size: up to 12 % was measured with
+    /// The memory of a restore test. Some servers hold all of their data in it, and take more than its size: up to 12 % was measured with
     /// Redis after it had read a file.
     fn memory_to_try(&self, copied: &Copied) -> Size {
         match copied.means {
@@ -226,7 +226,7 @@ impl Backups {
     }
 }
 
-/// The image in which backups of a store are made and tried. A drill of PostgreSQL needs the extensions of its servers.
+/// The image in which backups of a store are made and tested. A restore test of PostgreSQL needs the extensions of its servers.
 fn base_of(site: &Site<'_>, store: &Name) -> &'static Base {
     let mut all = site.described.components.iter();
     let store = all.find(|other| &other.meta().name.value == store);
@@ -248,7 +248,7 @@ impl Component for Backups {
 
     fn data(&self, _site: &Site<'_>) -> Option<Data> {
         Some(Data::Expendable(Words::new(
-            "It holds the copies themselves: the next runs make new ones, but older moments are gone.",
+            "It holds the backups themselves: the next runs make new ones, but the older ones are gone.",
             "其中保存的就是备份本身：之后的运行会重新生成，但更早的时间点无法再恢复。",
         )))
     }

@@ -1,4 +1,4 @@
-//! Metrics and alerts of backups: whether they are made, and whether they come back.
+//! Metrics and alerts of backups: whether they are made, and whether they can be restored.
 //!
 //! In: the schedules, and the stores. Out: alerts that name the procedure of the runbook to follow. A time that is told as 0
 //! means never, so its age is beyond every limit.
@@ -92,10 +92,10 @@ fn repository(rules: RuleGroup) -> RuleGroup {
         .alert(Alert::down(
             "BackupsDown",
             Severity::Warning,
-            "the repository of backups does not answer",
-            "No backups are made. PostgreSQL keeps working, and keeps its log until the repository is back, up to a limit. Look at the log of \
+            "the backup repository is down",
+            "No backups are made. PostgreSQL keeps working, and queues its WAL up to a limit until the repository is up again. Read the logs of \
                  {{ $labels.instance }}{{ with $labels.host }} on {{ . }}{{ end }}. If its host is lost, follow \
-                 \"The repository of backups, or its host, is lost\" in the runbook.",
+                 \"The backup repository or its host is lost\" in the runbook.",
         ))
         .alert(
             Alert::new(
@@ -105,9 +105,9 @@ fn repository(rules: RuleGroup) -> RuleGroup {
                 "absent(backup_last_proven_restore_timestamp_seconds{$job}) unless on (job) up{$job} == 0",
             )
             .says(
-                "nothing is known about the backups",
-                "The collector of metrics does not ask the repository, so no other alert about backups can fire. Compare the jobs of the \
-                 collector with the file that was generated for it.",
+                "backup metrics are absent",
+                "The metrics collector does not scrape the repository, so no other backup alert can fire. Compare the collector's \
+                 scrape jobs with the file that was generated for it.",
             )
             .fires(
                 &[("up{job=\"another\",instance=\"a\"}", "1x60")],
@@ -124,9 +124,9 @@ fn repository(rules: RuleGroup) -> RuleGroup {
                 "backup_repository_ok{$job} == 0",
             )
             .says(
-                "no backups can be kept",
-                "The pass, the bucket, its key or the room on the disk is wrong. The log of {{ $labels.instance }} says which, and what \
-                     to do. Then follow \"A backup was not made\" in the runbook.",
+                "the repository cannot take backups",
+                "The passphrase, the bucket or its key is wrong, the bucket belongs to another target, or the disk is full. The logs of {{ $labels.instance }} say which, and what \
+                     to do. Then follow \"A backup failed or is missing\" in the runbook.",
             )
             .fires(&[(&ok, "0x60")], labels)
             .silent(&[(&ok, "1x60")]),
@@ -140,10 +140,10 @@ fn repository(rules: RuleGroup) -> RuleGroup {
                  < on (job, instance) 3 * sum by (job, instance) (backup_size_bytes{$job})",
             )
             .says(
-                "the disk of the backups has no room for three more of each store",
-                "Without room, no more backups are made, and PostgreSQL keeps its log. Make the disk larger, or keep backups for a shorter \
-                 time with `.keep(…)`: the next backup then deletes the oldest. Do not delete files in the repository by hand, since newer \
-                 backups are built on older ones.",
+                "the backup disk has no space for three more backups of each store",
+                "Without space, no more backups are made, and PostgreSQL queues its WAL. Enlarge the disk, or shorten the retention \
+                 period with `.keep(…)`: the next backup then deletes the oldest. Do not delete files in the repository by hand, since newer \
+                 backups depend on older ones.",
             )
             .fires(
                 &[(&free, "89x60"), (small, "10x60"), (large, "20x60")],
@@ -181,9 +181,9 @@ fn runs(rules: RuleGroup, backups: &Backups, store: &Name) -> RuleGroup {
                 late("backup_last_success_timestamp_seconds", copies.late),
             )
             .says(
-                "{{ $labels.store }} has no new backup",
+                "{{ $labels.store }} has no recent backup",
                 format!(
-                    "The schedule is: {}. The last run failed or did not begin, or there has never been one. Follow \"A backup was not made\" in the runbook.",
+                    "The schedule is: {}. The last run failed or did not start, or there has never been one. Follow \"A backup failed or is missing\" in the runbook.",
                     copies.schedule
                 ),
             )
@@ -200,7 +200,7 @@ fn runs(rules: RuleGroup, backups: &Backups, store: &Name) -> RuleGroup {
             )
             .says(
                 "the last backup of {{ $labels.store }} failed",
-                "Older ones are still there, and the next run is at its usual time. Follow \"A backup was not made\" in the runbook.",
+                "Older ones are still there, and the next run is at its usual time. Follow \"A backup failed or is missing\" in the runbook.",
             )
             .fires(&[(&made, "10x60"), (&not_made, "11x60")], labels)
             .silent(&[(&made, "11x60"), (&not_made, "10x60")]),
@@ -213,9 +213,9 @@ fn runs(rules: RuleGroup, backups: &Backups, store: &Name) -> RuleGroup {
                 late("backup_last_proven_restore_timestamp_seconds", tries.late),
             )
             .says(
-                "the last drill of {{ $labels.store }} failed, or did not begin",
+                "the last restore test of {{ $labels.store }} failed or did not start",
                 format!(
-                    "Nobody knows whether its backups can be used. The schedule of the drills is: {}. There may never have been one. Follow \"A drill failed, or lost too much\" in the runbook.",
+                    "Nobody knows whether its backups can be restored. The restore test schedule is: {}. There may never have been one. Follow \"A restore test failed or missed the RPO\" in the runbook.",
                     tries.schedule
                 ),
             )
@@ -230,8 +230,8 @@ fn runs(rules: RuleGroup, backups: &Backups, store: &Name) -> RuleGroup {
                 "backup_last_failed_restore_timestamp_seconds{$job} > backup_last_proven_restore_timestamp_seconds{$job}",
             )
             .says(
-                "the last drill of {{ $labels.store }} failed",
-                "If its data were lost now, it might not come back. Follow \"A drill failed, or lost too much\" in the runbook.",
+                "the last restore test of {{ $labels.store }} failed",
+                "If its data were lost now, you might not be able to restore it. Follow \"A restore test failed or missed the RPO\" in the runbook.",
             )
             .fires(&[(&proven, "10x60"), (&not_proven, "11x60")], labels)
             .silent(&[(&proven, "11x60"), (&not_proven, "10x60")]),
@@ -260,7 +260,7 @@ fn lost(rules: RuleGroup, alert: &'static str, stores: &[&Name], promised: Durat
         )
         .says(
             format!("{{{{ $labels.store }}}} would have lost more than {promised}"),
-            "The last drill brought everything back but the newest part, which is larger than promised. Follow \"A drill failed, or lost too much\" in the runbook.",
+            "The last restore test succeeded, but lacked more recent data than the RPO allows. Follow \"A restore test failed or missed the RPO\" in the runbook.",
         )
         .fires(&[(&series, &format!("{}x60", limit + 1))], labels)
         .silent(&[(&series, &format!("{limit}x60"))]),
@@ -303,10 +303,10 @@ fn log(rules: RuleGroup, stores: &[&Name], longest: Duration) -> RuleGroup {
                 ),
             )
             .says(
-                "the log of {{ $labels.store }} does not arrive in the repository",
+                "WAL archiving of {{ $labels.store }} has stalled",
                 format!(
-                    "Its servers write a little all the time, and send it at least every {longest}. If their data is lost now, everything since \
-                     then is lost. Follow \"PostgreSQL cannot send its log to the repository\" in the runbook."
+                    "Its servers write a little all the time, and should archive WAL at least every {longest}. If their data is lost now, everything since \
+                     the last archived segment is lost. Follow \"WAL archiving is failing\" in the runbook."
                 ),
             )
             .fires(&[(&newest, &old(late + 1))], labels)
@@ -320,9 +320,9 @@ fn log(rules: RuleGroup, stores: &[&Name], longest: Duration) -> RuleGroup {
                 format!("backup_archive_missing_segments{{$job,{}}} > 0", any(stores)),
             )
             .says(
-                "a part of the log of {{ $labels.store }} is missing in the repository",
-                "You can go back to later moments only from a new backup on. The repository began one by itself, which is not complete yet. If this \
-                     lasts, follow \"A backup was not made\" in the runbook.",
+                "the WAL archive of {{ $labels.store }} has a gap",
+                "Point-in-time recovery past the gap needs a new backup. The repository has started one, which is not complete yet. If this \
+                     lasts, follow \"A backup failed or is missing\" in the runbook.",
             )
             .fires(&[(&missing, "13x60")], labels)
             .silent(&[(&missing, "0x60")]),
@@ -336,9 +336,9 @@ fn log(rules: RuleGroup, stores: &[&Name], longest: Duration) -> RuleGroup {
                  and sum by (job, instance) (increase(pg_stat_archiver_archived_count[10m])) == 0",
             )
             .says(
-                "PostgreSQL {{ $labels.instance }} cannot send its log to the repository",
-                "It keeps the log on its own disk, up to a limit. What is beyond the limit is dropped, and missing in the backups. Follow \
-                     \"PostgreSQL cannot send its log to the repository\" in the runbook.",
+                "WAL archiving is failing on {{ $labels.instance }}",
+                "PostgreSQL queues WAL on its own disk, up to a limit. WAL beyond that is dropped, which leaves a gap in the archive. Follow \
+                     \"WAL archiving is failing\" in the runbook.",
             )
             .fires(
                 &[(&failed, "0+3x60"), (&sent, "7x60")],

@@ -1,6 +1,6 @@
 //! What the runbook of backups is filled with: their stores, and who stands around each. Its text is in `runbook.md.hbs`.
 //!
-//! Its procedures also act on the members of the stores, since PostgreSQL comes back in its own members. Their commands were tried on
+//! Its procedures also act on the members of the stores, since PostgreSQL is restored on its own members. Their commands were tried on
 //! the real programs.
 
 use std::collections::BTreeSet;
@@ -95,7 +95,7 @@ impl<'a> Around<'a> {
         json!({
             "name": name,
             "copy": self.backups.copies_of(name),
-            "drill": self.backups.tries_of(name),
+            "restore_test": self.backups.tries_of(name),
             "members": names(self.lowering.members(name)),
             "tasks": self.tasks(store),
             "users": self.users(store),

@@ -221,11 +221,12 @@ mod tests {
     #[test]
     fn a_second_span_of_time_in_an_archive_follows_a_hole() {
         let moments = "\
-pg  any moment from 2026-12-20 16:11:30+00 to 2026-12-20 16:11:39+00
-pg-worker-1  any moment from 2026-12-20 16:12:01+00 to 2026-12-20 16:19:10+00
+pg  point-in-time recovery from 2026-12-20 16:11:30+00 to 2026-12-20 16:11:39+00
+pg-worker-1  point-in-time recovery from 2026-12-20 16:12:01+00 to 2026-12-20 16:19:10+00
 ";
         assert_eq!(after_hole(moments), None);
-        let later = "pg  any moment from 2026-12-20 16:14:11+00 to 2026-12-20 16:14:12+00";
+        let later =
+            "pg  point-in-time recovery from 2026-12-20 16:14:11+00 to 2026-12-20 16:14:12+00";
         assert_eq!(after_hole(&format!("{moments}{later}\n")), Some(later));
     }
 }

@@ -62,7 +62,7 @@ impl Trial {
         self.ask_store(&["--request", "PUT"], &place).await?;
 
         let start = Instant::now();
-        let step = "first copies in a bucket";
+        let step = "first backups in a bucket";
         self.first_copies = self.each(step, |store| store.copy.as_str()).await;
         self.judge_pause(step, start);
         self.survivor = None;

@@ -80,12 +80,12 @@ impl Trial {
         let outcome = self.rivals().await.and_then(|now| {
             ensure!(
                 now == before,
-                "a copy asked for them {} times",
+                "a restored server asked for them {} times",
                 now - before
             );
             Ok(())
         });
-        let title = "no drill takes changes away from a subscriber";
+        let title = "no restore test takes changes away from a subscriber";
         self.score.check("", title, outcome);
     }
 

@@ -74,7 +74,7 @@ impl Claims {
     pub(super) fn store(&self, component: &str) -> Result<&Store> {
         let mut stores = self.stores.iter();
         let store = stores.find(|store| store.component == component);
-        store.with_context(|| format!("{component} is not copied"))
+        store.with_context(|| format!("{component} is not backed up"))
     }
 }
 
@@ -83,7 +83,7 @@ impl Store {
     pub(super) fn allows(&self, lost: Duration, took: Duration) -> Result<()> {
         for (what, seen, claimed) in [
             ("is lost", lost, self.losing),
-            ("passed until it was back", took, self.within),
+            ("passed until it was restored", took, self.within),
         ] {
             let claimed = claimed.unwrap_or(Duration::MAX);
             ensure!(

@@ -23,7 +23,7 @@ pub(super) fn back_to<'a>(
     moment: &str,
 ) -> Result<Operator<'a>> {
     let parts = moment.split_once(' ');
-    let (date, time) = parts.with_context(|| format!("`{moment}` is no moment"))?;
+    let (date, time) = parts.with_context(|| format!("`{moment}` is not a time"))?;
     Ok(Operator {
         about: Some((database, primary)),
         // The runbook has both in quotes: 'DATE TIME+00'.
@@ -44,7 +44,7 @@ impl Trial {
         let store = self.claims.store(component)?;
         let Some(steps) = &store.database else {
             self.score
-                .leave_out(step, "its runbook brings back no single database");
+                .leave_out(step, "its runbook restores no single database");
             return Ok(());
         };
         eprintln!("{step}");
@@ -62,13 +62,13 @@ impl Trial {
         let took = start.elapsed();
         let after = damaged.state(&self.project, &primary).await?;
         let rows = before.split_whitespace().next().unwrap_or_default();
-        let title = format!("{component}: a database is back with the {rows} rows of {moment}");
+        let title = format!("{component}: a database is restored with the {rows} rows of {moment}");
         let outcome = match after == before {
             true => store.allows(Duration::ZERO, took),
             false => Err(anyhow!("it was `{before}` then, and is `{after}`")),
         };
         let bound = store.within.unwrap_or(LINE);
-        self.score.measure(step, "it is back", took, bound);
+        self.score.measure(step, "it is restored", took, bound);
         self.score.check(component, &title, outcome);
         self.judge_pause(step, start);
         self.audit("after another database went back").await?;

@@ -33,7 +33,7 @@ impl Trial {
         let store = self.claims.store(component)?;
         let Some(steps) = &store.table else {
             self.score
-                .leave_out(step, "its runbook brings back no single table");
+                .leave_out(step, "its runbook restores no single table");
             return Ok(());
         };
         eprintln!("{step}");
@@ -54,7 +54,7 @@ impl Trial {
         let took = start.elapsed();
         let after = database.content(&self.project, &primary).await?;
         let rows = before.split_whitespace().next().unwrap_or_default();
-        let title = format!("{component}: all {rows} rows of a dropped table come back");
+        let title = format!("{component}: all {rows} rows of a dropped table are restored");
         let outcome = match after == before {
             true => store.allows(Duration::ZERO, took),
             false => Err(anyhow!(
@@ -62,7 +62,7 @@ impl Trial {
             )),
         };
         let bound = store.within.unwrap_or(LINE);
-        self.score.measure(step, "it is back", took, bound);
+        self.score.measure(step, "it is restored", took, bound);
         self.score.check(component, &title, outcome);
         self.judge_pause(step, start);
         Ok(())
@@ -83,7 +83,7 @@ impl Trial {
             true => Ok(()),
             false => Err(anyhow!("the answer is {answer}")),
         };
-        let title = format!("{component}: who asks for too early a moment is told which there are");
+        let title = format!("{component}: too early a recovery target gets a list of valid ones");
         self.score.check(component, &title, outcome);
         Ok(())
     }
@@ -96,7 +96,7 @@ impl Trial {
         };
         let mut lines = steps.iter().flat_map(|step| &step.lines);
         let restore = lines.find(|line| line.types.contains("'DATE TIME"));
-        let restore = restore.context("the runbook asks for no moment")?;
+        let restore = restore.context("the runbook asks for no recovery target")?;
         let types = back_to(database, &primary, moment)?.fills(restore);
         let asked = self.desk.types(&types);
         let asked = self.marks.during(&self.lanes, asked).await;
@@ -105,7 +105,7 @@ impl Trial {
             true => Ok(()),
             false => Err(anyhow!("the answer is {answer}")),
         };
-        let title = format!("{component}: who asks for a moment in a hole is told where it is");
+        let title = format!("{component}: a recovery target in a WAL gap gets the gap named");
         self.score.check(component, &title, outcome);
         Ok(())
     }
@@ -128,7 +128,10 @@ impl Trial {
         let sent = self.archived(database, &primary).await;
         self.score
             .happened(step, "all is in the archive", back, bound);
-        let title = format!("{component}: the log of {} s is sent later", AWAY.as_secs());
+        let title = format!(
+            "{component}: the WAL of {} s is archived later",
+            AWAY.as_secs()
+        );
         self.score.check(component, &title, sent);
         let whole = self.moments(component).await.and_then(|moments| {
             eprint!("{moments}");
@@ -137,7 +140,7 @@ impl Trial {
             ensure!(hole.is_none(), "there is a hole before one of them");
             Ok(())
         });
-        let title = format!("{component}: any moment can be had, without a hole");
+        let title = format!("{component}: point-in-time recovery has no gap");
         self.score.check(component, &title, whole);
         self.judge_pause(step, start);
         Ok(())
@@ -146,7 +149,7 @@ impl Trial {
     /// Takes the repository away until more of the log waits than a member may keep. What is dropped then is missing for good, so a new
     /// backup has to follow by itself.
     pub(super) async fn overflow(&mut self, database: &Database) -> Result<()> {
-        let step = "the log overflows";
+        let step = "the WAL queue overflows";
         eprintln!("{step}");
         let (component, primary) = (&database.0.component, self.primary(database).await?);
         let repository = self.claims.repository.clone();
@@ -173,7 +176,8 @@ impl Trial {
             Ok(())
         });
         let copied = self.marks.during(&self.lanes, copied).await;
-        let title = format!("{component}: a hole in its log is noticed, and a new backup is made");
+        let title =
+            format!("{component}: a gap in its WAL archive is detected, and a new backup is made");
         self.score.check(component, &title, copied);
         self.score.happened(step, "the new backup", start, LINE);
         self.judge_pause(step, start);

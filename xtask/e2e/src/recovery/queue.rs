@@ -46,7 +46,7 @@ impl Queue {
 fn without_room(settings: &str) -> Result<String> {
     let mut lines = settings.lines();
     let room = lines.find(|line| line.starts_with(ROOM));
-    let room = room.context("the settings do not say how much of the log may wait")?;
+    let room = room.context("the settings do not say how much WAL may be queued")?;
     Ok(settings.replace(room, &format!("{ROOM}1MiB")))
 }
 

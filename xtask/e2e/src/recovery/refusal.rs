@@ -23,8 +23,7 @@ impl Trial {
             if types.ends_with("/restore.sh") {
                 asked.push((runs, types.clone(), "stop all members first"));
             } else if types.contains(" restore ") {
-                let early =
-                    format!("{member}: who asks for too early a copy is told which there are");
+                let early = format!("{member}: too early a time gets a list of backups");
                 asked.push((runs, types.clone(), "refused: "));
                 asked.push((early, format!("{types} {EARLY}"), "There are these:"));
             }

@@ -28,7 +28,7 @@ const SERVERS: &str = "REDIS_SERVERS";
 impl Trial {
     /// Copies each Redis Cluster, and puts the copy into another one with a shard more. Nobody may write meanwhile.
     pub(super) async fn change_shards(&mut self) {
-        let step = "a copy goes into more shards";
+        let step = "a backup is restored into more shards";
         for entry in &self.redis {
             eprintln!("{step}");
             let (component, start) = (&entry.component, Instant::now());
@@ -42,7 +42,7 @@ impl Trial {
             );
             self.score.check(component, &title, outcome);
             self.score
-                .happened(step, "copied, restored and read", start, LINE);
+                .happened(step, "backed up, restored and read", start, LINE);
         }
     }
 
@@ -53,7 +53,7 @@ impl Trial {
         let lines = self.claims.site.iter().flat_map(|step| &step.lines);
         let mut lines = lines.map(|line| &line.types);
         let restore = lines.find(|types| types.ends_with(restore.as_str()));
-        let restore = restore.context("the runbook does not put its copy back")?;
+        let restore = restore.context("the runbook does not restore its backup")?;
         self.desk.types(&self.claims.store(component)?.copy).await?;
 
         let first = entry.members.first().context("it has no members")?;

@@ -64,7 +64,7 @@ impl Trial {
         for store in &self.logs {
             let component = &store.entry.component;
             let found = store.read_back(|service| self.project.has(service)).await;
-            let title = format!("{component}: every line is there that was copied");
+            let title = format!("{component}: every line is there that was backed up");
             self.score.check(component, &title, found);
         }
         // Everything takes writes again.
@@ -132,7 +132,7 @@ impl Trial {
                 false => Err(anyhow!("writes are missing that were in the archive")),
             };
             let title =
-                format!("{component}: it comes back as claimed, without the last {writes} writes");
+                format!("{component}: it is restored as claimed, without the last {writes} writes");
             self.score.check(component, &title, outcome);
             let size = match metrics.of("backup_size_bytes", component)? / 1024.0 {
                 large if large >= 1024.0 => format!("{:.1} MiB", large / 1024.0),

@@ -1,4 +1,4 @@
-"""PostgreSQL: backups and the log are in the archive of pgBackRest. Each group of members has one."""
+"""PostgreSQL: backups and WAL are in a pgBackRest repository, with one stanza (here: archive) for each group of members."""
 
 import json
 import os
@@ -19,8 +19,8 @@ def pgbackrest(archive, command, *words):
     of = [f"--stanza={archive}"] if archive else []
     done = subprocess.run(["pgbackrest", *of, command, *words], capture_output=True, text=True)
     if done.returncode:
-        lines = re.findall(r"ERROR: (.*)", done.stdout + done.stderr) or [f"it ended with {done.returncode}"]
-        raise Problem(f"{archive or 'all archives'}, {command}: {lines[0]}")
+        lines = re.findall(r"ERROR: (.*)", done.stdout + done.stderr) or [f"it exited with {done.returncode}"]
+        raise Problem(f"{archive or 'all stanzas'}, {command}: {lines[0]}")
     return done.stdout
 
 
@@ -34,7 +34,7 @@ def backups(archive):
 
 
 def segments(archive, database=None):
-    """The timeline of each segment of the log and when it arrived, by its number. A database that was created anew counts from the
+    """The timeline of each WAL segment and when it arrived, by its number. A database that was re-created counts from the
     beginning again, and has a number of its own; the default is the newest."""
     files = json.loads(pgbackrest(archive, "repo-ls", f"archive/{archive}", "--recurse", "--output=json"))
     found = [(match, files[path]["time"]) for path in files if (match := SEGMENT.match(path))]
@@ -69,13 +69,13 @@ def state(archive):
     start, stop = (known[-1]["archive"][end] for end in ["start", "stop"])
     later = [number for number in found if number >= number_of(start)]
     lost = max(later) - number_of(start) + 1 - len(later) if later else 0
-    # After a return to an earlier moment, the newest backup may be of a time that was given up.
+    # After a point-in-time recovery, the newest backup may be on an abandoned timeline.
     given_up = found.get(number_of(stop), [None])[0] != stop[:8]
     return lost, newest, lost > 0 or given_up
 
 
 def moments(archive):
-    """From when to when the database can be brought back to any moment."""
+    """The time ranges that point-in-time recovery covers."""
     arrived, spans = {}, []
     for backup in backups(archive):
         database, number = backup["database"]["id"], number_of(backup["archive"]["start"])
@@ -137,11 +137,11 @@ def copy(store, doubtful, adopted=None):
     """A backup of each archive: what has changed, or all of it if the last full one is too old or may be damaged."""
     began, size, oldest = time.time(), 0, []
     for archive in store["archives"]:
-        # Only when it is needed: meanwhile, the archive takes no log.
+        # Only when it is needed: meanwhile, the archive takes no WAL.
         if not any(known["db"] for known in info(archive)):
             pgbackrest(archive, "stanza-create")
         if lost := state(archive)[0]:
-            print(f"{archive}: {lost} segments of the log are missing: moments can be had again from this backup on", flush=True)
+            print(f"{archive}: {lost} WAL segments are missing: point-in-time recovery resumes with this backup", flush=True)
         full = [backup["timestamp"]["stop"] for backup in backups(archive) if backup["type"] == "full"]
         kind = "incr" if full and time.time() - full[-1] < store["full_seconds"] and not doubtful else "full"
         back_up(archive, kind, adopted)
@@ -157,12 +157,12 @@ def copy(store, doubtful, adopted=None):
     }
 
 
-# The files of an archive that are encrypted with the pass itself. They have the keys of all others.
+# The files of an archive that are encrypted with the passphrase itself. They have the keys of all others.
 OPENED_BY_PASS = [("archive", "archive.info"), ("backup", "backup.info")]
 
 
 def renew(site, new, old):
-    """Lets only the new pass open the archives. An interrupted call can begin again."""
+    """Encrypts the stanzas' keys with the new passphrase. An interrupted call can begin again."""
     for folder, name in OPENED_BY_PASS:
         for archive in listed(folder):
             known = listed(f"{folder}/{archive}")
@@ -172,12 +172,12 @@ def renew(site, new, old):
                     continue
                 text = opened(path, old)
                 if not text:
-                    raise Problem(f"{path} opens neither with the new pass nor with the old one")
+                    raise Problem(f"{path} opens with neither the new passphrase nor the old one")
                 former = repo_get(path, old, "--raw")
                 put(site, path, encrypted(text, new))
                 if opened(path, new) != text:
                     put(site, path, former)
-                    raise Problem(f"pgBackRest does not open {path} with the new pass: the old one stays")
+                    raise Problem(f"pgBackRest cannot open {path} with the new passphrase: the old one stays")
 
 
 def listed(folder):
@@ -186,7 +186,7 @@ def listed(folder):
 
 
 def repo_get(path, word, *options):
-    """A file of the archives; nothing if this pass does not open it."""
+    """A file of the archives; nothing if this passphrase does not open it."""
     get = ["pgbackrest", "--log-level-console=off", "repo-get", *options, path]
     done = subprocess.run(get, capture_output=True, env={**os.environ, PASS: word})
     return b"" if done.returncode else done.stdout
@@ -194,7 +194,7 @@ def repo_get(path, word, *options):
 
 def opened(path, word):
     text = repo_get(path, word)
-    # A wrong pass sometimes gives something, too.
+    # A wrong passphrase sometimes gives something, too.
     return text if b"backrest-format=" in text else b""
 
 
@@ -212,19 +212,19 @@ def put(site, path, data):
 
 
 def examine(archive):
-    """Reads one of the older full backups too, with the log that belongs to it: a drill reads only what the newest one is built on."""
+    """Reads one of the older full backups too, with its WAL: a restore test reads only what the newest one is built on."""
     older = [backup["label"] for backup in backups(archive) if backup["type"] == "full"][:-1]
     if older:
         chosen = random.choice(older)
         said = pgbackrest(archive, "verify", f"--set={chosen}", "--output=text")
         if "status: error" in said:
-            raise Problem(f"{said.strip()}\n  The newest backup came back, but this older one is damaged: choose moments after the next full backup")
+            raise Problem(f"{said.strip()}\n  The newest backup was restored, but this older one is damaged: choose a recovery target after the next full backup")
 
 
-def drill(site, store, side):
-    """Brings each archive back beside the real servers, up to its end, and reads every row. Lost would have been what is newer than
-    the newest transaction that came back. Members write one every ten seconds."""
-    took, lost, rows, config = 0, 0, 0, "/tmp/drill/pgbackrest.conf"
+def restore_test(site, store, side):
+    """Restores each stanza to the end of its WAL in a scratch directory, and reads every row. The measured data loss is the age of
+    the last transaction that was replayed. Members write one every ten seconds."""
+    took, lost, rows, config = 0, 0, 0, "/tmp/restore-test/pgbackrest.conf"
     # The sections after the first name the members: with them, pgBackRest refuses to restore here.
     with open(CONFIG) as file:
         write_whole(config, re.split(r"^\[(?!global)", file.read(), flags=re.M)[0].encode())
@@ -234,14 +234,14 @@ def drill(site, store, side):
             raise Problem(f"{archive} has no backup yet")
         need, free = newest[0]["info"]["size"], shutil.disk_usage(side).free
         if free < need * 5 // 4:
-            # The log of the members has to find room meanwhile.
-            raise Problem(f"{archive} has {need >> 20} MiB, and the disk of the backups has only {free >> 20} MiB free to try them")
-        began, data, run = time.time(), f"{side}/{archive}", f"/tmp/drill/{archive}"
+            # The members' WAL has to find room meanwhile.
+            raise Problem(f"{archive} has {need >> 20} MiB, and the backup disk has only {free >> 20} MiB free for a restore test")
+        began, data, run = time.time(), f"{side}/{archive}", f"/tmp/restore-test/{archive}"
         env = {**os.environ, "PGBACKREST_CONFIG": config, "PGBACKREST_STANZA": archive, "PGHOST": run, "PGPORT": "5432"}
         try:
             recover = ["sh", f"{HERE}/recover.sh", data, run, "", "--archive-mode=off"]
             if subprocess.run(recover, env=env).returncode:
-                raise Problem(f"{archive} did not come back: the lines above say why")
+                raise Problem(f"{archive} could not be restored: the lines above say why")
             ended = time.time()
             took += ended - began
             with open(f"{data}/PG_VERSION") as file:
@@ -275,5 +275,5 @@ def count_rows(env):
         else:
             within = line.startswith(b"COPY ") and line.endswith(b" FROM stdin;\n")
     if dump.wait():
-        raise Problem("the database came back, but not all of its rows can be read")
+        raise Problem("the database was restored, but not all of its rows can be read")
     return rows

@@ -108,21 +108,21 @@ def recorded(site, keepers, word, name, adopted=None):
 def run(site, keepers, word, name, store, side, adopted):
     if "archives" in store:
         subprocess.run(["sh", f"{HERE}/link.sh", "/tmp/link"], check=True)
-        return archive.copy(store, metrics.doubtful(site, name), adopted) if word == "copy" else archive.drill(site, store, side)
+        return archive.copy(store, metrics.doubtful(site, name), adopted) if word == "copy" else archive.restore_test(site, store, side)
     if word == "copy":
         return programs.copy(keepers, name, store, site["keep_seconds"], side, metrics.doubtful(site, name))
-    return programs.drill(keepers, name, store, side)
+    return programs.restore_test(keepers, name, store, side)
 
 
 def ready(site, keepers):
-    """Ensures that there is a pass, a place that takes copies, and room for one more of everything."""
+    """Ensures that there is a passphrase, a writable repository, and space for one more backup of each store."""
     owner.claim(site)
     keepers[0].check()
     need = max(LEAST, sum(metrics.of(store)["size_bytes"] for store in site["stores"]))
     free = shutil.disk_usage(VOLUME).free
     if free < (LEAST if site["s3"] else need):
-        room = f"{free >> 20} MiB free, and the next ones need {need >> 20} MiB"
-        raise Problem(f"the disk of the backups has {room}: make it larger, or keep less")
+        room = f"{free >> 20} MiB free, and the next backups need {need >> 20} MiB"
+        raise Problem(f"the backup disk has {room}: enlarge it, or shorten `.keep(…)`")
 
 
 def serve(site, keepers):
@@ -150,10 +150,10 @@ def serve(site, keepers):
                 values, needed = archive.watch(groups)
                 metrics.save(name, "watch", values)
                 if needed:
-                    # The first backup, or one after a hole in the archive: no schedule is waited for.
+                    # The first backup, or one after a gap in the WAL archive: no schedule is waited for.
                     copying[name], pause = subprocess.Popen([sys.executable, __file__, "copy", name]), 60
         except Exception as problem:
-            # Whatever goes wrong: this process takes the log of PostgreSQL, and has to stay.
+            # Whatever goes wrong: this process receives PostgreSQL's WAL, and has to stay.
             state["ok"], now, pause = False, str(problem) or repr(problem), 60
         if now != said:
             print(now, flush=True)
@@ -182,13 +182,13 @@ def receive(site):
 def moments(keepers, name, store):
     if "archives" in store:
         lines = [
-            f"{group}  any moment from {shown(start)} to {shown(end)}"
+            f"{group}  point-in-time recovery from {shown(start)} to {shown(end)}"
             for group in store["archives"]
             for start, end in archive.moments(group)
         ]
     else:
         lines = [
-            f"{name}  {shown(copy.time)}  {copy.said}{'; given up: an older copy was restored later' if copy.given_up else ''}".rstrip()
+            f"{name}  {shown(copy.time)}  {copy.said}{'; superseded: an older backup was restored later' if copy.given_up else ''}".rstrip()
             for copy in programs.copies(keepers, name)
         ]
     print("\n".join(lines) or f"{name}  no backup yet")
@@ -196,27 +196,27 @@ def moments(keepers, name, store):
 
 def restore(site, keepers, name, store, moment, only, sure):
     if "archives" in store:
-        raise Problem(f"{name} comes back in its own members: sh /etc/pgbackrest/restore.sh, or one-table.sh for a table")
+        raise Problem(f"{name} is restored on its own members: sh /etc/pgbackrest/restore.sh, or one-table.sh for a table")
     at = None
     if moment:
         try:
             at = datetime.fromisoformat(moment[0])
         except ValueError:
-            raise Problem(f"{moment[0]!r} is no time: write it as {shown(time.time())!r}")
+            raise Problem(f"{moment[0]!r} is not a time: write it as {shown(time.time())!r}")
         at = at.replace(tzinfo=at.tzinfo or timezone.utc).timestamp()
     with alone(name) as side:
         chosen = programs.fetch(keepers, name, at, side)
-        goes = f"It goes into {name}, which has to be empty."
+        goes = f"It will be restored into {name}, which must be empty."
         if only:
-            goes = f"What matches {only[0]} and is missing goes into {name}. Nothing else changes there."
-        print(f"The copy of {shown(chosen.time)} has {chosen.said or f'{chosen.things} things'}. {goes}", flush=True)
+            goes = f"What matches {only[0]} and is missing will be restored into {name}. Nothing else changes there."
+        print(f"The backup of {shown(chosen.time)} has {chosen.said or f'{chosen.things} things'}. {goes}", flush=True)
         if not sure:
             # A whole line, which is seen in a log too.
-            print("Type yes to go on:", flush=True)
+            print("Type yes to continue:", flush=True)
             if input() != "yes":
                 raise Problem("nothing was changed")
         _, said = programs.run(store, "restore", side, *only)
-        print(f"back in {name}: {said}", flush=True)
+        print(f"restored into {name}: {said}", flush=True)
         if not only and owner.is_ours(site):
             programs.restored(keepers, name, chosen)
 

@@ -1,4 +1,4 @@
-"""What changes while backups go on: which stores there are, and the pass."""
+"""Changes to a repository that is in use: its stores, its passphrase and its encryption keys."""
 
 import contextlib
 import os
@@ -23,7 +23,7 @@ def left(site, keepers):
 
 
 def compare(site, keepers):
-    """A line for each difference. What follows a tab is a command that ends it."""
+    """A line for each difference. What follows a tab is a command that fixes it."""
     owner.claim(site)
     keepers[0].check()
     for name, store in site["stores"].items():
@@ -31,10 +31,10 @@ def compare(site, keepers):
         if not all(known):
             print(f"{name} has no backup yet")
     for name in left(site, keepers):
-        print(f"{name} has backups and is not backed up any more\tpython3 {HERE}/backups.py forget {name}")
+        print(f"{name} has backups but is no longer backed up\tpython3 {HERE}/backups.py forget {name}")
     for folder in sorted(os.listdir(VOLUME)):
         if f"{VOLUME}/{folder}".startswith(ASIDE):
-            print(f"{folder} has the backups of the former pass, until nobody needs their moments any more\trm -r {VOLUME}/{folder}")
+            print(f"{folder} holds backups from before a passphrase change: delete it once nobody needs them\trm -r {VOLUME}/{folder}")
 
 
 def forget(site, keepers, name):
@@ -50,7 +50,7 @@ def forget(site, keepers, name):
 
 
 def renew(site, keepers):
-    """Changes the pass. The first line of the input is the new one, the second the old one."""
+    """Changes the passphrase. The first line of the input is the new one, the second the old one."""
     restic = keepers[0]
     new, old = (sys.stdin.readline().rstrip("\n") for _ in range(2))
     try:

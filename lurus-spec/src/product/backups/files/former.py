@@ -1,5 +1,5 @@
-"""Copies that were made before `restic` kept them. Each is a folder, `copies/STORE/TIME`, with the parts of an encrypted archive and
-with `copy.json`, which was written last. They are read, and deleted when their time is over. pgBackRest gets any file that lies beside
+"""Backups that were made before `restic` kept them. Each is a folder, `copies/STORE/TIME`, with the parts of an encrypted archive and
+with `copy.json`, which was written last. They are read, and deleted when they expire. pgBackRest gets any file that lies beside
 its own, also from a bucket."""
 
 import functools
@@ -82,7 +82,7 @@ class Former:
     def fetch(self, copy, folder):
         """Puts its files into a folder."""
         if crypt(self.ask("repo-get", "proof")) != b"lurus":
-            raise Problem("this copy was made with another pass: give its secret the former value, and restore again")
+            raise Problem("this backup was made with another passphrase: set its secret to the former value, and restore again")
         # It says itself what it cannot write.
         tar = subprocess.Popen(["tar", "-C", folder, "-xz"], stdin=subprocess.PIPE)
         opened = subprocess.Popen(OPEN, stdin=subprocess.PIPE, stdout=tar.stdin, stderr=subprocess.DEVNULL)
@@ -94,7 +94,7 @@ class Former:
         except BrokenPipeError:
             pass  # Its exit code says so.
         if opened.wait() or tar.wait():
-            raise Problem(f"{copy.folder} is damaged, or the disk is full: the lines above say which. If it is damaged, take another copy")
+            raise Problem(f"{copy.folder} is damaged, or the disk is full: the lines above say which. If it is damaged, choose another backup")
 
     def remove(self, copies):
         for copy in copies:

@@ -1,4 +1,4 @@
-"""Stores with a program of their own, which copies the data, tries a copy and puts it back."""
+"""Stores with a program of their own, which backs up the data, tests a backup and restores it."""
 
 import os
 import shutil
@@ -14,7 +14,7 @@ def shown(moment):
 
 
 def copies(keepers, name):
-    """The copies of a store, the oldest first."""
+    """The backups of a store, the oldest first."""
     found = (copy for keeper in keepers for copy in keeper.copies())
     return sorted((copy for copy in found if copy.store == name), key=lambda copy: copy.time)
 
@@ -36,16 +36,16 @@ def run(store, word, folder, *more):
     said = last.pop() if things and last and last[-1][:1].isdecimal() else f"{things} things"
     print("".join(f"{line}\n" for line in last), end="", flush=True)
     if running.returncode:
-        raise Problem(f"{store['program']} {word} ended with {running.returncode}: the lines above say why")
+        raise Problem(f"{store['program']} {word} exited with {running.returncode}: the lines above say why")
     if things is None:
         raise Problem(f"{store['program']} {word} has to print a number last")
     return int(things), said
 
 
 def tidy(keepers, name, keep):
-    """Deletes copies that are no longer needed. Returns the time of the oldest that is left."""
+    """Deletes expired backups. Returns the time of the oldest that is left."""
     known = copies(keepers, name)
-    # The newest of those that are too old is what there is for the oldest moment.
+    # The newest of those that are too old covers the start of the retention period.
     old = [copy for copy in known if copy.time < time.time() - keep][:-1]
     for keeper in keepers:
         keeper.remove([copy for copy in old if copy.keeper is keeper])
@@ -58,7 +58,7 @@ def copy(keepers, name, store, keep, side, doubtful):
     files = [f"{folder}/{file}" for folder, _, files in os.walk(side) for file in files]
     size = sum(map(os.path.getsize, files))
     keepers[0].keep(name, side, began, doubtful, things=things, size=size, said=said)
-    print(f"{name} is copied: {said}", flush=True)
+    print(f"{name} is backed up: {said}", flush=True)
     return {
         "last_success_timestamp_seconds": time.time(),
         "duration_seconds": time.time() - began,
@@ -69,40 +69,40 @@ def copy(keepers, name, store, keep, side, doubtful):
 
 
 def fetch(keepers, name, moment, side):
-    """Puts the last copy before a moment into a folder, or the newest of those that nobody has given up."""
+    """Puts the last backup before a point in time into a folder, or the newest one that is not superseded."""
     known = copies(keepers, name)
     if not known:
-        raise Problem(f"there is no copy of {name} yet")
+        raise Problem(f"there is no backup of {name} yet")
     if moment is None:
         fitting = [copy for copy in known if not copy.given_up] or known
     else:
         fitting = [copy for copy in known if copy.time <= moment]
     if not fitting:
         times = (shown(copy.time) for copy in known)
-        raise Problem("\n  ".join([f"there is no copy of {name} from that time. There are these:", *times]))
+        raise Problem("\n  ".join([f"there is no backup of {name} from that time. There are these:", *times]))
     chosen = fitting[-1]
     need, free = chosen.size, shutil.disk_usage(side).free
     if free < need:
-        raise Problem(f"the copy of {name} needs {need >> 20} MiB, and the disk of the backups has only {free >> 20} MiB free")
+        raise Problem(f"the backup of {name} needs {need >> 20} MiB, and the backup disk has only {free >> 20} MiB free")
     chosen.keeper.fetch(chosen, side)
     return chosen
 
 
 def restored(keepers, name, chosen):
-    """Marks the copies that have what the store went back from. The newest of all others is then what it has now."""
+    """Marks the backups that are newer than the restored one as superseded. The newest of all others is then what it has now."""
     restic = [copy for copy in copies(keepers, name) if copy.keeper is keepers[0]]
     keepers[0].give_up([copy for copy in restic if copy.time > chosen.time and not copy.given_up])
     keepers[0].give_up([copy for copy in restic if copy.time == chosen.time and copy.given_up], "--remove")
 
 
-def drill(keepers, name, store, side):
-    """Starts a server on the newest copy. What was written since that copy would have been lost."""
+def restore_test(keepers, name, store, side):
+    """Starts a server on the newest backup. What was written since that backup would have been lost."""
     began = time.time()
     chosen = fetch(keepers, name, None, side)
     things, said = run(store, "try", side)
     if things < chosen.things:
-        raise Problem(f"the copy of {name} has {chosen.things} things, and only {things} came back")
-    print(f"the copy of {name} from {shown(chosen.time)} came back: {said}", flush=True)
+        raise Problem(f"the backup of {name} has {chosen.things} things, and only {things} were restored")
+    print(f"the backup of {name} from {shown(chosen.time)} passed its restore test: {said}", flush=True)
     took = time.time() - began
     keepers[0].examine(side)
     return {

@@ -1,4 +1,4 @@
-"""The copies of all stores but PostgreSQL. The program `restic` encrypts them, and keeps them on the disk or in a bucket of S3."""
+"""The backups of all stores but PostgreSQL. restic encrypts them, and keeps them on the disk or in an S3 bucket."""
 
 import contextlib
 import errno
@@ -85,12 +85,12 @@ class Restic:
         if done.returncode == 0:
             return done.stdout
         if "wrong password" in done.stderr:
-            raise Problem("the backups here were made with another pass: give its secret the former value")
+            raise Problem("the backups here were made with another passphrase: set its secret to the former value")
         if done.returncode == 10 or re.search("config file.*(no such file|not exist)", done.stderr):
             raise Missing
         # It has tried again for a while, and then guesses.
         lines = [line for line in done.stderr.splitlines() if line and not re.search("retrying after|^Is there a repo", line)]
-        raise Problem("\n  ".join([f"restic {words[0]} ended with {done.returncode}:", *lines[-10:]]))
+        raise Problem("\n  ".join([f"restic {words[0]} exited with {done.returncode}:", *lines[-10:]]))
 
     @contextlib.contextmanager
     def alone(self):
@@ -113,9 +113,9 @@ class Restic:
         return self.needed or shutil.which("restic")
 
     def check(self):
-        """Ensures that there is a pass, and that copies can be kept and opened."""
+        """Ensures that there is a passphrase, and that backups can be kept and opened."""
         if not os.environ.get(PASS):
-            raise Problem("there is no pass for the backups: set its secret")
+            raise Problem("there is no backup passphrase: set its secret")
         # Each time costs half a second of work, and money in a bucket.
         if self.opened and time.monotonic() - self.opened < 600 or not self.used():
             return
@@ -156,7 +156,7 @@ class Restic:
         for folder, _, files in [] if self.s3 else os.walk(f"{VOLUME}/restic/data"):
             for name in files:
                 if not is_whole(f"{folder}/{name}"):
-                    print(f"a part of the copies is damaged: {name}", flush=True)
+                    print(f"a pack file of the backups is damaged: {name}", flush=True)
                     os.unlink(f"{folder}/{name}")
         self.ask("rebuild-index")
 
@@ -169,11 +169,11 @@ class Restic:
                 except Problem as problem:
                     if not re.search(r"\b(id|blob) \S+ not found", str(problem)):
                         raise
-                    print(f"the copy of {store} from {shown(copy.time)} was damaged, and is deleted", flush=True)
+                    print(f"the backup of {store} from {shown(copy.time)} was damaged, and is deleted", flush=True)
                     self.ask("forget", copy.id)
 
     def examine(self, folder):
-        """Fails if any copy lacks something, also those that no drill reads. On a disk, this reads a quarter of all of them too: a bucket
+        """Fails if any copy lacks something, also those that no restore test reads. On a disk, this reads a quarter of all of them too: a bucket
         compares what it has by itself, and reading costs money there."""
         reads = [] if self.s3 else ["--read-data-subset=25%"]
         with self.alone():
@@ -182,7 +182,7 @@ class Restic:
             except Problem as problem:
                 if not re.search("(contains|returned) errors", str(problem)):
                     raise
-                raise Problem(f"{problem}\n  Some copies are damaged. The next backup of each store begins without what is damaged")
+                raise Problem(f"{problem}\n  Some backups are damaged. The next backup of each store does not reuse the damaged data")
 
     def fetch(self, copy, folder):
         with self.alone():
@@ -198,7 +198,7 @@ class Restic:
                 except Problem as problem:
                     if "Data seems to be missing" not in str(problem):
                         raise
-                    print("other copies are damaged: nothing is deleted until a drill has found them", flush=True)
+                    print("other backups are damaged: nothing is pruned until a restore test has found them", flush=True)
 
     def give_up(self, copies, word="--add"):
         if copies:
@@ -206,7 +206,7 @@ class Restic:
                 self.ask("tag", word, GIVEN_UP, *(copy.id for copy in copies))
 
     def renew(self, new):
-        """Lets only this pass open the copies. An interrupted call can begin again."""
+        """Encrypts the master key with this passphrase only. An interrupted call can begin again."""
         path = f"{WORK}/pass"
         write_whole(path, new.encode())
         try:

@@ -1,9 +1,9 @@
-//! The archive of servers whose data is backed up: what a member needs so that its log is kept elsewhere, and so that its
+//! WAL archiving for servers that are backed up: what a member needs so that its WAL is archived, and so that its
 //! files can be read for a backup.
 //!
 //! In: the name of the component that keeps the backups, if there is one. Out: a port with its endpoint, files, variables
 //! and settings of the server. They are the same for all schemes, and nothing at all for servers without backups. This
-//! module does not know where copies are kept, or when they are made.
+//! module does not know where backups are kept, or when they are made.
 
 use serde::Serialize;
 
