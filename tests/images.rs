@@ -53,7 +53,13 @@ fn stores(major: u32, encryption: Encryption) -> Vec<Cluster> {
     elected.add(Nats::new("nats").on(NODES));
     let logs = elected.add(ClickHouse::new("logs").on([NODES[0]]));
     let backups = Backups::new("backups").on([NODES[2]]).disk("30GiB");
-    elected.add(backups.pass_kept("a safe").of(&pg).of(&redis).of(&logs));
+    elected.add(
+        backups
+            .passphrase_stored("a safe")
+            .of(&pg)
+            .of(&redis)
+            .of(&logs),
+    );
 
     let mut manual = new();
     let pg = manual.add(Streaming::new("pg").on(NODES).database("orders"));

@@ -59,6 +59,7 @@ pub(super) fn operations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Proc
         "data": data.to_string(),
         "time": Promise::time_for(data).to_string(),
         "folder": lowering.site.folder,
+        "secrets_file": lowering.secrets_file(),
         "pass": backups.meta.secret("pass").env_name(),
         "pass_kept": place.unwrap_or_else(|| "?".to_owned()),
     });
