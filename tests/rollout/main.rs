@@ -78,7 +78,8 @@ fn cluster() -> Cluster {
     cluster
 }
 
-/// The stores on three hosts, open to a client on the fourth. `releases/6f1c9440.tar.gz` has what that release made of it.
+/// The stores on three hosts, open to a client on the fourth. `releases/6f1c9440.tar.gz` has what that release made of it,
+/// and `releases/ffced69d-tls.tar.gz` what that one made with `Encryption::Required`.
 fn stores() -> Cluster {
     let on = || NODES.into_iter().take(3);
     let mut cluster = Cluster::new("stores", inventory(4, ""))

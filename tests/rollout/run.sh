@@ -10,10 +10,12 @@ cd "$(dirname "$0")/../.."
 . tests/rollout/hosts.sh
 # shellcheck source=tests/rollout/client.sh
 . tests/rollout/client.sh
+# shellcheck source=tests/rollout/ffced69d.sh
+. tests/rollout/ffced69d.sh
 
 scenarios=(old_release upgrade more_hosts image_from_folder fewer_hosts fewer_connections no_write_lost script_on_fresh_hosts standard_tools)
 programs() { get_programs lurus-tests fresh; }
-hosts=(node-1 node-2 node-3)
+cluster=fresh hosts=(node-1 node-2 node-3)
 within=("$machines" client node-1)
 
 writing() { write_to fresh "host=10.0.9.11,10.0.9.12,10.0.9.13 port=5000"; }
@@ -21,24 +23,6 @@ voters() { etcd_members fresh http://10.0.9.11:2379; }
 rolled_out() {
     says "rolled out:" lurus rollout fresh --yes "$@"
     echo "longest pause of writes: $(pause)"
-}
-
-# set_up_as_released HOST: the steps of that release's rollout, up to the start of the members.
-set_up_as_released() {
-    local next=.lurus-fresh/next
-    # Without a time server, that release would wait for three minutes and lose its firewall meanwhile.
-    on "$1" ln --symbolic /dev/null /etc/systemd/system/chrony-wait.service
-    on "$1" usermod --append --groups docker admin
-    cp "$work/generated/fresh/hosts/$1/.env" "$work/released/fresh/hosts/$1/"
-    tar -cf - -C "$work/released/fresh" settings.txt -C "hosts/$1" . | "${laptop[@]}" ssh "$1" "mkdir -p $next && tar -C $next -xpf -"
-    "${laptop[@]}" ssh "$1" sudo sh $next/rollout.sh set-up >/dev/null
-    "${laptop[@]}" ssh "$1" "sudo sh $next/rollout.sh reached && sh $next/rollout.sh take && echo mine >fresh/notes.txt"
-    on "$1" systemctl --quiet unmask chrony-wait.service
-}
-
-start_as_released() {
-    "${laptop[@]}" ssh "$1" "docker compose --progress quiet -f fresh/docker-compose.yml up -d &&
-        sh .lurus-fresh/next/rollout.sh wait 300 && sh .lurus-fresh/next/rollout.sh done"
 }
 
 replicas_stream() { [ "$(on node-1 docker exec lurus-fresh-pg-1-1 curl -fsS http://10.0.9.11:8008/cluster | grep -o '"streaming"' | wc -l)" = 2 ]; }
