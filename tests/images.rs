@@ -12,7 +12,7 @@ use lurus_spec::literal::Image;
 use lurus_spec::model::{Host, ImagePin};
 use lurus_spec::prelude::*;
 use lurus_spec::size;
-use serde_yaml::Value;
+use serde_json::Value;
 
 use self::table::{Row, row};
 use crate::compiled::{RELEASED, compiled, read};
@@ -105,7 +105,7 @@ impl Container {
 }
 
 fn words(list: &Value) -> impl Iterator<Item = &str> {
-    let items = list.as_sequence().into_iter().flatten();
+    let items = list.as_array().into_iter().flatten();
     items.filter_map(Value::as_str)
 }
 
@@ -137,7 +137,7 @@ fn containers(compiled: &Compiled) -> Vec<Container> {
             continue;
         }
         let file: Value = serde_yaml::from_str(&file.text).expect("YAML");
-        let services = file["services"].as_mapping().into_iter().flatten();
+        let services = file["services"].as_object().into_iter().flatten();
         for (name, service) in services {
             let image = service["image"].as_str().expect("an image");
             let public = match service["build"]["context"].as_str() {
@@ -149,7 +149,7 @@ fn containers(compiled: &Compiled) -> Vec<Container> {
                 None => row(&image.parse().expect("an image")).clone(),
             };
             containers.push(Container {
-                name: format!("{} ({image})", name.as_str().expect("a name")),
+                name: format!("{name} ({image})"),
                 service: service.clone(),
                 image: public,
             });
