@@ -46,7 +46,7 @@ class Answer(http.server.BaseHTTPRequestHandler):
         _, bucket, *name = urllib.parse.unquote(url.path).split("/", 2)
         if ADDRESS:
             bucket, name = "copies", urllib.parse.unquote(url.path)[1:]
-            if not self.headers["Host"].startswith(f"{ADDRESS}:") or name.split("/")[0] == ADDRESS.split(".")[0]:
+            if self.headers["Host"].split(":")[0] != ADDRESS or name.split("/")[0] == ADDRESS.split(".")[0]:
                 return self.refuse(403, "SecondLevelDomainForbidden", "Use virtual-hosted style.")
         name, query = "".join(name), dict(urllib.parse.parse_qsl(url.query, keep_blank_values=True))
         if "Credential=key/" not in self.headers.get("Authorization", ""):
