@@ -260,7 +260,7 @@ fn the_book_says_what_to_enter_and_that_alerts_without_a_receiver_are_lost() {
     assert!(book(&with([])).contains(unheard));
     let book = |receiver| book(&with([receiver]));
     let slack = book(Receiver::slack("oncall"));
-    assert!(slack.contains("| `ALERTMANAGER_ONCALL_HOOK=` | the whole address"));
+    assert!(slack.contains("| `ALERTMANAGER_ONCALL_HOOK=` | the full URL"));
     let plain = book(Receiver::webhook("oncall", "https://chat.example.com/"));
     assert!(!plain.contains("cannot be generated") && !plain.contains(unheard));
 }
