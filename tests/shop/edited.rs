@@ -4,6 +4,9 @@
 //! `NATS_IMAGE` adds the applications for drivers that the template has no values for.
 //! Out: the commands, for the edited description.
 
+// The literal macros refer to this name.
+extern crate lurus as lurus_spec;
+
 use std::process::ExitCode;
 use std::str::FromStr;
 
