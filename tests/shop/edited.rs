@@ -10,7 +10,7 @@ extern crate lurus as lurus_spec;
 use std::process::ExitCode;
 use std::str::FromStr;
 
-use lurus::model::{Host, ImagePin, Network, Settings as _};
+use lurus::model::{Described as _, Host, ImagePin, Network};
 use lurus::prelude::*;
 
 fn main() -> ExitCode {
