@@ -109,9 +109,9 @@ fn what_alerts_say_of_series_arrives_as_it_was_written() {
     assert!(!tests.contains("$labels"), "{tests}");
     for sentence in [
         "/ on h has less than 10 % free disk space",
-        "at its disk on h: a full",
+        "and its disk on h: a full",
         // Where members are not tied to hosts, the sentence is whole as well.
-        "at its disk: a full",
+        "and its disk: a full",
     ] {
         assert!(tests.contains(sentence), "{tests}");
     }
