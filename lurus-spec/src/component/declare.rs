@@ -171,7 +171,7 @@ pub struct Group {
     pub more: More,
     /// True when other members must address its members by a name with a dot in it, on every
     /// target. Some programs, such as Erlang, treat names without a dot differently. IP addresses
-    /// have dots anyway; on local Docker, members are otherwise addressed by a single word.
+    /// have dots anyway; on `local`, members are otherwise addressed by a single word.
     pub full_names: bool,
 }
 

@@ -232,6 +232,23 @@ fn backups_have_an_image_of_their_own() {
     assert!(other.contains("-redis7.2.18-"), "{other}");
 }
 
+/// A restore test opens the members' data, so it needs their release of TimescaleDB.
+#[test]
+fn members_and_backups_install_the_pinned_extension_release() {
+    let patroni = "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1-cron-timescaledb2.19.3";
+    let plan = plan(&whole(patroni, |backups| backups), "hosts");
+    for name in ["pg", "backups"] {
+        let workload = plan.workload(&checked(name)).expect(name);
+        let dockerfile = &workload.build.as_ref().expect("a Dockerfile").recipe;
+        for package in [
+            " 'postgresql-16-timescaledb=2.19.3[+-]*[0-9]' ",
+            " postgresql-16-cron ",
+        ] {
+            assert!(dockerfile.contains(package), "{dockerfile}");
+        }
+    }
+}
+
 /// Since 8.4, Redis has no image for bookworm.
 #[test]
 fn the_tools_of_redis_come_from_an_image_that_exists_and_run_on_the_base() {

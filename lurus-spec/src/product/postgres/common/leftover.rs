@@ -68,6 +68,6 @@ mod tests {
         let first = "`cargo xtask status` shows for its privileges, then `psql -d postgres";
         assert!(said.contains(first), "{said}");
         let said = user(&SqlUser::group("staff").to_string(), &[]);
-        assert!(said.starts_with("staff stays, and its members"), "{said}");
+        assert!(said.starts_with("staff is kept, and its members"), "{said}");
     }
 }
