@@ -201,7 +201,7 @@ mod tests {
         assert!(
             said("no-such-folder")
                 .unwrap_err()
-                .contains("not a version or an address")
+                .contains("not a version or a URL")
         );
     }
 

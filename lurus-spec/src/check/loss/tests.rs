@@ -290,7 +290,7 @@ fn claims_that_cannot_be_tried() {
     L0206 2 hosts have no zone, but the cluster claims to survive the loss of zones
       label: h2 has no zone
       label: h3 has no zone
-      help: write `zone = "a"` at h2, with the name of its zone; or claim hosts, with `Loss::of(1).hosts()`
+      help: write `zone = "a"` for h2, with the name of its zone; or claim hosts, with `Loss::of(1).hosts()`
     L0207 the cluster claims to survive the loss of 0 hosts
       label: nothing is lost
       help: claim `Loss::of(1).hosts()`, or remove the claim

@@ -26,7 +26,7 @@ const DAYS: Rule = Rule {
     explain: r#"The table has one partition per day, which is dropped when its last row has expired. A retention of less than
 a day would delete lines as they are written.
 
-Write `.retention("30d")`."#,
+Write a whole number of days, such as `.retention("30d")`."#,
     source: "ClickHouse 23.8, TTL of tables; the table is partitioned by day",
     check: Check::Described(days),
 };
