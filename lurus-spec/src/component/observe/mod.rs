@@ -78,7 +78,7 @@ pub struct Catalogue {
 /// One family of series of a [`Catalogue`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Family {
-    /// `counter`, `gauge`, `histogram`, `summary` or `untyped`.
+    /// `counter`, `gauge`, `histogram`, `summary` or `untyped`; or `withdrawn`, if only an earlier release exported it.
     pub kind: &'static str,
     labels: &'static str,
 }

@@ -3,7 +3,7 @@
 use crate::component::Cluster;
 use crate::fixture::{NODES, cluster, codes, file, plan};
 use crate::literal::{Name, Size};
-use crate::model::{Described as _, Encryption, HostRef, ImageRef, Loss};
+use crate::model::{Described as _, Encryption, HostRef, ImageRef, Loss, RuleFile};
 use crate::plan::{ProcedureKind, checked};
 use crate::product::backups::Backups;
 use crate::product::haproxy::HaProxy;
@@ -316,4 +316,16 @@ fn no_sentinel_runs_while_servers_change_their_kind() {
     let rising = plan.encrypted.values().flat_map(|steps| &steps.rising);
     let steps: Vec<&str> = rising.map(|order| order.command[2].as_str()).collect();
     assert_eq!(steps, [["hold"; 3], ["yes"; 3], ["release"; 3]].concat());
+}
+
+#[test]
+fn a_rule_on_a_series_that_only_release_0_2_exported_still_compiles() {
+    let rules =
+        "groups:\n- name: team\n  rules:\n  - record: slow\n    expr: redis_slowlog_last_id\n";
+    let prometheus = Prometheus::new("prometheus").on([NODES[1]]);
+    let mut cluster = of(cache());
+    cluster.add(prometheus.rule_files([RuleFile::new("spec/rules/team.yml", rules)]));
+    let mut found = codes(&cluster);
+    found.retain(|code| code.ends_with("L1102"));
+    assert_eq!(found, ["warning L1102"]);
 }
