@@ -126,7 +126,8 @@ fn clients_of_etcd_present_certificates_one_state_before_it_demands_them() {
     let steps = Encryption::ALL.map(|state| {
         let compiled = minimal(state);
         [
-            (PATRONI, "cert: /etc/cluster-tls/tls.crt"),
+            // In the Compose file, so that a rollout recreates the member.
+            (COMPOSE, "PATRONI_ETCD3_CERT"),
             (COMPOSE, "ETCDCTL_CERT"),
             (COMPOSE, "--trusted-ca-file"),
             (COMPOSE, "--client-cert-auth"),

@@ -168,6 +168,6 @@ fn patroni_has_a_client_certificate_even_if_postgresql_is_not_encrypted() {
     assert!(plan.encrypted[&checked::<Name>("etcd")].authenticates_clients);
     let tls = plan.workload(&checked("pg")).unwrap().tls.clone();
     assert!(tls.unwrap().serves.is_some());
-    let settings = fixture::file(&cluster, "local/config/pg-1/patroni/patroni.yml");
-    assert!(settings.contains("\n  key: /etc/cluster-tls/tls.key\n"));
+    let compose = fixture::file(&cluster, "hosts/node-1/docker-compose.yml");
+    assert!(compose.contains("PATRONI_ETCD3_KEY: /etc/cluster-tls/tls.key"));
 }

@@ -64,8 +64,6 @@ pub(super) fn configuration(
         map([("hosts", seq(hosts))])
             .with_some("protocol", of_store.is_used().then_some("https"))
             .with_some("cacert", of_store.is_served().then_some(Tls::AUTHORITY))
-            .with_some("cert", of_store.is_used().then_some(Tls::CHAIN))
-            .with_some("key", of_store.is_used().then_some(Tls::KEY))
     });
     // Without a certificate of its own, a member does not verify that of another.
     let as_client = map([

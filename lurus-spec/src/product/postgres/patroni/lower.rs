@@ -213,6 +213,15 @@ fn env(
     if servers.patroni.encryption(&lowering.site).is_served() {
         env.insert(checked("CURL_CA_BUNDLE"), Tls::AUTHORITY.into());
     }
+    // Patroni reads these only at startup. In the environment, unlike in `patroni.yml`, they recreate the container on every target.
+    if servers
+        .patroni
+        .encryption_of_store(&lowering.site)
+        .is_used()
+    {
+        env.insert(checked("PATRONI_ETCD3_CERT"), Tls::CHAIN.into());
+        env.insert(checked("PATRONI_ETCD3_KEY"), Tls::KEY.into());
+    }
     env
 }
 
