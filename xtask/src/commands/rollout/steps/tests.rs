@@ -273,3 +273,36 @@ fn a_saved_image_comes_from_its_file() {
     ];
     assert_eq!(images(false, true, &kept), expected);
 }
+
+#[test]
+fn a_host_is_done_only_after_its_renewed_certificates_are_verified() {
+    let cluster = released::clusters().remove(0);
+    let cluster = cluster.encryption(lurus_spec::model::Encryption::Required);
+    let compiled = lurus_spec::compile(&cluster).unwrap();
+    let plan = &compiled.plans[Hosts.name()];
+    let directory = tempfile::tempdir().unwrap();
+    let folder = camino::Utf8Path::from_path(directory.path()).unwrap();
+    let mut there = there(&["pg-1", "etcd-1"], "i");
+    for (member, text) in [("pg-1", "new"), ("etcd-1", "old")] {
+        let own = folder.join("provided/tls.d").join(member);
+        std::fs::create_dir_all(&own).unwrap();
+        std::fs::write(own.join("tls.crt"), text).unwrap();
+        let old = lurus_spec::file_tree::digest(b"old");
+        there
+            .certificates
+            .insert(format!("tls.d/{member}/tls.crt"), old);
+    }
+    let (places, images): (Places<'_>, _) = ([("node-1", &there)].into(), Kept::default());
+    let known = Known {
+        verifications: super::super::certificates::verifications(plan, &places, |_| {
+            folder.to_owned()
+        }),
+        ..known(&[], &images)
+    };
+    let stages = stages(plan, &places, &[], &known);
+    let [_take, rest, sql, done] = &stages.last().unwrap().steps[0].lines[..] else {
+        panic!("{stages:#?}");
+    };
+    assert!(rest.contains("/pg-1/tls.crt 8008 ") && sql.contains("/pg-1/tls.crt 5432 "));
+    assert_eq!(*done, Hosts::roll(plan, "node-1", "done"));
+}
