@@ -123,19 +123,16 @@ def redis(command: str) -> Probe:
 
 
 def pgbackrest(address: Address) -> str:
-    """Reading and writing both need a session. The server greets everybody, and closes the connection unless it has seen a certificate."""
+    """The request of `server-ping`. The server confirms it to a stranger and hangs up; from a client that it admits, it expects options."""
     try:
-        with connect(address, tls=True) as connection:
-            greeting = connection.recv(1000)
+        with connect(address, tls=True) as connection, connection.makefile("rb") as answers:
+            greeting = answers.readline()
             assert b"pgBackRest" in greeting, greeting
-            connection.settimeout(5)
-            while connection.recv(1000):
-                pass
-    except TimeoutError:
-        return "yes"
+            connection.sendall(bytes.fromhex("84a8e0bd8f04a880ca039400"))
+            answer = answers.read()
     except ssl.SSLError as error:
         return lacks_certificate(error)
-    return "no"
+    return outcome(answer, b"expected config command" in answer, answer == b"\x94\x80\x00")
 
 
 def ssh(address: Address) -> str:
