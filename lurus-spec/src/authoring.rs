@@ -33,13 +33,13 @@ pub use crate::model::{
     VersionStep,
 };
 pub use crate::plan::{
-    Act, Ask, Body, Build, ClientAccess, ConfigDir, ConfigFile, Content, Cost, Election, Encrypted,
-    Floating, Flow, Handshake, Health, HostDir, HostFile, HostPath, HostService, Ingress,
-    Instruction, Joining, KernelSetting, KeyCost, Kind, Lookup, Member, MemberPort, MemberSteps,
-    Membership, MostMembers, Order, Outside, Piece, Plan, PlatformService, PortName, Probe,
-    Procedure, ProcedureKind, Provided, Remembered, Remote, Resizing, Resources, Role, RoleHolder,
-    Runs, Schedule, Serves, SharedVolume, Steps, Stop, Symbol, Text, Tls, Volume, Workload,
-    checked,
+    Act, Ask, Body, Build, ClientAccess, ConfigDir, ConfigFile, Content, Cost, CpuFeatures,
+    Election, Encrypted, Floating, Flow, Handshake, Health, HostDir, HostFile, HostPath,
+    HostService, Ingress, Instruction, Joining, KernelSetting, KeyCost, Kind, Lookup, Member,
+    MemberPort, MemberSteps, Membership, MostMembers, Order, Outside, Piece, Plan, PlatformService,
+    PortName, Probe, Procedure, ProcedureKind, Provided, Remembered, Remote, Resizing, Resources,
+    Role, RoleHolder, Runs, Schedule, Serves, SharedVolume, Steps, Stop, Symbol, Text, Tls, Volume,
+    Workload, checked,
 };
 pub use crate::report::{Code, Diagnostic, Origin, Report};
 pub use crate::template;

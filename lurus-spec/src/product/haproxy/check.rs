@@ -62,7 +62,7 @@ without one would get the addresses of all instances, joined by commas. Many cli
 cannot connect.
 
 Put HAProxy on every host that runs a client of it."#,
-    source: "RFC 3986, section 3.2: a URL has one authority",
+    source: "RFC 3986, section 3.2: a URL has one host",
     check: Check::Described(beside),
 };
 
