@@ -170,6 +170,7 @@ fn the_manual_and_the_template_have_no_retired_words() {
         "../CONTRIBUTING.md",
         "../docs",
         "../spec",
+        "../xtask/lurus/src/main.rs",
         "../xtask/lurus/template",
     ];
     assert_no_retired_words(files(&paths, &["md", "rs", "toml", "yml"]));
