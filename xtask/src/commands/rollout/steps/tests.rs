@@ -205,8 +205,8 @@ fn a_program_reads_its_new_files_before_anything_changes() {
             .position(|says| says[0].contains(first))
             .unwrap()
     };
-    assert_eq!(stages[at("tries")], tried);
-    assert!(at("tries") < at(" on node-"), "{stages:#?}");
+    assert_eq!(stages[at("validates")], tried);
+    assert!(at("validates") < at(" on node-"), "{stages:#?}");
 }
 
 #[test]
