@@ -3,7 +3,7 @@
 use crate::check::check;
 use crate::component::Cluster;
 use crate::fixture::{self, NODES, SIX, cluster, cluster_of_six, codes, plan};
-use crate::literal::Name;
+use crate::literal::{EnvName, Name};
 use crate::model::Encryption;
 use crate::plan::{Act, ProcedureKind, Text, checked};
 use crate::product::etcd::Etcd;
@@ -166,8 +166,8 @@ fn patroni_has_a_client_certificate_even_if_postgresql_is_not_encrypted() {
     cluster.encryption_of(&pg, Encryption::Off);
     let plan = plan(&cluster, "hosts");
     assert!(plan.encrypted[&checked::<Name>("etcd")].authenticates_clients);
-    let tls = plan.workload(&checked("pg")).unwrap().tls.clone();
-    assert!(tls.unwrap().serves.is_some());
-    let compose = fixture::file(&cluster, "hosts/node-1/docker-compose.yml");
-    assert!(compose.contains("PATRONI_ETCD3_KEY: /etc/cluster-tls/tls.key"));
+    let members = plan.workload(&checked("pg")).unwrap();
+    assert!(members.tls.as_ref().unwrap().serves.is_some());
+    let key = checked::<EnvName>("PATRONI_ETCD3_KEY");
+    assert!(members.env.contains_key(&key));
 }
