@@ -4,6 +4,8 @@
 //! In: a workload with connections, and the values that the target gives the symbols of one of its members. Out: two files with
 //! exactly the values of the member's environment. Secrets are references to variables, and comments say how host names resolve. It knows no product.
 
+use std::collections::BTreeSet;
+
 use crate::file_tree::{File, header};
 use crate::plan::{Symbol, Text, Whose};
 use crate::targets::compose::Deployed;
@@ -25,10 +27,11 @@ impl Deployed<'_> {
         let texts =
             connections.map_strings(&|text: &str| Text::fill(text, |symbol| self.referred(symbol)));
         let path = format!("connections/{}", self.workload.name);
-        let names: String = (self.workload.host_names.iter())
+        let names: BTreeSet<String> = (self.workload.host_names.iter())
             .map(|(name, address)| format!("# /etc/hosts: {address} {name}\n"))
+            .map(|line| Text::fill(&line, |symbol| self.referred(symbol)))
             .collect();
-        let names = Text::fill(&names, |symbol| self.referred(symbol));
+        let names = String::from_iter(names);
         let env = File::text(format!("# {header}\n{lines}{names}"));
         let yml = File::text(document(&header, &texts) + &names);
         vec![(format!("{path}.env"), env), (format!("{path}.yml"), yml)]

@@ -118,10 +118,13 @@ fn tls_connections_use_names_that_resolve_and_are_certified() {
         let value = web["environment"][variable].as_str().unwrap();
         assert!(value.contains(&format!("{name}:")), "{value}");
         assert!(certified(&cluster, member)[0].contains(&name), "{member}");
-        let mut entries = web["extra_hosts"].as_array().unwrap().iter();
-        let address = entries.find_map(|entry| entry.as_str()?.strip_prefix(&format!("{name}:")));
-        let line = format!("# /etc/hosts: {} {name}\n", address.unwrap());
-        assert!(connections.contains(&line), "{connections}");
+        let addresses: Vec<&str> = (web["extra_hosts"].as_array().unwrap().iter())
+            .filter_map(|entry| entry.as_str()?.strip_prefix(&format!("{name}:")))
+            .collect();
+        // Compose refuses a repeated entry.
+        assert_eq!(addresses.len(), 1, "{name}");
+        let line = format!("# /etc/hosts: {} {name}\n", addresses[0]);
+        assert_eq!(connections.matches(&line).count(), 1, "{connections}");
     }
     assert!(lowered(&whole()).host_names.is_empty());
 }

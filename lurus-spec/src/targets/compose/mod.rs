@@ -284,11 +284,12 @@ impl Deployed<'_> {
         let Workload {
             kind,
             host_config,
+            host_names,
             shared_volumes,
             ..
         } = self.workload;
         let waits = matches!(kind, Kind::Task { .. });
-        !waits && host_config.is_empty() && shared_volumes.is_empty()
+        !waits && host_config.is_empty() && host_names.is_empty() && shared_volumes.is_empty()
     }
 
     /// The member as a compose service, with its symbols open and without the digest of its files.

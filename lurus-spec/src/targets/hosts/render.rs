@@ -1,10 +1,10 @@
 //! One compose project for each host.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::file_tree::{File, FileTree, TreePath};
 use crate::literal::{HostName, Name};
-use crate::plan::{Cost, Index, Member, Plan, Symbol, Workload};
+use crate::plan::{Cost, Index, Member, Plan, Symbol, Text, Workload};
 use crate::targets::clients::{CLIENTS, clients};
 use crate::targets::compose::{Delivery, Deployed, Services, write};
 use crate::targets::hosts::firewall::Firewall;
@@ -84,7 +84,7 @@ fn host_tree(
             true => inside::connection(workload, member),
             false => map([("network_mode", "host")]),
         };
-        (deployed, with_names(network, workload))
+        (deployed, with_names(network, workload, member, fill))
     });
     let deployed = deployed.collect();
     let mut workloads = members.iter().map(|(workload, _)| workload);
@@ -98,19 +98,27 @@ fn host_tree(
 }
 
 /// Makes the host names in the variables of a workload resolve in its containers, whatever the host's `/etc/hosts` says.
-fn with_names(network: Node, workload: &Workload) -> Node {
+fn with_names(
+    network: Node,
+    workload: &Workload,
+    member: &Member,
+    fill: &dyn Fn(&Member, &Symbol) -> String,
+) -> Node {
     if workload.host_names.is_empty() {
         return network;
     }
     let names = workload.host_names.iter();
     let names = names.map(|(name, address)| format!("{name}:{address}"));
+    let names = names.map(|entry| Text::fill(&entry, |symbol| fill(member, symbol)));
     // Docker then no longer copies the host's file, and programs in Java fail if their own hostname does not resolve.
-    let hostname = (!inside::is_inside(workload)).then(|| Symbol::OwnHost.token());
+    let hostname = (!inside::is_inside(workload)).then(|| member.host.to_string());
     let own = hostname.as_ref();
-    let own = own.map(|name| format!("{name}:{}", Symbol::OwnAddress));
+    let own = own.map(|name| format!("{name}:{}", member.address));
+    // Two placeholders may stand for the same host, and Compose refuses an entry that is repeated.
+    let entries: BTreeSet<String> = names.chain(own).collect();
     network
         .with_some("hostname", hostname)
-        .with("extra_hosts", seq(names.chain(own)))
+        .with("extra_hosts", seq(entries))
 }
 
 pub(super) fn fill(index: &Index<'_>, member: &Member, symbol: &Symbol) -> String {
