@@ -40,7 +40,9 @@ def compare(page: Path) -> None:
 
 
 if sys.argv[1] == "probe":
+    # The random loopback port of containerd belongs to the Docker installation, not to the cluster.
+    lines = [line for line in sys.stdin.read().splitlines() if not re.search(r' 127\.0\.0\.1:.*"containerd"', line)]
     with ThreadPoolExecutor(8) as pool:
-        print(*pool.map(lambda line: probe(line, sys.argv[2]), sys.stdin.read().splitlines()), sep="\n")
+        print(*pool.map(lambda line: probe(line, sys.argv[2]), lines), sep="\n")
 else:
     compare(Path(sys.argv[2]))
