@@ -141,7 +141,7 @@ esac
 
 #[test]
 fn data_without_room_for_its_backup_stays() {
-    let refusal = "The data and its WAL need 1088 MiB here, and there is room for 1024 MiB. Nothing was changed.\n";
+    let refusal = "The data and its log need 1088 MiB here, and there is room for 1024 MiB. Nothing was changed.\n";
     assert_eq!(recover("1073741824", "1048576"), refusal);
 }
 
@@ -150,7 +150,7 @@ fn a_full_disk_is_named_and_no_other_moment_proposed() {
     let answer = recover("", "8");
     assert!(answer.contains("[064]: unable to write\n"), "{answer}");
     assert!(answer.contains("the disk is full"), "{answer}");
-    assert!(!answer.contains("another recovery target"), "{answer}");
+    assert!(!answer.contains("another moment"), "{answer}");
 }
 
 #[test]

@@ -196,7 +196,7 @@ fn a_table_comes_back_with_its_partitions_and_without_the_keys_that_do_not_fit()
     let position = dropped.split_whitespace().nth(2).expect("a position");
     let said = server.says(&format!("sh one-table.sh postgres orders {position}"));
     assert!(
-        said.contains("public.orders is restored with 1000 rows."),
+        said.contains("public.orders is back with 1000 rows."),
         "{said}"
     );
     assert!(
@@ -245,7 +245,7 @@ fn after_a_restore_passwords_and_settings_are_those_of_today() {
     let former = server.ask(password);
     server.says("echo '{\"synchronous_mode\": false}' >volume/data/patroni.dynamic.json");
     let said = server.restored();
-    assert!(said.contains("Restored up to "), "{said}");
+    assert!(said.contains("Everything is back up to "), "{said}");
     let json = |text: &str| serde_json::from_str::<serde_json::Value>(text).expect("JSON");
     let settings = json(&server.says("cat volume/data/patroni.dynamic.json"));
     assert_eq!(settings, json(described)["settings"]);
@@ -267,7 +267,7 @@ fn after_a_restore_nobody_skips_changes_in_silence() {
     let said = server.restored();
     for part in [
         "CREATE SUBSCRIPTION items CONNECTION :'way' PUBLICATION sold ",
-        "Logical replication clients of postgres would",
+        "where the changes of postgres are read",
     ] {
         assert!(said.contains(part), "{part}: {said}");
     }

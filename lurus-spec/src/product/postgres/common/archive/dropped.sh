@@ -1,6 +1,6 @@
-# dropped.sh [HOURS]: lists when tables were dropped or truncated in the last HOURS (24), newest first. Run it on the primary,
-# and end it with Ctrl-C when it has shown enough. The third word of a line is the LSN that one-table.sh and restore.sh take.
-# Nothing has to be logged beforehand: the WAL names the files that were removed.
+# dropped.sh [HOURS]: the moments of the last HOURS (24) at which tables were dropped or emptied, newest first. Run it on the primary,
+# and end it with Ctrl-C when it has shown enough. The third word of a line is the position that one-table.sh and restore.sh take.
+# Nothing has to be logged beforehand: the log names the files that were removed.
 set -eu
 export TZ=UTC
 PGPORT=$(sed -n 's/^pg1-port=//p' /etc/pgbackrest/pgbackrest.conf)
@@ -27,7 +27,7 @@ while [ "$number" -gt 0 ]; do
   if [ "$older" = 0 ]; then
     # The last segment takes a moment to arrive.
     [ "$tries" -lt 10 ] && tries=$((tries + 1)) && sleep 1 && continue
-    echo "The WAL archive has nothing older." >&2
+    echo "The archive has nothing older." >&2
     break
   fi
   timeline=$older tries=10

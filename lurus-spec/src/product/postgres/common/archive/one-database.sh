@@ -1,5 +1,5 @@
-# one-database.sh DATABASE MOMENT: restores a database as it was at MOMENT (a time, or an LSN from dropped.sh), under the name
-# DATABASE_restored. Everything else keeps running, including the live database. Run it on the primary.
+# one-database.sh DATABASE MOMENT: a database comes back as it was at MOMENT (a time, or a position from dropped.sh), under the name
+# DATABASE_restored. Everything else runs on, the real database too. Run it on the primary.
 # one-database.sh DATABASE --use: clients get DATABASE_restored from now on. What they had is kept under the name DATABASE_before.
 set -eu
 [ $# = 2 ] || { echo "usage: one-database.sh DATABASE MOMENT, and then one-database.sh DATABASE --use" >&2; exit 2; }
@@ -13,12 +13,12 @@ sql() { psql -qAtXd postgres -v ON_ERROR_STOP=1 -v old="$database" -v new="$rest
 known() { [ -n "$(echo "SELECT 1 FROM pg_database WHERE datname = :'$1'" | sql)" ]; }
 # The same lock as that of one-table.sh, which uses the same folder.
 exec 9>/tmp/one-table.lock
-flock -n 9 || { echo "Another restore runs on this member: wait until it has finished." >&2; exit 1; }
+flock -n 9 || { echo "Another restore runs on this member: wait until it has ended." >&2; exit 1; }
 replica=$(sql -c 'SELECT pg_is_in_recovery()')
 [ "$replica" = f ] || { echo "This member is a replica: run one-database.sh on the primary." >&2; exit 1; }
 
 if [ "$2" = --use ]; then
-  known new || { echo "There is no database $restored: restore it first." >&2; exit 1; }
+  known new || { echo "There is no database $restored: bring it back first." >&2; exit 1; }
   if known old; then
     ! known before || { echo "There is a database $before already: rename or drop it first." >&2; exit 1; }
     # Otherwise clients would be back before it has its new name.
@@ -35,7 +35,7 @@ SELECT count(pg_terminate_backend(pid, 10000)) AS ended FROM pg_stat_activity WH
 ALTER DATABASE :"new" RENAME TO :"old";
 ALTER DATABASE :"old" ALLOW_CONNECTIONS true;
 SQL
-  psql -qXd "$database" -v ON_ERROR_STOP=1 <<'SQL' || echo "The pg_cron jobs were not restored: they are in the table jobs_of_pg_cron." >&2
+  psql -qXd "$database" -v ON_ERROR_STOP=1 <<'SQL' || echo "The jobs of pg_cron are not back: they are in the table jobs_of_pg_cron." >&2
 SELECT to_regclass('public.jobs_of_pg_cron') IS NOT NULL AS wait \gset
 \if :wait
 CREATE EXTENSION IF NOT EXISTS pg_cron;
@@ -47,8 +47,8 @@ DROP TABLE public.jobs_of_pg_cron;
 SQL
   missing=$(psql -qAtXd "$database" -c "SELECT string_agg(quote_ident(subname), ', ') FROM pg_subscription
     JOIN pg_database ON pg_database.oid = subdbid WHERE datname = current_database() AND NOT subenabled")
-  [ -z "$missing" ] || echo "These subscriptions are disabled, because they lack the changes since then: $missing. Drop them and create them again."
-  echo "Clients get the restored $database from now on. $before holds the previous data, and accepts no connections."
+  [ -z "$missing" ] || echo "These subscriptions of it are off, because they lack what came since then: $missing. Drop them and create them again."
+  echo "Clients get the restored $database from now on. $before has what they had, and lets nobody in."
   exit
 fi
 
@@ -63,15 +63,15 @@ trap clean EXIT
 trap 'exit 1' HUP INT TERM
 PATH=/usr/lib/postgresql/$(cat "$data/PG_VERSION")/bin:$PATH
 clean
-# A full disk would stop the real server. All databases are restored, and then this one is there once more.
+# A full disk would stop the real server. All databases come back, and then this one is there once more.
 need=$(($(du -sk "$data" | cut -f1) * 5 / 2)) free=$(df -Pk "${data%/*}" | awk 'NR == 2 { print $4 }')
 if [ "$free" -le "$need" ]; then
   echo "Two more copies of the data need $((need / 1024)) MiB here, and $((free / 1024)) MiB are free." >&2
   exit 1
 fi
-# The last minute may be on its way to the archive, and a recovery target is found by what was written after it.
+# The last minute may be on its way to the archive, and a moment is found by what was written after it.
 sql -c 'SELECT pg_current_xact_id()' >/dev/null
-pgbackrest check || echo "The WAL archive lacks the last minutes, so only an earlier point in time can be restored." >&2
+pgbackrest check || echo "The archive lacks the last minutes, so only an earlier moment can come back." >&2
 # Without archive-mode=off, the copy would write into the archive of the real database.
 sh /etc/pgbackrest/recover.sh "$side/data" "$side/run" "$2" --archive-mode=off 9>&-
 copy() { sql -h "$side/run" -p 5432; }
@@ -98,4 +98,4 @@ unfinished=yes
 sed -e "0,/^CREATE EXTENSION IF NOT EXISTS timescaledb /{//r $side/pre.sql" -e '}' -e "\$r $side/post.sql" "$side/database.sql" |
   psql -qXd postgres -v ON_ERROR_STOP=1 >/dev/null
 unfinished=
-echo "$database is restored as $restored. Inspect it, and then run: one-database.sh $database --use"
+echo "$database is back under the name $restored. Look at it, and then run: one-database.sh $database --use"

@@ -1,5 +1,5 @@
-# one-table.sh DATABASE TABLE MOMENT: restores a dropped table as it was at MOMENT (an LSN from dropped.sh, or a time), with its
-# partitions and the tables that inherit from it, while everything else keeps running. Run it on the primary.
+# one-table.sh DATABASE TABLE MOMENT: a dropped table comes back as it was at MOMENT (a position from dropped.sh, or a time), with its
+# partitions and the tables that inherit from it, while everything else runs on. Run it on the primary.
 set -eu
 [ $# = 3 ] || { echo "usage: one-table.sh DATABASE TABLE MOMENT" >&2; exit 2; }
 database=$1 table=$2 moment=$3
@@ -21,7 +21,7 @@ SQL
   } | sql "$@"
 }
 exec 9>/tmp/one-table.lock
-flock -n 9 || { echo "Another one-table.sh runs on this member: wait until it has finished." >&2; exit 1; }
+flock -n 9 || { echo "Another one-table.sh runs on this member: wait until it has ended." >&2; exit 1; }
 replica=$(sql -c 'SELECT pg_is_in_recovery()')
 [ "$replica" = f ] || { echo "This member is a replica: run one-table.sh on the primary." >&2; exit 1; }
 there=$(echo ":family SELECT string_agg(format('ALTER TABLE %s SET SCHEMA before;', oid::regclass), ' ') FROM family" | about)
@@ -42,9 +42,9 @@ if [ "$free" -le "$need" ]; then
   echo "A second copy of the data needs $((need / 1024)) MiB here, and $((free / 1024)) MiB are free." >&2
   exit 1
 fi
-# The last minute may be on its way to the archive, and a recovery target is found by what was written after it.
+# The last minute may be on its way to the archive, and a moment is found by what was written after it.
 sql -c 'SELECT pg_current_xact_id()' >/dev/null
-pgbackrest check || echo "The WAL archive lacks the last minutes, so only an earlier point in time can be restored." >&2
+pgbackrest check || echo "The archive lacks the last minutes, so only an earlier moment can come back." >&2
 # Without archive-mode=off, the copy would write into the archive of the real database.
 sh /etc/pgbackrest/recover.sh "$side/data" "$side/run" "$moment" --archive-mode=off 9>&-
 
@@ -64,7 +64,7 @@ SELECT 1 FROM _timescaledb_catalog.hypertable WHERE to_regclass(format('%I.%I', 
 SQL
 )
 if [ -n "$hypertable" ]; then
-  echo "$table is a hypertable, which can be restored only with its database: run one-database.sh $database '$moment'" >&2
+  echo "$table is a hypertable, which comes back only with its database: run one-database.sh $database '$moment'" >&2
   exit 1
 fi
 rows=$(echo "SELECT format('SELECT count(*) FROM %s', oid::regclass) FROM pg_class WHERE oid = :root AND relkind IN ('r', 'p') \\gexec" | copy)
@@ -87,7 +87,7 @@ joins=" TABLE ATTACH $(echo "SELECT nspname, relname FROM pg_class JOIN pg_names
 if [ -n "$rows" ]; then
   cat >>"$side/table.sql" <<SQL
 DO \$do\$ BEGIN
-  IF (SELECT count(*) FROM $name) <> $rows THEN RAISE 'not all of its $rows rows were restored'; END IF;
+  IF (SELECT count(*) FROM $name) <> $rows THEN RAISE 'not all of its $rows rows came back'; END IF;
 END \$do\$;
 SQL
 fi
@@ -95,13 +95,13 @@ if ! sql --single-transaction -f "$side/table.sql" >/dev/null; then
   echo "Nothing was changed. If the table needs what is gone too, such as a type, look at the whole database: one-database.sh $database '$moment'" >&2
   exit 1
 fi
-echo "$name is restored${rows:+ with $rows rows}."
+echo "$name is back${rows:+ with $rows rows}."
 # Rows to which it refers may be gone since. Each foreign key is tried on its own, so that the table is back without them.
 grep -E "$key" "$side/list" | while IFS= read -r line; do
   echo "$line" | part "$side/key.sql"
   sql -f "$side/key.sql" >/dev/null 2>"$side/why" && continue
   sed -nE 's/.*(ERROR|DETAIL): +//p' "$side/why" | tail -n 1
-  echo "So it lacks this foreign key. Fix the data, and add it: $(sed -n '/^ALTER TABLE/,/;$/p' "$side/key.sql" | tr -s '\n ' ' ')"
+  echo "So it lacks this foreign key. Mend that, and add it: $(sed -n '/^ALTER TABLE/,/;$/p' "$side/key.sql" | tr -s '\n ' ' ')"
 done
 others=$(copy <<'SQL'
 :family SELECT format('  ALTER TABLE %s DROP CONSTRAINT IF EXISTS %I, ADD CONSTRAINT %2$I %s;', conrelid::regclass, conname, pg_get_constraintdef(oid))

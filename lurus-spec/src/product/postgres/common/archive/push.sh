@@ -1,12 +1,12 @@
-# push.sh SEGMENT: archives a WAL segment. While the repository is down, only one call in half a minute waits for it: a
-# member that rejoins first tries every segment that it still has, in turn.
+# push.sh SEGMENT: sends a part of the log to the repository. While the repository is away, only one call in half a minute waits for it: a
+# member that rejoins first tries every part that it still has, one after the other.
 set -eu
 away=/tmp/archive-away
 [ -z "$(find "$away" -mmin -0.5 2>/dev/null)" ] || exit 1
 code=0
 said=$(pgbackrest archive-push "$1" 2>&1) || code=$?
 [ -z "$said" ] || echo "$said" >&2
-# After its second failover, a member has a segment left over with which a former timeline ended. The primary of that time has sent a longer one.
+# After its second failover, a member has a part left over with which a former timeline ended. The primary of that time has sent a longer one.
 if [ "$code" = 45 ]; then
   segment=${1##*/} newest=$(cd "${1%/*}" && find . -name '*.history' | sort | tail -n 1)
   newest=${newest#./}
@@ -14,7 +14,7 @@ if [ "$code" = 45 ]; then
 fi
 case $code:$said in
   0:*) rm -f "$away" ;;
-  # The first backup makes the archive, and then waits for the WAL.
+  # The first backup makes the archive, and then waits for the log.
   *archive.info*) ;;
   *) touch "$away" ;;
 esac

@@ -1,5 +1,5 @@
-# recover.sh DATA SIDE MOMENT OPTION…: restores the database into the folder DATA, as it was at MOMENT (a time, an
-# LSN, or '' for the end of the WAL), and starts a server on it that listens only on a socket in the folder SIDE. Exits when the WAL
+# recover.sh DATA SIDE MOMENT OPTION…: brings the database from the archive into the folder DATA, as it was at MOMENT (a time, a
+# position of the log, or '' for the end), and starts a server on it that only a socket in the folder SIDE reaches. Ends when the log
 # is replayed. OPTIONs are those of `pgbackrest restore`.
 set -eu
 data=$1 side=$2 moment=$3
@@ -17,12 +17,12 @@ free() { df -Pk "$data" | awk 'NR == 2 { print $4 }'; }
 fail() {
   # That there are no workers is meant, below.
   sed -nE '/max_worker_processes/d; s/.*(ERROR|FATAL|PANIC|HINT): +//p; s/.*LOG: +(last completed transaction)/\1/p' "$1" >&2
-  # Not all messages say so. A WAL segment has 16 MiB.
+  # Not all messages say so. The log comes in parts of 16 MiB.
   if [ "$(free)" -lt 16384 ]; then
-    echo "The restore failed: the disk is full. Free some space, and run the command again." >&2
+    echo "The database is not back: the disk is full. Make room on it, and begin again." >&2
     exit 1
   fi
-  echo "The restore failed. Choose another recovery target: each backup covers the time from its end to the next gap in the WAL archive:" >&2
+  echo "The database is not back. Choose another moment: each backup gives those from its end on, up to a hole in the archive:" >&2
   {
     pgbackrest info | sed -n 's/.*timestamp start.stop: .* \/ /  from /p'
     end=$(sed -n 's/.*last completed transaction was at log time //p' "$1")
@@ -31,12 +31,12 @@ fail() {
   exit 1
 }
 
-# What is there is overwritten only if there is room for what replaces it. An earlier target may need less than the newest backup.
+# What is there is overwritten only if there is room for what replaces it. An earlier moment may need less than the newest backup.
 need=$(pgbackrest info --output=json 2>/dev/null | grep -oE '"size":[0-9]+\},"label"' | tr -dc '0-9\n' |
   if [ -z "$moment" ]; then tail -n 1; else sort -n | head -n 1; fi)
 room=$(($(free) + $(du -sk "$data" | cut -f 1)))
 if [ -n "$need" ] && [ "$room" -lt $((need / 1024 + 65536)) ]; then
-  echo "The data and its WAL need $((need / 1048576 + 64)) MiB here, and there is room for $((room / 1024)) MiB. Nothing was changed." >&2
+  echo "The data and its log need $((need / 1048576 + 64)) MiB here, and there is room for $((room / 1024)) MiB. Nothing was changed." >&2
   exit 1
 fi
 
@@ -60,7 +60,7 @@ libraries=$(postgres -D "$data" -C shared_preload_libraries | tr -d ' "' | tr , 
 # speak to others too. Nor may a trigger that answers each login, or a command that tidies an archive.
 set -- max_logical_replication_workers=0 max_worker_processes=0 archive_cleanup_command= recovery_end_command=
 [ "$(cat "$data/PG_VERSION")" -lt 17 ] || set -- "$@" event_triggers=off
-# Nobody can read before the WAL is replayed: rows would be missing without any error. A server that lets nobody read also takes the WAL of
+# Nobody can read before the log is replayed: rows would be missing without any error. A server that lets nobody read also takes the log of
 # one that has got higher limits since the backup; any other waits for them forever.
 set -- "$@" port=5432 listen_addresses= ssl=off unix_socket_directories="$side" hba_file="$side/hba" ident_file="$side/ident" \
   shared_buffers=128MB synchronous_standby_names= logging_collector=off shared_preload_libraries="$libraries" \

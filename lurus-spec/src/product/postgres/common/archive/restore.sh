@@ -1,5 +1,5 @@
-# restore.sh [MOMENT [OPTION…]]: point-in-time recovery of this member's whole data directory to MOMENT: a time, an LSN from
-# dropped.sh, or the end of the WAL archive. Run it in place of the member, while all members are stopped. OPTIONs are those of
+# restore.sh [MOMENT [OPTION…]]: brings the whole database of this member back, as it was at MOMENT: a time, a position from
+# dropped.sh, or the end of the archive. Run it in place of the member, while all members are stopped. OPTIONs are those of
 # `pgbackrest restore`.
 set -eu
 PGPORT=$(sed -n 's/^pg1-port=//p' /etc/pgbackrest/pgbackrest.conf)
@@ -21,7 +21,7 @@ for one in "$LINK_ADDRESS:$PGPORT" $(others); do
 done
 if [ -e "$data/PG_VERSION" ]; then
   # A whole line, which is seen in a log too.
-  echo "This overwrites this member's data with its state at ${moment:-the end of the WAL archive}. Type yes to continue:"
+  echo "This overwrites the data of this member with that of ${moment:-the end of the archive}. Type yes to go on:"
   read -r answer || true
   [ "$answer" = yes ] || { echo "Nothing was changed." >&2; exit 1; }
 fi
@@ -36,7 +36,7 @@ while IFS= read -r database; do
   psql -h /tmp/side -p 5432 -qAtXd "$database" -v ON_ERROR_STOP=1 -f - <<'SQL'
 SELECT format('ALTER SUBSCRIPTION %I DISABLE', subname) FROM pg_subscription JOIN pg_database ON pg_database.oid = subdbid
 WHERE datname = current_database() \gexec
-SELECT format($$The subscription %1$I of %2$I is disabled, because it would silently miss rows. Copy its tables again when the server runs, in psql:
+SELECT format($$The subscription %1$I of %2$I is off: rows would be missing there without any error. Copy its tables again when the server runs, in psql:
   \c %2$I
   SELECT subconninfo AS way FROM pg_subscription WHERE oid = %3$s \gset
   ALTER SUBSCRIPTION %1$I SET (slot_name = NONE);
@@ -46,7 +46,7 @@ SELECT format($$The subscription %1$I of %2$I is disabled, because it would sile
   subname, datname, it.oid, (SELECT 'TRUNCATE ' || string_agg(srrelid::regclass::text, ', ') || ';' FROM pg_subscription_rel WHERE srsubid = it.oid),
   (SELECT string_agg(quote_ident(name), ', ') FROM unnest(subpublications) AS name), coalesce(subslotname, subname))
 FROM pg_subscription AS it JOIN pg_database ON pg_database.oid = subdbid WHERE datname = current_database() ORDER BY subname;
-SELECT format($$Logical replication clients of %I would silently miss rows. Debezium needs a new snapshot. A server that subscribes needs this:
+SELECT format($$Rows would be missing without any error where the changes of %I are read. Debezium needs a new snapshot. A server that subscribes needs this:
   ALTER SUBSCRIPTION … DISABLE;
   ALTER SUBSCRIPTION … SET (slot_name = NONE);
   DROP SUBSCRIPTION …;
@@ -55,8 +55,8 @@ SELECT format($$Logical replication clients of %I would silently miss rows. Debe
 WHERE EXISTS (SELECT FROM pg_publication);
 SQL
 done </tmp/databases
-echo "Restored up to $(psql -h /tmp/side -p 5432 -qAtXd postgres -c 'SELECT pg_last_xact_replay_timestamp()')."
-# The old passwords were restored too, and members log in to each other with the current ones.
+echo "Everything is back up to $(psql -h /tmp/side -p 5432 -qAtXd postgres -c 'SELECT pg_last_xact_replay_timestamp()')."
+# The passwords of that time are back too, and members log in to each other with today's.
 psql -h /tmp/side -p 5432 -qAtXd postgres -v ON_ERROR_STOP=1 <<'SQL'
 SET log_statement = 'none';
 SET log_min_error_statement = 'panic';
@@ -80,5 +80,5 @@ SQL
 fi
 PATH=/usr/lib/postgresql/$(cat "$data/PG_VERSION")/bin:$PATH
 pg_ctl -D "$data" -s -m fast -t 3600 stop
-# A later replica would stop at this recovery target too.
+# A later replica would stop at this moment too.
 sed -i -E '/^(restore_command|recovery_target[a-z_]*) /d' "$data/postgresql.auto.conf"
