@@ -289,3 +289,10 @@ pub(crate) fn moved(cluster: &Cluster, before: &[(&str, &str)]) -> Vec<String> {
         .map(|(member, cost)| format!("{member}: {cost}"))
         .collect()
 }
+
+/// The settings of a member's container on its host.
+pub(crate) fn container(cluster: &Cluster, host: &str, member: &str) -> serde_json::Value {
+    let text = file(cluster, &format!("hosts/{host}/docker-compose.yml"));
+    let compose = crate::targets::compose::ComposeFile::read(&text).unwrap();
+    compose.services[member].0.clone()
+}

@@ -104,7 +104,7 @@ fn members_that_change_hosts_are_told_which_order_keeps_their_data() {
     place
         .run("gen", 1)
         .says("pg on: node-0 gone")
-        .says("leave at the end of the list, as in `node-0, node-1, node-2`; or, if the cluster never ran");
+        .says("remove hosts at the end of the list, as in `node-0, node-1, node-2`; or, if the cluster never ran");
 }
 
 #[test]

@@ -210,7 +210,12 @@ fn every_secret_is_a_reference() {
                 let name = text(&variable["name"]);
                 if name.ends_with("PASSWORD") && variable["value"].is_string() {
                     let value = text(&variable["value"]);
-                    assert!(value.contains("$(LURUS_SECRET_"), "{name} has a value");
+                    // The Redis exporter logs in as a user that has no password.
+                    let is_dummy = (name, value) == ("REDIS_PASSWORD", "none");
+                    assert!(
+                        is_dummy || value.contains("$(LURUS_SECRET_"),
+                        "{name} has a value"
+                    );
                 }
             }
         }

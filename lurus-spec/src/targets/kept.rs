@@ -143,14 +143,14 @@ spec: {claimRef: {name: data-a-1}}
             &Hosts,
             &[("name: lurus-x", "name: lurus-y")],
             &[
-                "project lurus-x becomes project lurus-y: every volume starts empty, and what runs in project lurus-x goes on until `docker compose --project-name lurus-x down`",
+                "project lurus-x becomes project lurus-y: every volume starts empty, and what runs in project lurus-x keeps running until `docker compose --project-name lurus-x down`",
             ],
         );
         check(
             &K3s,
             &[("name: lurus-x", "name: lurus-y")],
             &[
-                "namespace lurus-x becomes namespace lurus-y: every volume starts empty, and what runs in namespace lurus-x goes on until `kubectl delete namespace/lurus-x`",
+                "namespace lurus-x becomes namespace lurus-y: every volume starts empty, and what runs in namespace lurus-x keeps running until `kubectl delete namespace/lurus-x`",
             ],
         );
     }

@@ -64,7 +64,7 @@ pub(super) fn steps_at(place: &str, text: &str) -> Vec<String> {
 /// The members that `diff --summary` names for the hosts of a cluster, in the order in which they start anew. Those in one element
 /// start together.
 pub(super) fn order(cluster: &str, text: &str) -> Vec<Vec<String>> {
-    let heading = format!("{cluster}/hosts goes in this order");
+    let heading = format!("{cluster}/hosts is updated in this order");
     let lines = text.lines().skip_while(|line| !line.starts_with(&heading));
     let lines = lines.skip(1).take_while(|line| line.starts_with(' '));
     // What is typed for a step is below it, without a number.

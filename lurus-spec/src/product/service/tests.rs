@@ -2,7 +2,7 @@
 
 use crate::check::check;
 use crate::component::{Cluster, Component as _, Own};
-use crate::fixture::{NODES, SIX, book, cluster, cluster_of_six, codes, file, plan};
+use crate::fixture::{NODES, SIX, book, cluster, cluster_of_six, codes, container, file, plan};
 use crate::literal::Duration;
 use crate::model::{
     Described as _, Encryption, ImageRef, Loss, OptionCost, Settings as _, TargetFeature,
@@ -17,7 +17,6 @@ use crate::product::postgres::{Patroni, PatroniRef, Postgres as _};
 use crate::product::prometheus::Prometheus;
 use crate::product::redis::RedisCluster;
 use crate::product::service::{Check, ProbeTool, RedisClient, Service, observe};
-use crate::targets::compose::ComposeFile;
 use crate::targets::holders;
 use crate::targets::hosts::Hosts;
 
@@ -105,9 +104,7 @@ fn certified(cluster: &Cluster, member: &str) -> [String; 2] {
 fn tls_connections_use_names_that_resolve_and_are_certified() {
     let cluster = whole().encryption(Encryption::Required);
     let network = lowered(&cluster).members[0].network.clone();
-    let compose = file(&cluster, "hosts/node-2/docker-compose.yml");
-    let compose = ComposeFile::read(&compose).unwrap();
-    let web = &compose.services["web-3"].0;
+    let web = container(&cluster, "node-2", "web-3");
     let connections = file(&cluster, "hosts/node-2/connections/web.env");
     for (variable, member, host) in [
         ("PG_DSN", "pg-1", "node-2"),
@@ -121,7 +118,7 @@ fn tls_connections_use_names_that_resolve_and_are_certified() {
         let addresses: Vec<&str> = (web["extra_hosts"].as_array().unwrap().iter())
             .filter_map(|entry| entry.as_str()?.strip_prefix(&format!("{name}:")))
             .collect();
-        // Compose refuses a repeated entry.
+        // The target refuses a repeated entry.
         assert_eq!(addresses.len(), 1, "{name}");
         let line = format!("# /etc/hosts: {} {name}\n", addresses[0]);
         assert_eq!(connections.matches(&line).count(), 1, "{connections}");

@@ -336,7 +336,7 @@ fn files_are_found_in_a_home_folder() {
     assert_eq!(site.after(&moved), []);
     // The usual commands would not find the compose file.
     let left = r"printf '9\told-1\trunning\tUp 2 days\tredis:7\tff\t\n' > node-1/containers";
-    site.finds(left, "old-1 on node-1 is not described", ROLLOUT);
+    site.finds(left, "old-1 on node-1 is no longer described", ROLLOUT);
     let edited = format!("rm node-1/containers; echo >> {home}/docker-compose.yml");
     site.finds(&edited, "committed ones: docker-compose.yml", ROLLOUT);
 }

@@ -181,8 +181,8 @@ fn steps_of_their_own_are_all_said_and_cover_what_is_milder() {
             of_host("limits.conf", Cost::Reload("read".into())),
         ],
         &[
-            "procedure: the host's engine (daemon.json): reload it",
-            "procedure: the host's engine (60-x.conf, limits.conf): restart it",
+            "procedure: the host's Docker daemon (daemon.json): reload it",
+            "procedure: the host's Docker daemon (60-x.conf, limits.conf): restart it",
         ],
     );
 }

@@ -76,7 +76,7 @@ fn only_the_pass_that_closes_ports_asks_and_only_etcd_is_told_together() {
     assert!(says(passes[0].questions(&Hosts, &accepted)).is_empty());
     let together = ["the members of etcd prepare for `accepted` together"];
     assert_eq!(says(passes[0].orders(&Hosts, &accepted)), together);
-    let asked = ["nobody speaks plain to pg"];
+    let asked = ["no client connects to pg in plaintext"];
     assert_eq!(says(passes[1].questions(&Hosts, &required)), asked);
 }
 

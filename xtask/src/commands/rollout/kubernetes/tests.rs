@@ -78,7 +78,7 @@ fn hosts_are_set_up_once_and_start_anew_only_for_their_own_change() {
     let says = said(&nodes::systems(&compiled, plan, &hosts).concat());
     assert_eq!(says[2], "the firewall of node-3");
     assert!(
-        says[1].contains("starts anew on node-2") && says.len() == 3,
+        says[1].contains("restarts on node-2") && says.len() == 3,
         "{says:?}"
     );
 }

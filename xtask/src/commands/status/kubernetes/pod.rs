@@ -141,7 +141,7 @@ mod tests {
             status(json!({"started": false, "state": {"waiting": waiting}, "lastState": last}))
         };
         let back = "back-off 5m0s restarting failed container=store pod=store-1";
-        let again = "ends again and again, exited with 1";
+        let again = "keeps crashing, exited with 1";
         let missing = "secret \"variables\" not found";
         let config = "CreateContainerConfigError: secret \"variables\" not found";
         let running = |started: bool| {

@@ -143,7 +143,7 @@ fn members_that_are_not_ready_are_found() {
     );
     check(
         &|there| one(there, "Job")["status"] = json!({}),
-        "nats-streams: has not ended",
+        "nats-streams: has not finished",
         &["kubectl -n lurus-minimal logs --tail 50 -l app.kubernetes.io/name=nats-streams"],
     );
 }
@@ -194,7 +194,9 @@ fn a_schedule_that_failed_waits_or_is_paused_is_found() {
     leaves["spec"]["nodeName"] = json!("node-3");
     let found = cluster.schedules(&[leaves]);
     assert!(
-        found[0].says.contains("before the one on node-3 has ended"),
+        found[0]
+            .says
+            .contains("until the one on node-3 has finished"),
         "{found:?}"
     );
     let taint = "kubectl taint node node-3 node.kubernetes.io/out-of-service:NoExecute";

@@ -95,7 +95,7 @@ fn only_the_members_that_come_and_go_are_exchanged() {
         "node-1/build/patroni/Dockerfile" => text.replace("COPY --from=", "COPY --from=older/"),
         _ => text.to_owned(),
     });
-    let exchange = "haproxy: node-1 (haproxy-1), node-2 (haproxy-2), in the place of";
+    let exchange = "haproxy: node-1 (haproxy-1), node-2 (haproxy-2), replacing";
     // The store on the same host keeps its own turn, and with it its order and its check.
     for (step, typed) in [
         ("pg: node-1 (pg-1)", "up -d --no-deps --build MEMBERS"),
