@@ -55,7 +55,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: node-2
-      lurus.config: "683cf653d6807fc2"
+      lurus.config: "7f25a7d23048bb19"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:

@@ -55,7 +55,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-1
-      lurus.config: "238288ea79cd4d00"
+      lurus.config: "bdd1fac6c33880e3"
   consul-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -110,7 +110,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-2
-      lurus.config: "b30155ff992794c2"
+      lurus.config: "5e7c914dd5e9fd00"
   consul-3:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -165,7 +165,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-3
-      lurus.config: "f3a57a48c2a97d0c"
+      lurus.config: "62597172cda794b2"
 networks:
   app:
     ipam:

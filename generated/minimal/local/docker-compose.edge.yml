@@ -50,7 +50,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: node-1
-      lurus.config: "e7997f230ca89ae6"
+      lurus.config: "53dd788e50ea35be"
   caddy-2:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -100,7 +100,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: node-2
-      lurus.config: "1b5c12fcf11a5371"
+      lurus.config: "41463f178eabcd3f"
   caddy-3:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -150,7 +150,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: node-3
-      lurus.config: "d4302c8de829ad0a"
+      lurus.config: "a9771c164e7969a7"
   nginx-1:
     image: "nginx:1.30.9-alpine"
     user: "101:101"
@@ -209,7 +209,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: node-1
-      lurus.config: "20a779352bfd49ca"
+      lurus.config: "7c01cd759a6546ff"
   nginx-2:
     image: "nginx:1.30.9-alpine"
     user: "101:101"
@@ -268,7 +268,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: node-2
-      lurus.config: "20a779352bfd49ca"
+      lurus.config: "7c01cd759a6546ff"
   nginx-3:
     image: "nginx:1.30.9-alpine"
     user: "101:101"
@@ -327,7 +327,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: node-3
-      lurus.config: "20a779352bfd49ca"
+      lurus.config: "7c01cd759a6546ff"
   nginx-exporter-1:
     image: "nginx/nginx-prometheus-exporter:1.5.3"
     command:

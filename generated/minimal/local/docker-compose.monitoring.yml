@@ -311,7 +311,7 @@ services:
     labels:
       lurus.component: federation
       lurus.host: node-3
-      lurus.config: "11ebbc39f870ff13"
+      lurus.config: "e7976373d951ea6c"
   grafana-1:
     image: "grafana/grafana:12.4.15"
     user: "472:0"
@@ -375,7 +375,7 @@ services:
     labels:
       lurus.component: grafana
       lurus.host: node-3
-      lurus.config: "fb83a0a941fd331d"
+      lurus.config: "962996c27e805d0e"
   node-exporter-node-1:
     image: "prom/node-exporter:v1.12.1"
     command:
@@ -568,7 +568,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-1
-      lurus.config: "e5f529a76a3aa0a6"
+      lurus.config: "595393d4be2af556"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     command:
@@ -623,7 +623,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-2
-      lurus.config: "7b2de9b24035d537"
+      lurus.config: "d1145d8a8d2990ea"
 networks:
   app:
     ipam:

@@ -314,7 +314,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-1
-      lurus.config: "256580a2acffcd22"
+      lurus.config: "26f87502d2470db0"
 networks:
   data:
     ipam:

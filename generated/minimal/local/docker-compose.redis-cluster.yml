@@ -49,7 +49,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "80df212e3af44931"
+      lurus.config: "77b092f808d8ac10"
   redis-2:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -98,7 +98,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "ce0aa8972dc910ce"
+      lurus.config: "8841a3359a5bc6f9"
   redis-3:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -147,7 +147,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "12742e46fe283c41"
+      lurus.config: "1b9da1f48f6d2386"
   redis-4:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -196,7 +196,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "6597693d4b23b8f6"
+      lurus.config: "f10efea184b0116b"
   redis-5:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -245,7 +245,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "3b595f71f4197d5f"
+      lurus.config: "b6b3916cc61b7d34"
   redis-6:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -294,13 +294,15 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "7b1a421125cd3467"
+      lurus.config: "baca769408f7e0d4"
   redis-exporter-1:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=0.0.0.0:9121"
+      - "--redis.user=metrics"
+      - "--config-command=-"
     environment:
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_PASSWORD: none
     hostname: redis-exporter-1
     networks:
       data: {}
@@ -326,8 +328,10 @@ services:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=0.0.0.0:9121"
+      - "--redis.user=metrics"
+      - "--config-command=-"
     environment:
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_PASSWORD: none
     hostname: redis-exporter-2
     networks:
       data: {}
@@ -353,8 +357,10 @@ services:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=0.0.0.0:9121"
+      - "--redis.user=metrics"
+      - "--config-command=-"
     environment:
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_PASSWORD: none
     hostname: redis-exporter-3
     networks:
       data: {}
@@ -423,7 +429,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "1430f2298d18f640"
+      lurus.config: "538496106248a224"
 networks:
   data:
     ipam:

@@ -54,7 +54,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: nats-1
-      lurus.config: "e2dedc6a8c849484"
+      lurus.config: "51d5731b3fecdc66"
   consul-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -108,7 +108,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: nats-2
-      lurus.config: "463ad1d845379066"
+      lurus.config: "3feb9836c34cc7b8"
   consul-3:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -162,7 +162,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: nats-3
-      lurus.config: "ede59bd858d30630"
+      lurus.config: "562de0d5226d5edd"
   consul-agents-app-1:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -215,7 +215,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: app-1
-      lurus.config: "db09912109ca4dfa"
+      lurus.config: "971b66c8d1bf0e3c"
   consul-agents-app-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -268,7 +268,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: app-2
-      lurus.config: "1ba6382c8861169a"
+      lurus.config: "1c3607b8dfa991df"
   consul-agents-app-3:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -321,7 +321,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: app-3
-      lurus.config: "a0bd66b43e56443a"
+      lurus.config: "c4f4a423f2adbd34"
   consul-agents-pg-1:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -374,7 +374,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: pg-1
-      lurus.config: "9efa372191a1f1c1"
+      lurus.config: "2ae6efdb1ccec176"
   consul-agents-pg-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -427,7 +427,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: pg-2
-      lurus.config: "05a7d38d07707f29"
+      lurus.config: "4b3755ba76ef56ad"
   consul-agents-pg-3:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -480,7 +480,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: pg-3
-      lurus.config: "9c49851786e035df"
+      lurus.config: "cfbd7ecb89b0c46a"
   consul-agents-redis-1:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -533,7 +533,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: redis-1
-      lurus.config: "e0c00afa82fc43c0"
+      lurus.config: "ec7ccbf97e4e506d"
   consul-agents-redis-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -586,7 +586,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: redis-2
-      lurus.config: "72f94376d24c59e2"
+      lurus.config: "4fe1188bbe0455f9"
   consul-agents-redis-3:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -639,7 +639,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: redis-3
-      lurus.config: "935a6592d365e6e7"
+      lurus.config: "347bc99327942701"
   consul-agents-redis-4:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -692,7 +692,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: redis-4
-      lurus.config: "f2a6576defbcc24e"
+      lurus.config: "45c1c8230db4c4f1"
   consul-agents-redis-5:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -745,7 +745,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: redis-5
-      lurus.config: "44b50993b0effb6e"
+      lurus.config: "dc6a0ba54de40e20"
   consul-agents-redis-6:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -798,7 +798,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: redis-6
-      lurus.config: "da844ea259bded7a"
+      lurus.config: "42789923dddb0f9b"
   consul-agents-mon-1:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -851,7 +851,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: mon-1
-      lurus.config: "29ac70e5364a38db"
+      lurus.config: "200dc8f94f9a1dd0"
   consul-agents-mon-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -904,7 +904,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: mon-2
-      lurus.config: "6d6f370cc75ca527"
+      lurus.config: "3a7f665bb278b4de"
 networks:
   app:
     ipam:

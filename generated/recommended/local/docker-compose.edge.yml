@@ -50,7 +50,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: app-1
-      lurus.config: "1c1480781573bd22"
+      lurus.config: "eb05fe85937a928d"
   caddy-2:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -100,7 +100,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: app-2
-      lurus.config: "77a9fd373b64bc32"
+      lurus.config: "cd7e7a42e4fc9d39"
   caddy-3:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -150,7 +150,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: app-3
-      lurus.config: "7f7694247b652531"
+      lurus.config: "7f8bf0c549e1f486"
   nginx-1:
     image: "nginx:1.30.9-alpine"
     user: "101:101"
@@ -209,7 +209,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: app-1
-      lurus.config: "5943f8fee5359ea8"
+      lurus.config: "c46565282427e5da"
   nginx-2:
     image: "nginx:1.30.9-alpine"
     user: "101:101"
@@ -268,7 +268,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: app-2
-      lurus.config: "5943f8fee5359ea8"
+      lurus.config: "c46565282427e5da"
   nginx-3:
     image: "nginx:1.30.9-alpine"
     user: "101:101"
@@ -327,7 +327,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: app-3
-      lurus.config: "5943f8fee5359ea8"
+      lurus.config: "c46565282427e5da"
   nginx-exporter-1:
     image: "nginx/nginx-prometheus-exporter:1.5.3"
     command:

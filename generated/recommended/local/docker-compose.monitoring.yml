@@ -254,7 +254,7 @@ services:
     labels:
       lurus.component: federation
       lurus.host: mon-2
-      lurus.config: "54d0f21ef9a3a415"
+      lurus.config: "91cbd93750b312a0"
   grafana-1:
     image: "grafana/grafana:12.4.15"
     user: "472:0"
@@ -318,7 +318,7 @@ services:
     labels:
       lurus.component: grafana
       lurus.host: mon-2
-      lurus.config: "fced8f091f6908ad"
+      lurus.config: "cea141013528447e"
   node-exporter-app-1:
     image: "prom/node-exporter:v1.12.1"
     command:
@@ -1155,7 +1155,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-1
-      lurus.config: "fe7443995eb77ee2"
+      lurus.config: "4e87751a28427019"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     command:
@@ -1210,7 +1210,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-2
-      lurus.config: "fee10974e4a20f67"
+      lurus.config: "7c9cde991407d670"
 networks:
   app:
     ipam:

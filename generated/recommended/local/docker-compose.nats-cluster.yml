@@ -314,7 +314,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: nats-1
-      lurus.config: "1c1cd9c8dbf84723"
+      lurus.config: "451acc8dff5710a6"
 networks:
   data:
     ipam:

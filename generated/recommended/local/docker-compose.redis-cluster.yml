@@ -49,7 +49,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-1
-      lurus.config: "2e9a7accaded91ea"
+      lurus.config: "dc7ce55eafdfbf3e"
   redis-2:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -98,7 +98,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-2
-      lurus.config: "fd7f83e2a3cf604c"
+      lurus.config: "3bdc2e51528f9e37"
   redis-3:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -147,7 +147,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-3
-      lurus.config: "65975f0c79c79091"
+      lurus.config: "d5d96eb792c800fa"
   redis-4:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -196,7 +196,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-6
-      lurus.config: "5f3e3d66d7f8e97d"
+      lurus.config: "2c592b3b3d58a4b2"
   redis-5:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -245,7 +245,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-4
-      lurus.config: "bf0f0e4c30d8569e"
+      lurus.config: "51d4da8f5f182df9"
   redis-6:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -294,13 +294,15 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-5
-      lurus.config: "8f29608b623d1b5f"
+      lurus.config: "2368065a3badc47e"
   redis-exporter-1:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=0.0.0.0:9121"
+      - "--redis.user=metrics"
+      - "--config-command=-"
     environment:
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: none
     hostname: redis-exporter-1
     networks:
       data: {}
@@ -326,8 +328,10 @@ services:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=0.0.0.0:9121"
+      - "--redis.user=metrics"
+      - "--config-command=-"
     environment:
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: none
     hostname: redis-exporter-2
     networks:
       data: {}
@@ -353,8 +357,10 @@ services:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=0.0.0.0:9121"
+      - "--redis.user=metrics"
+      - "--config-command=-"
     environment:
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: none
     hostname: redis-exporter-3
     networks:
       data: {}
@@ -380,8 +386,10 @@ services:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=0.0.0.0:9121"
+      - "--redis.user=metrics"
+      - "--config-command=-"
     environment:
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: none
     hostname: redis-exporter-4
     networks:
       data: {}
@@ -407,8 +415,10 @@ services:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=0.0.0.0:9121"
+      - "--redis.user=metrics"
+      - "--config-command=-"
     environment:
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: none
     hostname: redis-exporter-5
     networks:
       data: {}
@@ -434,8 +444,10 @@ services:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=0.0.0.0:9121"
+      - "--redis.user=metrics"
+      - "--config-command=-"
     environment:
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: none
     hostname: redis-exporter-6
     networks:
       data: {}
@@ -504,7 +516,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-1
-      lurus.config: "1a18b994da4ca0c4"
+      lurus.config: "e0325cbb3ea41cd4"
 networks:
   data:
     ipam:

@@ -191,7 +191,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-1
-      lurus.config: "646a2c45d526aed2"
+      lurus.config: "1cf0d40e00af1b18"
   etcd-1:
     image: "quay.io/coreos/etcd:v3.5.36"
     command:
@@ -552,7 +552,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-1
-      lurus.config: "256580a2acffcd22"
+      lurus.config: "26f87502d2470db0"
   new-api-1:
     image: "calciumion/new-api:v1.0.0-rc.51"
     user: "1000:1000"
@@ -1048,7 +1048,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "d38e04c995d10dad"
+      lurus.config: "034463418df002e5"
   redis-5:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -1092,13 +1092,15 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "13a378e2baf5f21e"
+      lurus.config: "4600d59be2f467f6"
   redis-exporter-1:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=10.0.1.11:9121"
+      - "--redis.user=metrics"
+      - "--config-command=-"
     environment:
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_PASSWORD: none
     network_mode: host
     restart: unless-stopped
     read_only: true
@@ -1155,7 +1157,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "773ecee0f8c64a32"
+      lurus.config: "19bec1fb29708baa"
   sync-1:
     image: "ghcr.io/lurus/lurus-sync:1.0.0"
     user: "10001:10001"

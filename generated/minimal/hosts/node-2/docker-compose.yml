@@ -102,7 +102,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: node-2
-      lurus.config: "b65a64d5a0b461f5"
+      lurus.config: "2fe710c715748e02"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
@@ -490,7 +490,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-2
-      lurus.config: "36f562a017724750"
+      lurus.config: "b55fff84ce0f0642"
   etcd-2:
     image: "quay.io/coreos/etcd:v3.5.36"
     command:
@@ -1309,7 +1309,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "3d01ee327ece3255"
+      lurus.config: "e0f17c01dc3472ad"
   redis-6:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -1353,13 +1353,15 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "c348a3089ad9d3a3"
+      lurus.config: "7d511d036d1a8863"
   redis-exporter-2:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=10.0.1.12:9121"
+      - "--redis.user=metrics"
+      - "--config-command=-"
     environment:
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_PASSWORD: none
     network_mode: host
     restart: unless-stopped
     read_only: true

@@ -278,7 +278,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-3
-      lurus.config: "0f1587387349ed58"
+      lurus.config: "05ae70598f756700"
   etcd-3:
     image: "quay.io/coreos/etcd:v3.5.36"
     command:
@@ -1157,7 +1157,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "2e11d2bc074c6cde"
+      lurus.config: "18f0d20323b37184"
   redis-4:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -1201,13 +1201,15 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "5693366cbb605aee"
+      lurus.config: "bc814e01a6a42328"
   redis-exporter-3:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=10.0.1.13:9121"
+      - "--redis.user=metrics"
+      - "--config-command=-"
     environment:
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_PASSWORD: none
     network_mode: host
     restart: unless-stopped
     read_only: true

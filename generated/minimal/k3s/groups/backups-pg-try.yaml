@@ -50,7 +50,7 @@ spec:
             app.kubernetes.io/part-of: backups
             app.kubernetes.io/managed-by: lurus
           annotations:
-            lurus/recipe: "0e696ced8b5d42f5"
+            lurus/recipe: "ef82d5b8ad16eeff"
         spec:
           serviceAccountName: backups-pg-try
           automountServiceAccountToken: false

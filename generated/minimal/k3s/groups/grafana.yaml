@@ -172,7 +172,7 @@ data:
         {
           "id": 2,
           "type": "timeseries",
-          "title": "Members that each sees",
+          "title": "Visible cluster members",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -266,7 +266,7 @@ data:
         {
           "id": 4,
           "type": "timeseries",
-          "title": "Messages",
+          "title": "Notifications",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -313,7 +313,7 @@ data:
         {
           "id": 5,
           "type": "timeseries",
-          "title": "Messages that failed",
+          "title": "Failed notifications",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -455,7 +455,7 @@ data:
         {
           "id": 2,
           "type": "stat",
-          "title": "Age of the newest backup that was brought back",
+          "title": "Time since the last successful restore test",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -504,7 +504,7 @@ data:
         {
           "id": 3,
           "type": "stat",
-          "title": "How far back the backups reach",
+          "title": "Age of the oldest restore point",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -553,7 +553,7 @@ data:
         {
           "id": 4,
           "type": "timeseries",
-          "title": "Free room for backups",
+          "title": "Free space for backups",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -647,7 +647,7 @@ data:
         {
           "id": 6,
           "type": "timeseries",
-          "title": "Time that a backup takes",
+          "title": "Backup duration",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -694,7 +694,7 @@ data:
         {
           "id": 7,
           "type": "timeseries",
-          "title": "Time until a backup was back",
+          "title": "Restore duration (RTO) in the last restore test",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -741,7 +741,7 @@ data:
         {
           "id": 8,
           "type": "timeseries",
-          "title": "What would have been lost",
+          "title": "Data loss (RPO) in the last restore test",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -834,7 +834,7 @@ data:
         {
           "id": 1,
           "type": "stat",
-          "title": "Instances that answer",
+          "title": "Instances up",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -883,7 +883,7 @@ data:
         {
           "id": 2,
           "type": "timeseries",
-          "title": "Each instance",
+          "title": "Instance status",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -945,7 +945,7 @@ data:
         {
           "id": 3,
           "type": "timeseries",
-          "title": "Time that an instance takes to tell its metrics",
+          "title": "Scrape duration",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1038,7 +1038,7 @@ data:
         {
           "id": 1,
           "type": "stat",
-          "title": "It answers",
+          "title": "Up",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1102,7 +1102,7 @@ data:
         {
           "id": 2,
           "type": "timeseries",
-          "title": "Lines stored",
+          "title": "Rows inserted",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1149,7 +1149,7 @@ data:
         {
           "id": 3,
           "type": "timeseries",
-          "title": "Bytes stored, before compression",
+          "title": "Bytes inserted, uncompressed",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1254,7 +1254,7 @@ data:
         {
           "id": 5,
           "type": "timeseries",
-          "title": "Writers that are slowed down",
+          "title": "Delayed inserts",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1458,7 +1458,7 @@ data:
         {
           "id": 2,
           "type": "timeseries",
-          "title": "Targets that answer",
+          "title": "Targets up",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1505,7 +1505,7 @@ data:
         {
           "id": 3,
           "type": "timeseries",
-          "title": "Alerts that fire",
+          "title": "Firing alerts",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1646,7 +1646,7 @@ data:
         {
           "id": 6,
           "type": "timeseries",
-          "title": "Disk of series",
+          "title": "TSDB size on disk",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1786,7 +1786,7 @@ data:
         {
           "id": 1,
           "type": "stat",
-          "title": "Instances that answer",
+          "title": "Instances up",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1835,7 +1835,7 @@ data:
         {
           "id": 2,
           "type": "timeseries",
-          "title": "Each instance",
+          "title": "Instance status",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1897,7 +1897,7 @@ data:
         {
           "id": 3,
           "type": "timeseries",
-          "title": "Time that an instance takes to tell its metrics",
+          "title": "Scrape duration",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1990,7 +1990,7 @@ data:
         {
           "id": 1,
           "type": "stat",
-          "title": "It answers",
+          "title": "Up",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -2054,7 +2054,7 @@ data:
         {
           "id": 2,
           "type": "timeseries",
-          "title": "Answers, by status",
+          "title": "Responses by status",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -2101,7 +2101,7 @@ data:
         {
           "id": 3,
           "type": "timeseries",
-          "title": "Answers of the datasource, by status",
+          "title": "Datasource responses by status",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -2241,7 +2241,7 @@ data:
         {
           "id": 1,
           "type": "stat",
-          "title": "Instances that answer",
+          "title": "Instances up",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -2290,7 +2290,7 @@ data:
         {
           "id": 2,
           "type": "timeseries",
-          "title": "Each instance",
+          "title": "Instance status",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -2352,7 +2352,7 @@ data:
         {
           "id": 3,
           "type": "timeseries",
-          "title": "Time that an instance takes to tell its metrics",
+          "title": "Scrape duration",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -2445,7 +2445,7 @@ data:
         {
           "id": 1,
           "type": "stat",
-          "title": "Servers that are healthy",
+          "title": "Healthy servers",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -2509,7 +2509,7 @@ data:
         {
           "id": 2,
           "type": "stat",
-          "title": "Other servers that each sees",
+          "title": "Connected peers",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -2699,7 +2699,7 @@ data:
         {
           "id": 6,
           "type": "timeseries",
-          "title": "Disk of streams in use",
+          "title": "JetStream storage used",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -2746,7 +2746,7 @@ data:
         {
           "id": 7,
           "type": "timeseries",
-          "title": "Messages that consumers have not read",
+          "title": "Pending messages by consumer",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -2903,7 +2903,7 @@ data:
         {
           "id": 2,
           "type": "timeseries",
-          "title": "Processors that are busy",
+          "title": "CPU usage",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -2950,7 +2950,7 @@ data:
         {
           "id": 3,
           "type": "timeseries",
-          "title": "Memory in use",
+          "title": "Memory usage",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -2997,7 +2997,7 @@ data:
         {
           "id": 4,
           "type": "timeseries",
-          "title": "Disk in use",
+          "title": "Disk usage",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -3044,7 +3044,7 @@ data:
         {
           "id": 5,
           "type": "timeseries",
-          "title": "Disks that are busy",
+          "title": "Disk I/O utilisation",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -3233,7 +3233,7 @@ data:
         {
           "id": 2,
           "type": "stat",
-          "title": "Replicas that follow",
+          "title": "Streaming replicas",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -3297,7 +3297,7 @@ data:
         {
           "id": 3,
           "type": "timeseries",
-          "title": "How far replicas are behind",
+          "title": "Replication lag",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -3391,7 +3391,7 @@ data:
         {
           "id": 5,
           "type": "stat",
-          "title": "PostgreSQL answers",
+          "title": "PostgreSQL up",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -3549,7 +3549,7 @@ data:
         {
           "id": 8,
           "type": "timeseries",
-          "title": "Size of databases",
+          "title": "Database size",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -3706,7 +3706,7 @@ data:
         {
           "id": 2,
           "type": "timeseries",
-          "title": "Clients that wait",
+          "title": "Waiting clients",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -3800,7 +3800,7 @@ data:
         {
           "id": 4,
           "type": "timeseries",
-          "title": "Connections to the server, in use",
+          "title": "Active server connections",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -3847,7 +3847,7 @@ data:
         {
           "id": 5,
           "type": "timeseries",
-          "title": "Connections to the server, of those that are allowed",
+          "title": "Server connections, share of the limit",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -3894,7 +3894,7 @@ data:
         {
           "id": 6,
           "type": "timeseries",
-          "title": "Clients, of those that are allowed",
+          "title": "Clients, share of the limit",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -4156,7 +4156,7 @@ data:
         {
           "id": 2,
           "type": "timeseries",
-          "title": "Targets that answer",
+          "title": "Targets up",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -4203,7 +4203,7 @@ data:
         {
           "id": 3,
           "type": "timeseries",
-          "title": "Alerts that fire",
+          "title": "Firing alerts",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -4344,7 +4344,7 @@ data:
         {
           "id": 6,
           "type": "timeseries",
-          "title": "Disk of series",
+          "title": "TSDB size on disk",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -4484,7 +4484,7 @@ data:
         {
           "id": 1,
           "type": "stat",
-          "title": "Instances that answer",
+          "title": "Instances up",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -4533,7 +4533,7 @@ data:
         {
           "id": 2,
           "type": "timeseries",
-          "title": "Each instance",
+          "title": "Instance status",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -4595,7 +4595,7 @@ data:
         {
           "id": 3,
           "type": "timeseries",
-          "title": "Time that an instance takes to tell its metrics",
+          "title": "Scrape duration",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -4801,7 +4801,7 @@ data:
         {
           "id": 3,
           "type": "timeseries",
-          "title": "Slots that are served",
+          "title": "Slots served",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -5082,7 +5082,7 @@ data:
         {
           "id": 1,
           "type": "stat",
-          "title": "Instances that answer",
+          "title": "Instances up",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -5131,7 +5131,7 @@ data:
         {
           "id": 2,
           "type": "timeseries",
-          "title": "Each instance",
+          "title": "Instance status",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -5193,7 +5193,7 @@ data:
         {
           "id": 3,
           "type": "timeseries",
-          "title": "Time that an instance takes to tell its metrics",
+          "title": "Scrape duration",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -5292,7 +5292,7 @@ spec:
         app.kubernetes.io/part-of: monitoring
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "649b30ddbf75d669"
+        lurus/config: "d20e54c7a4405f24"
     spec:
       serviceAccountName: grafana
       automountServiceAccountToken: false

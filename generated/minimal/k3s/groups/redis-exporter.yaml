@@ -113,12 +113,11 @@ spec:
           imagePullPolicy: IfNotPresent
           args:
             - "--web.listen-address=0.0.0.0:9121"
+            - "--redis.user=metrics"
+            - "--config-command=-"
           env:
             - name: REDIS_PASSWORD
-              valueFrom:
-                secretKeyRef:
-                  name: variables
-                  key: REDIS_PASSWORD
+              value: none
           ports:
             - name: metrics
               containerPort: 9121

@@ -142,7 +142,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: app-1
-      lurus.config: "c40655f74ca658d8"
+      lurus.config: "bad38b84f164c110"
   gateway-1:
     image: "ghcr.io/lurus/lurus-gateway:1.0.0"
     user: "10001:10001"

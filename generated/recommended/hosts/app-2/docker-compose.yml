@@ -142,7 +142,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: app-2
-      lurus.config: "3cca36178bc388d6"
+      lurus.config: "286b255cffe18bc3"
   gateway-3:
     image: "ghcr.io/lurus/lurus-gateway:1.0.0"
     user: "10001:10001"

@@ -142,7 +142,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: app-3
-      lurus.config: "d41d98a8a06a20a4"
+      lurus.config: "f8bad116781957b7"
   gateway-5:
     image: "ghcr.io/lurus/lurus-gateway:1.0.0"
     user: "10001:10001"

@@ -101,7 +101,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: mon-1
-      lurus.config: "7c1b300f7ce94950"
+      lurus.config: "9f226004ac566d00"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
@@ -395,7 +395,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: mon-1
-      lurus.config: "23ce49c889ea322c"
+      lurus.config: "e85b38e5f8e3795a"
   node-exporter-mon-1:
     image: "prom/node-exporter:v1.12.1"
     command:

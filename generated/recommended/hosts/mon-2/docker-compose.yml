@@ -183,7 +183,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: mon-2
-      lurus.config: "16463e79618cb37a"
+      lurus.config: "fc5e35ecb6cc049f"
   federation-1:
     image: "prom/prometheus:v3.13.5"
     command:

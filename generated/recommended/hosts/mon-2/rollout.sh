@@ -11,7 +11,7 @@
 #   images MEMBER…         gets the images of these members
 #   build MEMBER           builds the image of this member, also if there is one already
 #   wait SECONDS MEMBER…   waits until these members are ready
-#   done                   deletes the older files
+#   done                   deletes the older files, and starts the timers that a rollout has added or changed
 #   put                    `take` and `done` at once
 #   leave                  stops the cluster on this host and removes its files; volumes and the firewall stay
 set -eu
@@ -85,9 +85,20 @@ closed_tables() {
     if iptables -S INPUT 2> /dev/null | grep -qE '^-P INPUT DROP|^-A INPUT -j (DROP|REJECT)'; then echo 'ip filter'; fi
 }
 
+# needs_cpu MEMBER OTHERWISE FLAG…: refuses an x86 CPU that lacks one of the flags. Other architectures list no `flags`.
+needs_cpu() {
+    flags=$(grep -m 1 '^flags' /proc/cpuinfo) || return 0
+    who=$1 otherwise=$2 lacking=""
+    shift 2
+    for flag; do case "$flags " in *" $flag "*) ;; *) lacking="$lacking $flag" ;; esac; done
+    [ -z "$lacking" ] ||
+        echo "refuse $who would crash with \"illegal instruction\", because the CPU of mon-2 lacks$lacking: give the virtual machine its host's CPU type, move $who to another host, or $otherwise"
+}
+
 # One line for each finding: `refuse` or `note` and a sentence, or `port`, a port that the firewall would close, and its program.
 survey() {
     find_folder
+    needs_cpu clickhouse-1 'pin ClickHouse 26.3 in spec/images.toml, unless a later release has already written its data' avx2 bmi1 bmi2 fma
     if [ -n "$(ls -A $home 2> /dev/null)" ] && [ ! -e "$state/brought" ] && ! is_generated $home/docker-compose.yml; then
         echo "refuse $home on mon-2 has files that are not this cluster's: \`ssh mon-2 sudo mv $home $home.other\`"
     fi
@@ -151,6 +162,7 @@ has_firewall() {
 
 drift() {
     [ ! -e "$state/pending" ] || echo "a set-up was interrupted"
+    [ ! -e "$state/timers" ] || echo "the timers of scheduled tasks have not been started"
     has_firewall || echo "the firewall that is loaded is not the described one"
     for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/docker/daemon.json /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
         cmp -s "system$path" "$path" || grep -qsxF "$path" "$state/left-alone" || echo "$path differs"
@@ -356,6 +368,11 @@ confirm_firewall() {
     rm -f /run/lurus-recommended.trial /run/lurus-recommended.trial.before
 }
 
+start_timers() {
+    [ -e "$state/timers" ] || return 0
+    rm "$state/timers"
+}
+
 set_up() {
     refused=$(survey | sed -n 's/^refuse //p')
     [ -z "$refused" ] || fail "$refused"
@@ -464,6 +481,7 @@ finish() {
     done | delete $home
     find . -type f | cut -c 3- | sort > "$state/list" && mv "$state/list" "$state/brought"
     clear_former
+    start_timers
     # Renamed first: half of it would pass for the files that the members were made from.
     rm -rf "$state/copied"
     [ ! -e "$state/before" ] || mv "$state/before" "$state/copied"
@@ -480,7 +498,7 @@ leave() {
     systemctl daemon-reload
     own_files "$folder" | delete "$folder"
     rmdir "$folder" 2> /dev/null || true
-    rm -rf "$state/pending" "$state/brought" "$state/before" "$state/next"
+    rm -rf "$state/pending" "$state/timers" "$state/brought" "$state/before" "$state/next"
 }
 
 # A registry may know only the account that has logged in by ssh, from its `docker login`.

@@ -48,7 +48,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: nats-1
-      lurus.config: "d21086a4b1c3e28c"
+      lurus.config: "f9320aa4dab424de"
   nats-1:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"
@@ -170,7 +170,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: nats-1
-      lurus.config: "1c1cd9c8dbf84723"
+      lurus.config: "451acc8dff5710a6"
   node-exporter-nats-1:
     image: "prom/node-exporter:v1.12.1"
     command:

@@ -48,7 +48,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: pg-1
-      lurus.config: "ae6ef17bf8e6bb58"
+      lurus.config: "421bd62943304fa2"
   etcd-1:
     image: "quay.io/coreos/etcd:v3.5.36"
     command:

@@ -48,7 +48,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: pg-2
-      lurus.config: "3751080aa4d8b9ea"
+      lurus.config: "241f7698a0d972c7"
   etcd-2:
     image: "quay.io/coreos/etcd:v3.5.36"
     command:

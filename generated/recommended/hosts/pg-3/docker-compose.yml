@@ -48,7 +48,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: pg-3
-      lurus.config: "d8facb2cbae33125"
+      lurus.config: "8b73bc50961204cf"
   etcd-3:
     image: "quay.io/coreos/etcd:v3.5.36"
     command:

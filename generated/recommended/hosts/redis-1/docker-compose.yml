@@ -48,7 +48,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: redis-1
-      lurus.config: "c77616778ab80a2a"
+      lurus.config: "babb392f7929f322"
   node-exporter-redis-1:
     image: "prom/node-exporter:v1.12.1"
     command:
@@ -137,13 +137,15 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-1
-      lurus.config: "ddcbbea2e8091df6"
+      lurus.config: "65a2fb2d69053bb2"
   redis-exporter-1:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=10.0.1.31:9121"
+      - "--redis.user=metrics"
+      - "--config-command=-"
     environment:
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: none
     network_mode: host
     restart: unless-stopped
     read_only: true
@@ -198,7 +200,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-1
-      lurus.config: "d201a1e4cb50e3cc"
+      lurus.config: "255a580aa799cd6c"
 volumes:
   consul-agents-redis-1-data: {}
   redis-1-data: {}

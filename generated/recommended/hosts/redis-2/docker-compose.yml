@@ -48,7 +48,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: redis-2
-      lurus.config: "f82cc74db67909d5"
+      lurus.config: "3d768d608deb1747"
   node-exporter-redis-2:
     image: "prom/node-exporter:v1.12.1"
     command:
@@ -137,13 +137,15 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-2
-      lurus.config: "71da9aa654050381"
+      lurus.config: "b90df656ce9eda1e"
   redis-exporter-2:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=10.0.1.32:9121"
+      - "--redis.user=metrics"
+      - "--config-command=-"
     environment:
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: none
     network_mode: host
     restart: unless-stopped
     read_only: true

@@ -48,7 +48,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: redis-3
-      lurus.config: "08c27bed947369c3"
+      lurus.config: "ff8d92dcb0b9a127"
   node-exporter-redis-3:
     image: "prom/node-exporter:v1.12.1"
     command:
@@ -137,13 +137,15 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-3
-      lurus.config: "eaa00eb6d4f6c9d6"
+      lurus.config: "12bcdafbbb64f10f"
   redis-exporter-3:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=10.0.1.33:9121"
+      - "--redis.user=metrics"
+      - "--config-command=-"
     environment:
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: none
     network_mode: host
     restart: unless-stopped
     read_only: true

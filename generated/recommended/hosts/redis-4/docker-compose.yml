@@ -48,7 +48,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: redis-4
-      lurus.config: "ab92ca521106c89b"
+      lurus.config: "0445817a3632cfee"
   node-exporter-redis-4:
     image: "prom/node-exporter:v1.12.1"
     command:
@@ -137,13 +137,15 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-4
-      lurus.config: "2b73cc56fb48b337"
+      lurus.config: "d31a087bb2a8e640"
   redis-exporter-4:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=10.0.1.34:9121"
+      - "--redis.user=metrics"
+      - "--config-command=-"
     environment:
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: none
     network_mode: host
     restart: unless-stopped
     read_only: true

@@ -11,7 +11,7 @@
 #   images MEMBER…         gets the images of these members
 #   build MEMBER           builds the image of this member, also if there is one already
 #   wait SECONDS MEMBER…   waits until these members are ready
-#   done                   deletes the older files
+#   done                   deletes the older files, and starts the timers that a rollout has added or changed
 #   put                    `take` and `done` at once
 #   leave                  stops the cluster on this host and removes its files; volumes and the firewall stay
 set -eu
@@ -151,6 +151,7 @@ has_firewall() {
 
 drift() {
     [ ! -e "$state/pending" ] || echo "a set-up was interrupted"
+    [ ! -e "$state/timers" ] || echo "the timers of scheduled tasks have not been started"
     has_firewall || echo "the firewall that is loaded is not the described one"
     for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/docker/daemon.json /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
         cmp -s "system$path" "$path" || grep -qsxF "$path" "$state/left-alone" || echo "$path differs"
@@ -356,6 +357,11 @@ confirm_firewall() {
     rm -f /run/lurus-recommended.trial /run/lurus-recommended.trial.before
 }
 
+start_timers() {
+    [ -e "$state/timers" ] || return 0
+    rm "$state/timers"
+}
+
 set_up() {
     refused=$(survey | sed -n 's/^refuse //p')
     [ -z "$refused" ] || fail "$refused"
@@ -464,6 +470,7 @@ finish() {
     done | delete $home
     find . -type f | cut -c 3- | sort > "$state/list" && mv "$state/list" "$state/brought"
     clear_former
+    start_timers
     # Renamed first: half of it would pass for the files that the members were made from.
     rm -rf "$state/copied"
     [ ! -e "$state/before" ] || mv "$state/before" "$state/copied"
@@ -480,7 +487,7 @@ leave() {
     systemctl daemon-reload
     own_files "$folder" | delete "$folder"
     rmdir "$folder" 2> /dev/null || true
-    rm -rf "$state/pending" "$state/brought" "$state/before" "$state/next"
+    rm -rf "$state/pending" "$state/timers" "$state/brought" "$state/before" "$state/next"
 }
 
 # A registry may know only the account that has logged in by ssh, from its `docker login`.

@@ -48,7 +48,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: redis-6
-      lurus.config: "c228ff18efcf9cac"
+      lurus.config: "335617ca0f34a8f5"
   node-exporter-redis-6:
     image: "prom/node-exporter:v1.12.1"
     command:
@@ -137,13 +137,15 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-6
-      lurus.config: "d32f3687bdf5a038"
+      lurus.config: "f5531af6ba2bedeb"
   redis-exporter-6:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=10.0.1.36:9121"
+      - "--redis.user=metrics"
+      - "--config-command=-"
     environment:
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: none
     network_mode: host
     restart: unless-stopped
     read_only: true

@@ -18,8 +18,8 @@ tests:
               host: h
               severity: critical
             exp_annotations:
-              summary: "aggregates of a are missing"
-              description: "The Prometheus server a on h does not answer. If no other server of that Prometheus is left, no alerts are sent."
+              summary: "federation from a is failing"
+              description: "The Prometheus server a on h is not responding. If no other server of that Prometheus is left, no alerts are sent."
   - name: "federation: FederationSourceDown is silent"
     interval: "1m"
     input_series:

@@ -10,8 +10,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Alertmanager {{ $labels.instance }} does not answer"
-          description: "The other members still send notifications; without any member, none are sent. Read its log{{ with $labels.host }} on {{ . }}{{ end }}: it does not start with an invalid configuration."
+          summary: "Alertmanager {{ $labels.instance }} is down"
+          description: "The other members still send notifications; without any member, none are sent. Check its log{{ with $labels.host }} on {{ . }}{{ end }}: it does not start with an invalid configuration."
       - alert: AlertmanagerConfigReloadFailed
         expr: "alertmanager_config_last_reload_successful{job=\"alertmanager\"} == 0"
         for: "5m"
@@ -19,7 +19,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} still uses its old configuration"
-          description: "It refused the new configuration file, so new receivers get no notifications. Its log names the line."
+          description: "It rejected the new configuration file, so new receivers get no notifications. Its log names the line."
       - alert: AlertmanagerNotificationsFailing
         expr: "sum by (job, integration) (rate(alertmanager_notifications_failed_total{job=\"alertmanager\"}[5m])) > 0"
         for: "5m"
@@ -27,12 +27,12 @@ groups:
           severity: critical
         annotations:
           summary: "notifications through {{ $labels.integration }} fail"
-          description: "A receiver refuses notifications, or does not answer. The log of each member says why: most often an outdated token or password. Until this is fixed, watch the alerts on the web page of Alertmanager."
+          description: "A receiver rejects notifications, or is unreachable. The log of each member says why: most often an expired token or password. Until this is fixed, watch the alerts in the Alertmanager web UI."
       - alert: AlertmanagerClusterSplit
         expr: "alertmanager_cluster_members{job=\"alertmanager\"} < 3"
         for: "10m"
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} does not see all members of Alertmanager"
+          summary: "{{ $labels.instance }} does not see all Alertmanager members"
           description: "Members that do not see each other send notifications twice. Check that all members run, and that TCP and UDP pass between their cluster ports."

@@ -12,48 +12,48 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "etcd {{ $labels.instance }} does not answer"
-          description: "The other members keep working while they are a majority; one more loss may stop etcd. Read its log on {{ $labels.host }}. If the member has lost its volume, replace it: see the runbook."
+          summary: "etcd {{ $labels.instance }} is down"
+          description: "etcd works while the other members have quorum; one more failure may stop it. Check its log on {{ $labels.host }}. If the member has lost its volume, replace it: see the runbook."
       - alert: EtcdQuorumLost
         expr: "sum by (job) (up{job=\"etcd\"}) < 2"
         for: "1m"
         labels:
           severity: critical
         annotations:
-          summary: "etcd has lost its majority"
-          description: "No leader can be elected. The primary of PostgreSQL usually stays while its members see each other, but a lost primary is not replaced. Bring back etcd members, and first those that still have their volumes."
+          summary: "etcd has lost quorum"
+          description: "No leader can be elected. The PostgreSQL primary usually keeps running while it reaches its replicas, but there is no failover. Restart the etcd members, first those that still have their volumes."
       - alert: EtcdNoLeader
         expr: "etcd_server_has_leader{job=\"etcd\"} == 0"
         for: "1m"
         labels:
           severity: critical
         annotations:
-          summary: "etcd {{ $labels.instance }} sees no leader"
-          description: "It answers neither reads nor writes. If all members see no leader, the majority is lost. If only one does, the network between it and the others is down."
+          summary: "etcd {{ $labels.instance }} has no leader"
+          description: "It serves neither reads nor writes. If no member has a leader, quorum is lost. If only this one has none, it is cut off from the others."
       - alert: EtcdLeaderChanges
         expr: "increase(etcd_server_leader_changes_seen_total{job=\"etcd\"}[15m]) > 3"
         for: "5m"
         labels:
           severity: warning
         annotations:
-          summary: "etcd elects its leader again and again, as {{ $labels.instance }} sees it"
-          description: "Heartbeats arrive too late: check the disks and processors of its hosts, and the round trips between them."
+          summary: "etcd {{ $labels.instance }} sees frequent leader changes"
+          description: "Heartbeats arrive too late: check disk latency and CPU load on the etcd hosts, and the network latency between them."
       - alert: EtcdWalFsyncSlow
         expr: "histogram_quantile(0.99, sum by (job, instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=\"etcd\"}[5m]))) > 0.5"
         for: "10m"
         labels:
           severity: warning
         annotations:
-          summary: "the disk of etcd {{ $labels.instance }} takes over half a second to make a write safe"
-          description: "Elections follow when it becomes longer than the election timeout. See what else writes to that disk, and move it away."
+          summary: "WAL fsync on etcd {{ $labels.instance }} takes more than 500 ms"
+          description: "Latency above the election timeout causes leader elections. Find what else writes to that disk, and move it elsewhere."
       - alert: EtcdDatabaseNearQuota
         expr: "etcd_mvcc_db_total_size_in_bytes{job=\"etcd\"} / etcd_server_quota_backend_bytes{job=\"etcd\"} > 0.8"
         for: "10m"
         labels:
           severity: critical
         annotations:
-          summary: "etcd {{ $labels.instance }} has used four fifths of its quota"
-          description: "Beyond the quota every write is refused. Compact and defragment (`etcdctl compaction`, `etcdctl defrag`, one member at a time) as the runbook says, or raise `.quota(…)`."
+          summary: "etcd {{ $labels.instance }} has used 80% of its quota"
+          description: "Above the quota, all writes are rejected. Compact and defragment (`etcdctl compaction`, `etcdctl defrag`, one member at a time) as the runbook says, or raise `.quota(…)`."
       - alert: EtcdProposalsFailing
         expr: "increase(etcd_server_proposals_failed_total{job=\"etcd\"}[15m]) > 5"
         for: "5m"
@@ -61,12 +61,12 @@ groups:
           severity: warning
         annotations:
           summary: "writes through etcd {{ $labels.instance }} fail"
-          description: "The cause is an election or a lost majority. If it is neither, check its disk and the network."
+          description: "The cause is an election or lost quorum. If it is neither, check its disk and the network."
       - alert: EtcdQuorumAtRisk
         expr: "sum by (job) (up{job=\"etcd\"}) == 2"
         for: "5m"
         labels:
           severity: warning
         annotations:
-          summary: "one more loss stops etcd"
-          description: "Only a bare majority of its members answers. Bring back the others before you restart anything else."
+          summary: "etcd loses quorum if one more member fails"
+          description: "Only a bare majority of its members is up. Recover the others before you restart anything else."

@@ -10,13 +10,13 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Grafana {{ $labels.instance }} does not answer"
-          description: "Dashboards cannot be seen there; alerts do not depend on it. Check its log and its host."
+          summary: "Grafana {{ $labels.instance }} is down"
+          description: "Its dashboards are unavailable; alerts do not depend on it. Check its log and its host."
       - alert: GrafanaQueriesFail
         expr: "sum by (job, instance) (rate(grafana_http_request_duration_seconds_count{job=\"grafana\",handler=\"/api/ds/query\",status_code=~\"[45]..\"}[5m])) > 0.1"
         for: "5m"
         labels:
           severity: warning
         annotations:
-          summary: "queries of {{ $labels.instance }} fail"
-          description: "The datasource does not answer. Check whether Prometheus is up. Until it is, choose another server at the top of the dashboard."
+          summary: "datasource queries from {{ $labels.instance }} are failing"
+          description: "The datasource is not responding. Check whether Prometheus is up. Until it is, choose another server at the top of the dashboard."

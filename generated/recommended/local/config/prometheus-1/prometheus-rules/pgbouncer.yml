@@ -12,7 +12,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "PgBouncer {{ $labels.instance }} does not answer its exporter"
+          summary: "PgBouncer {{ $labels.instance }} is down"
           description: "Applications that use it cannot reach the database. Check whether it runs, and read its log."
       - alert: PgBouncerClientsWaiting
         expr: "sum by (job, instance, database) (pgbouncer_pools_client_waiting_connections{job=\"pgbouncer\"}) > 10"
@@ -28,13 +28,13 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "clients of {{ $labels.database }} wait for seconds for a connection at {{ $labels.instance }}"
-          description: "Either the server refuses connections, as during a failover that does not end, or every connection of the pool is in a long transaction."
+          summary: "clients of {{ $labels.database }} wait more than 5 seconds for a connection at {{ $labels.instance }}"
+          description: "Either the server refuses connections, as in a stuck failover, or every pooled connection is held by a long transaction."
       - alert: PgBouncerClientLimit
         expr: "pgbouncer_used_clients{job=\"pgbouncer\"} / pgbouncer_config_max_client_connections{job=\"pgbouncer\"} > 0.9"
         for: "5m"
         labels:
           severity: warning
         annotations:
-          summary: "PgBouncer {{ $labels.instance }} has nearly as many clients as it takes"
+          summary: "PgBouncer {{ $labels.instance }} is near its client limit"
           description: "Clients beyond the limit are refused. Check which application opens them, and raise max_clients if they are intended."

@@ -10,29 +10,29 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "ClickHouse {{ $labels.instance }} does not answer"
-          description: "Until it is back, no logs are stored. Read its own log: a full volume or the memory limit stops it."
+          summary: "ClickHouse {{ $labels.instance }} is down"
+          description: "No logs are stored while it is down. Check its server log: a full volume or the memory limit stops it."
       - alert: ClickHouseInsertsDelayed
         expr: "ClickHouseMetrics_DelayedInserts{job=\"clickhouse\"} > 0"
         for: "5m"
         labels:
           severity: warning
         annotations:
-          summary: "ClickHouse slows writers down"
-          description: "There are too many small parts: the writer has to send more lines at once, at most once a second."
+          summary: "ClickHouse is delaying inserts"
+          description: "There are too many small parts: the writer must insert larger batches, at most once a second."
       - alert: ClickHouseInsertsRejected
         expr: "increase(ClickHouseProfileEvents_RejectedInserts{job=\"clickhouse\"}[5m]) > 0"
         for: "0ms"
         labels:
           severity: critical
         annotations:
-          summary: "ClickHouse refuses lines of logs"
-          description: "There are far too many small parts: the writer has to send more lines at once. What it cannot keep is lost."
+          summary: "ClickHouse is rejecting inserts"
+          description: "There are far too many small parts: the writer must insert larger batches. Rows that it cannot buffer are lost."
       - alert: ClickHouseQueriesFailing
         expr: "rate(ClickHouseProfileEvents_FailedQuery{job=\"clickhouse\"}[5m]) / (rate(ClickHouseProfileEvents_Query{job=\"clickhouse\"}[5m]) > 0) > 0.1"
         for: "5m"
         labels:
           severity: warning
         annotations:
-          summary: "more than a tenth of the queries of ClickHouse fail"
-          description: "`SELECT query, exception FROM system.query_log WHERE type > 2 ORDER BY event_time DESC LIMIT 10` says which."
+          summary: "more than 10 % of ClickHouse queries fail"
+          description: "`SELECT query, exception FROM system.query_log WHERE type > 2 ORDER BY event_time DESC LIMIT 10` lists them."

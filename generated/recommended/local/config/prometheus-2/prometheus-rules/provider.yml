@@ -9,12 +9,12 @@ groups:
           severity: critical
         annotations:
           summary: "Service instance {{ $labels.instance }} is down"
-          description: "The other instances of provider keep serving. Read the log of the instance. It restarts automatically if its program ends."
+          description: "The other instances of provider keep serving. Check the instance's logs. It restarts automatically if its process exits."
       - alert: ProviderJobAbsent
         expr: "absent(up{job=\"provider\"})"
         for: "5m"
         labels:
           severity: critical
         annotations:
-          summary: "Metrics of provider are not collected"
-          description: "Until this is fixed, no other alert about provider can fire. Compare the jobs of the metrics collector with the file that was generated for it."
+          summary: "Metrics for provider are not being scraped"
+          description: "Until this is fixed, no other alert about provider can fire. Compare the running scrape jobs with the generated configuration."

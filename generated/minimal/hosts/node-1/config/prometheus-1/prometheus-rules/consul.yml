@@ -10,29 +10,29 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Consul {{ $labels.instance }} does not answer"
-          description: "The catalogue still works while a majority of the servers answers. Instances on the host of this server are missing from the catalogue until it is back. Check its log and its host."
+          summary: "Consul {{ $labels.instance }} is down"
+          description: "The catalogue still works while the servers have quorum. Instances on this server's host are missing from the catalogue until it is back. Check its log and its host."
       - alert: ConsulUnhealthy
         expr: "min by (job) (consul_autopilot_healthy{job=\"consul\"}) == 0"
         for: "1m"
         labels:
           severity: critical
         annotations:
-          summary: "a Consul server is missing or out of date"
-          description: "`consul operator raft list-peers` shows which server is missing. Without a majority of the servers, the catalogue no longer changes."
+          summary: "a Consul server is missing or lagging"
+          description: "`consul operator raft list-peers` shows which server is missing. Without quorum, the catalogue cannot be updated."
       - alert: ConsulElections
         expr: "increase(consul_raft_state_candidate{job=\"consul\"}[10m]) > 2"
         for: "0ms"
         labels:
           severity: warning
         annotations:
-          summary: "Consul elects its leader again and again"
-          description: "Servers do not hear their leader in time: look at their CPU, disk and network."
+          summary: "Consul has frequent leader elections"
+          description: "The leader's heartbeats arrive too late: check the servers' CPU, disk and network."
       - alert: ConsulLeaderContactSlow
         expr: "consul_raft_leader_lastContact{job=\"consul\",quantile=\"0.9\"} > 200"
         for: "5m"
         labels:
           severity: warning
         annotations:
-          summary: "the Consul leader hears its followers late"
-          description: "Above 200 ms an election is near: look at the CPU, disk and network of the servers."
+          summary: "the Consul leader is slow to reach its followers"
+          description: "Above 200 ms an election is likely: check the servers' CPU, disk and network."

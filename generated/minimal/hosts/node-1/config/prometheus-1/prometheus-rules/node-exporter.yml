@@ -12,16 +12,16 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "host {{ $labels.host }} sends no metrics"
-          description: "Its node exporter does not answer. If other alerts of {{ $labels.host }} arrive too, the host is down: follow the book for each of its members. If not, check the exporter's log."
+          summary: "host {{ $labels.host }} is not reporting metrics"
+          description: "Its node exporter is not responding. If other alerts fire for {{ $labels.host }} too, the host is down: follow the runbook for each of its members. If not, check the exporter's log."
       - alert: HostDiskFull
         expr: "node_filesystem_avail_bytes{job=\"node-exporter\"} / node_filesystem_size_bytes{job=\"node-exporter\"} < 0.1 and node_filesystem_readonly{job=\"node-exporter\"} == 0"
         for: "10m"
         labels:
           severity: critical
         annotations:
-          summary: "less than a tenth of {{ $labels.mountpoint }} on {{ $labels.host }} is free"
-          description: "A full disk stops databases and message queues at once. Find what grows with `du -xh -d 2 {{ $labels.mountpoint }}`: logs, unused images, write-ahead logs kept for a replica that is gone."
+          summary: "{{ $labels.mountpoint }} on {{ $labels.host }} has less than 10 % free disk space"
+          description: "A full disk stops databases and message queues at once. Find what is growing with `du -xh -d 2 {{ $labels.mountpoint }}`: logs, unused images, WAL retained for a replica that is gone."
       - alert: HostDiskFillsInADay
         expr: "predict_linear(node_filesystem_avail_bytes{job=\"node-exporter\"}[6h], 86400) < 0 and node_filesystem_avail_bytes{job=\"node-exporter\"} / node_filesystem_size_bytes{job=\"node-exporter\"} < 0.4"
         for: "1h"
@@ -29,14 +29,14 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.mountpoint }} on {{ $labels.host }} will be full within a day at this rate"
-          description: "Find what grows with `du -xh -d 2 {{ $labels.mountpoint }}` before it is urgent."
+          description: "Find what is growing with `du -xh -d 2 {{ $labels.mountpoint }}` before it is urgent."
       - alert: HostInodesLow
         expr: "node_filesystem_files_free{job=\"node-exporter\"} / (node_filesystem_files{job=\"node-exporter\"} > 0) < 0.1"
         for: "10m"
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.mountpoint }} on {{ $labels.host }} has no room for many more files"
+          summary: "{{ $labels.mountpoint }} on {{ $labels.host }} is running out of inodes"
           description: "Look for a folder with very many small files: `find {{ $labels.mountpoint }} -xdev -type d -size +1M`."
       - alert: HostDiskReadonly
         expr: "min by (job, instance, host, device) (node_filesystem_readonly{job=\"node-exporter\",fstype=~\"ext4|xfs|btrfs\"}) == 1"
@@ -44,31 +44,31 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.device }} on {{ $labels.host }} can only be read"
-          description: "The kernel stopped writing after disk errors: see `dmesg`. Move the programs to another host, then check or replace the disk."
+          summary: "{{ $labels.device }} on {{ $labels.host }} is read-only"
+          description: "The kernel remounted it read-only after disk errors: see `dmesg`. Move the programs to another host, then check or replace the disk."
       - alert: HostMemoryLow
         expr: "node_memory_MemAvailable_bytes{job=\"node-exporter\"} / node_memory_MemTotal_bytes{job=\"node-exporter\"} < 0.1"
         for: "10m"
         labels:
           severity: warning
         annotations:
-          summary: "less than a tenth of the memory of {{ $labels.host }} is left"
-          description: "The kernel kills programs when no memory is left. Compare what each member uses with its limit. A program outside of the cluster may also be the one that grows."
+          summary: "{{ $labels.host }} has less than 10 % of its memory available"
+          description: "The OOM killer kills processes when memory runs out. Compare each member's usage with its limit. The cause may also be a process outside the cluster."
       - alert: HostCpuBusy
         expr: "1 - avg by (job, instance, host) (rate(node_cpu_seconds_total{job=\"node-exporter\",mode=\"idle\"}[5m])) > 0.9"
         for: "15m"
         labels:
           severity: warning
         annotations:
-          summary: "the processors of {{ $labels.host }} have been busy for a quarter of an hour"
-          description: "Elections and health checks become late, and healthy members are treated as failed. Find the busy programs with `top`."
+          summary: "CPU usage on {{ $labels.host }} has been above 90 % for 15 minutes"
+          description: "Elections and health checks are delayed, and healthy members are treated as failed. Find the busy processes with `top`."
       - alert: HostKilledForMemory
         expr: "increase(node_vmstat_oom_kill{job=\"node-exporter\"}[10m]) > 0"
         for: "1m"
         labels:
           severity: warning
         annotations:
-          summary: "the kernel of {{ $labels.host }} killed a program for its memory"
+          summary: "the OOM killer killed a process on {{ $labels.host }}"
           description: "`dmesg` says which one. A container that reached its limit restarts automatically. Raise the limit, or find out what uses the memory."
       - alert: HostClockUnsynchronised
         expr: "min_over_time(node_timex_sync_status{job=\"node-exporter\"}[5m]) == 0"
@@ -85,14 +85,14 @@ groups:
           severity: warning
         annotations:
           summary: "the clock of {{ $labels.host }} is off by more than 50 ms"
-          description: "Check its time service with `chronyc sources`. It may follow a server whose time is wrong."
+          description: "Check its time service with `chronyc sources`. It may be synchronised to a server whose time is wrong."
       - alert: HostConnectionsTracked
         expr: "node_nf_conntrack_entries{job=\"node-exporter\"} / node_nf_conntrack_entries_limit{job=\"node-exporter\"} > 0.8"
         for: "5m"
         labels:
           severity: warning
         annotations:
-          summary: "the firewall of {{ $labels.host }} can track few more connections"
+          summary: "the conntrack table on {{ $labels.host }} is almost full"
           description: "New connections are dropped silently when the table is full. Raise `net.netfilter.nf_conntrack_max`, or find the program that opens so many: `conntrack -L | awk '{print $5}' | sort | uniq -c | sort -rn | head`."
       - alert: HostDiffers
         expr: "max by (job, host, what) (described_differences{job=\"node-exporter\"}) == 1"
@@ -100,16 +100,16 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: "{{ $labels.host }} is not as described: {{ $labels.what }}"
-          description: "Somebody changed it by hand, or its programs still run with older files. `cargo xtask status --on hosts` shows the command that ends the difference. To keep the difference, describe it."
+          summary: "configuration drift on {{ $labels.host }}: {{ $labels.what }}"
+          description: "Somebody changed it by hand, or its programs still run with older files. `cargo xtask status --on hosts` shows the command that fixes it. To keep the change, add it to the description."
       - alert: HostNotCompared
         expr: "time() - node_textfile_mtime_seconds{job=\"node-exporter\",file=~\".+/described_differences[.]prom\"} > 3600"
         for: "15m"
         labels:
           severity: info
         annotations:
-          summary: "{{ $labels.host }} has not been compared with its description for an hour"
-          description: "Whatever somebody changes there by hand goes unnoticed. `systemctl list-timers` on the host names the timer that compares it, and the log of its unit says what failed."
+          summary: "the drift check on {{ $labels.host }} has not run for an hour"
+          description: "Manual changes there go unnoticed. `systemctl list-timers` on the host shows the timer of the drift check, and the journal of its unit says what failed."
       - alert: CertificateExpires
         expr: "min by (job, host, certificate) (certificate_expiry_timestamp_seconds{job=\"node-exporter\"}) - time() < 864000"
         for: "1h"
@@ -117,4 +117,4 @@ groups:
           severity: warning
         annotations:
           summary: "certificate {{ $labels.certificate }} on {{ $labels.host }} expires in less than 10 days"
-          description: "Browsers and other clients refuse it from then on. Whatever renews it has failed, or the new one has not reached this host."
+          description: "Browsers and other clients reject an expired certificate. Its renewal has failed, or the new certificate has not reached this host."

@@ -14,45 +14,45 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} sends its alerts nowhere"
-          description: "It knows no Alertmanager. Compare `alerting` in its configuration with the members of Alertmanager. This alert was sent by another server."
+          summary: "{{ $labels.instance }} is not connected to any Alertmanager"
+          description: "Its alerts are not delivered. Compare `alerting` in its configuration with the Alertmanager members. This alert was sent by another server."
       - alert: PrometheusNotificationsDropped
         expr: "increase(prometheus_notifications_dropped_total{job=\"prometheus\"}[5m]) > 0"
         for: "5m"
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} cannot deliver alerts and drops them"
-          description: "Alertmanager does not answer it, or too slowly. Look at the members of Alertmanager and at the network between."
+          summary: "{{ $labels.instance }} is dropping alert notifications"
+          description: "Alertmanager is not responding, or is too slow. Check the Alertmanager members and the network path to them."
       - alert: PrometheusDown
         expr: "up{job=\"prometheus\"} == 0"
         for: "2m"
         labels:
           severity: critical
         annotations:
-          summary: "Prometheus {{ $labels.instance }} does not answer"
-          description: "The other servers continue. If none is left, no alerts are sent. Look at its log, and at its disk{{ with $labels.host }} on {{ . }}{{ end }}: a full volume stops it."
+          summary: "Prometheus {{ $labels.instance }} is down"
+          description: "The other servers continue. If none is left, no alerts are sent. Check its log and its disk{{ with $labels.host }} on {{ . }}{{ end }}: a full volume stops it."
       - alert: PrometheusConfigReloadFailed
         expr: "prometheus_config_last_reload_successful{job=\"prometheus\"} == 0"
         for: "5m"
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} still uses its old configuration"
-          description: "It refused the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
+          summary: "{{ $labels.instance }} failed to reload its configuration"
+          description: "It rejected the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
       - alert: PrometheusRuleFailures
         expr: "sum by (job, instance) (increase(prometheus_rule_evaluation_failures_total{job=\"prometheus\"}[5m])) > 0"
         for: "5m"
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} fails to evaluate some of its rules"
-          description: "Their alerts cannot fire. The page of rules shows the error beside the rule; most often two series match where one is expected."
+          summary: "rule evaluations are failing on {{ $labels.instance }}"
+          description: "Their alerts cannot fire. The Rules page shows the error; most often two series match where one is expected."
       - alert: PrometheusCompactionsFailing
         expr: "increase(prometheus_tsdb_compactions_failed_total{job=\"prometheus\"}[3h]) > 0"
         for: "1m"
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} fails to write its series to disk"
-          description: "Series stay in memory until it runs out. Look at the free space of its volume and at its log."
+          summary: "TSDB compactions are failing on {{ $labels.instance }}"
+          description: "Series stay in memory until it runs out. Check the free space on its volume, and its log."

@@ -9,12 +9,12 @@ groups:
           severity: critical
         annotations:
           summary: "Service instance {{ $labels.instance }} is down"
-          description: "It is the only instance, so sync is unavailable. Read the log of the instance. It restarts automatically if its program ends."
+          description: "It is the only instance, so sync is unavailable. Check the instance's logs. It restarts automatically if its process exits."
       - alert: SyncJobAbsent
         expr: "absent(up{job=\"sync\"})"
         for: "5m"
         labels:
           severity: critical
         annotations:
-          summary: "Metrics of sync are not collected"
-          description: "Until this is fixed, no other alert about sync can fire. Compare the jobs of the metrics collector with the file that was generated for it."
+          summary: "Metrics for sync are not being scraped"
+          description: "Until this is fixed, no other alert about sync can fire. Compare the running scrape jobs with the generated configuration."

@@ -10,15 +10,15 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Caddy {{ $labels.instance }} does not answer"
-          description: "Meanwhile the edge sends requests to the Caddy of another host. Read the end of its log: it names an invalid line of its file."
+          summary: "Caddy {{ $labels.instance }} is down"
+          description: "Meanwhile the edge sends requests to the Caddy of another host. Check the end of its log: it shows the line of a configuration error."
       - alert: CaddyUpstreamUnhealthy
         expr: "caddy_reverse_proxy_upstreams_healthy{job=\"caddy\"} == 0"
         for: "2m"
         labels:
           severity: warning
         annotations:
-          summary: "Caddy {{ $labels.instance }} sends no requests to {{ $labels.upstream }}, which is unhealthy"
+          summary: "Caddy {{ $labels.instance }} has marked upstream {{ $labels.upstream }} as unhealthy"
           description: "Other instances of the service get its requests. Run the readiness check of the unhealthy instance, and read its log."
       - alert: CaddyErrors5xx
         expr: "sum by (job, instance) (rate(caddy_http_request_errors_total{job=\"caddy\"}[5m])) + (sum by (job, instance) (rate(caddy_http_request_duration_seconds_count{job=\"caddy\",code=~\"5..\"}[5m])) or sum by (job, instance) (rate(caddy_http_request_errors_total{job=\"caddy\"}[5m])) * 0) > 0.05 * sum by (job, instance) (rate(caddy_http_requests_total{job=\"caddy\"}[5m]))"
@@ -27,12 +27,12 @@ groups:
           severity: critical
         annotations:
           summary: "more than 5 % of requests through Caddy {{ $labels.instance }} fail"
-          description: "Its log names the service of each failed request, and why. Where services answer with errors themselves, read theirs."
+          description: "Its log shows the upstream and the cause of each failed request. If a service returns the errors itself, check that service's log."
       - alert: CaddyLatencyHigh
         expr: "histogram_quantile(0.95, sum by (job, instance, le) (rate(caddy_http_response_duration_seconds_bucket{job=\"caddy\"}[5m]))) > 5"
         for: "10m"
         labels:
           severity: warning
         annotations:
-          summary: "answers through Caddy {{ $labels.instance }} begin late"
-          description: "One in twenty requests waits longer than five seconds for its first byte. Compare the services behind it, and the providers behind these."
+          summary: "responses through Caddy {{ $labels.instance }} are slow"
+          description: "The 95th percentile of the time to first byte is above five seconds. Check the upstream services and their dependencies."

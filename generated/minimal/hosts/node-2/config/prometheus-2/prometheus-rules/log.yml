@@ -9,12 +9,12 @@ groups:
           severity: critical
         annotations:
           summary: "Service instance {{ $labels.instance }} is down"
-          description: "The other instances of log keep serving. Read the log of the instance. It restarts automatically if its program ends."
+          description: "The other instances of log keep serving. Check the instance's logs. It restarts automatically if its process exits."
       - alert: LogJobAbsent
         expr: "absent(up{job=\"log\"})"
         for: "5m"
         labels:
           severity: critical
         annotations:
-          summary: "Metrics of log are not collected"
-          description: "Until this is fixed, no other alert about log can fire. Compare the jobs of the metrics collector with the file that was generated for it."
+          summary: "Metrics for log are not being scraped"
+          description: "Until this is fixed, no other alert about log can fire. Compare the running scrape jobs with the generated configuration."

@@ -10,13 +10,13 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Nginx {{ $labels.instance }} does not answer"
-          description: "Its exporter and its host still run. Read its log, which names a certificate that Nginx cannot read."
+          summary: "Nginx {{ $labels.instance }} is down"
+          description: "Its exporter and its host are still up. Check its log, for example for a certificate that Nginx cannot read."
       - alert: NginxConnectionsDropped
         expr: "rate(nginx_connections_accepted{job=\"nginx\"}[5m]) - rate(nginx_connections_handled{job=\"nginx\"}[5m]) > 0"
         for: "5m"
         labels:
           severity: warning
         annotations:
-          summary: "Nginx {{ $labels.instance }} drops connections"
-          description: "A worker has no free connections. Raise `.connections(…)` of the component, or add an instance."
+          summary: "Nginx {{ $labels.instance }} is dropping connections"
+          description: "A worker has no free connections. Raise `.connections(…)` on the component, or add an instance."

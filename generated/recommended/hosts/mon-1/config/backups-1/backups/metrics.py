@@ -35,7 +35,7 @@ def of(store):
 
 
 def doubtful(site, name):
-    """Whether a drill has failed since the last backup: what a new one would build on may be damaged. All stores with a program share
+    """Whether a restore test has failed since the last backup: what a new one would build on may be damaged. All stores with a program share
     what they keep."""
     archived = [other for other, store in site["stores"].items() if "archives" in store]
     alike = [other for other in site["stores"] if (other in archived) == (name in archived)]

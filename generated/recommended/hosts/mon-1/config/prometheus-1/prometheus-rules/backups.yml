@@ -8,40 +8,40 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "the repository of backups does not answer"
-          description: "No backups are made. PostgreSQL keeps working, and keeps its log until the repository is back, up to a limit. Look at the log of {{ $labels.instance }}{{ with $labels.host }} on {{ . }}{{ end }}. If its host is lost, follow \"The repository of backups, or its host, is lost\" in the runbook."
+          summary: "the backup repository is down"
+          description: "No backups are made. PostgreSQL keeps working, and queues its WAL up to a limit until the repository is up again. Read the logs of {{ $labels.instance }}{{ with $labels.host }} on {{ . }}{{ end }}. If its host is lost, follow \"The backup repository or its host is lost\" in the runbook."
       - alert: BackupsUntold
         expr: "absent(backup_last_proven_restore_timestamp_seconds{job=\"backups\"}) unless on (job) up{job=\"backups\"} == 0"
         for: "15m"
         labels:
           severity: warning
         annotations:
-          summary: "nothing is known about the backups"
-          description: "The collector of metrics does not ask the repository, so no other alert about backups can fire. Compare the jobs of the collector with the file that was generated for it."
+          summary: "backup metrics are absent"
+          description: "The metrics collector does not scrape the repository, so no other backup alert can fire. Compare the collector's scrape jobs with the file that was generated for it."
       - alert: BackupsRefused
         expr: "backup_repository_ok{job=\"backups\"} == 0"
         for: "5m"
         labels:
           severity: critical
         annotations:
-          summary: "no backups can be kept"
-          description: "The pass, the bucket, its key or the room on the disk is wrong. The log of {{ $labels.instance }} says which, and what to do. Then follow \"A backup was not made\" in the runbook."
+          summary: "the repository cannot take backups"
+          description: "The passphrase, the bucket or its key is wrong, the bucket belongs to another target, or the disk is full. The logs of {{ $labels.instance }} say which, and what to do. Then follow \"A backup failed or is missing\" in the runbook."
       - alert: BackupsDiskFull
         expr: "backup_repository_free_bytes{job=\"backups\"} < on (job, instance) 3 * sum by (job, instance) (backup_size_bytes{job=\"backups\"})"
         for: "10m"
         labels:
           severity: warning
         annotations:
-          summary: "the disk of the backups has no room for three more of each store"
-          description: "Without room, no more backups are made, and PostgreSQL keeps its log. Make the disk larger, or keep backups for a shorter time with `.keep(…)`: the next backup then deletes the oldest. Do not delete files in the repository by hand, since newer backups are built on older ones."
+          summary: "the backup disk has no space for three more backups of each store"
+          description: "Without space, no more backups are made, and PostgreSQL queues its WAL. Enlarge the disk, or shorten the retention period with `.keep(…)`: the next backup then deletes the oldest. Do not delete files in the repository by hand, since newer backups depend on older ones."
       - alert: BackupLate
         expr: "time() - backup_last_success_timestamp_seconds{job=\"backups\"} > 32400"
         for: "1h"
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.store }} has no new backup"
-          description: "The schedule is: every 6h. The last run failed or did not begin, or there has never been one. Follow \"A backup was not made\" in the runbook."
+          summary: "{{ $labels.store }} has no recent backup"
+          description: "The schedule is: every 6h. The last run failed or did not start, or there has never been one. Follow \"A backup failed or is missing\" in the runbook."
       - alert: BackupFailed
         expr: "backup_last_failure_timestamp_seconds{job=\"backups\"} > backup_last_success_timestamp_seconds{job=\"backups\"}"
         for: "15m"
@@ -49,23 +49,23 @@ groups:
           severity: warning
         annotations:
           summary: "the last backup of {{ $labels.store }} failed"
-          description: "Older ones are still there, and the next run is at its usual time. Follow \"A backup was not made\" in the runbook."
+          description: "Older ones are still there, and the next run is at its usual time. Follow \"A backup failed or is missing\" in the runbook."
       - alert: RestoreUnproven
         expr: "time() - backup_last_proven_restore_timestamp_seconds{job=\"backups\"} > 615600"
         for: "1h"
         labels:
           severity: warning
         annotations:
-          summary: "the last drill of {{ $labels.store }} failed, or did not begin"
-          description: "Nobody knows whether its backups can be used. The schedule of the drills is: sunday 05:00. There may never have been one. Follow \"A drill failed, or lost too much\" in the runbook."
+          summary: "the last restore test of {{ $labels.store }} failed or did not start"
+          description: "Nobody knows whether its backups can be restored. The restore test schedule is: sunday 05:00. There may never have been one. Follow \"A restore test failed or missed the RPO\" in the runbook."
       - alert: RestoreFailed
         expr: "backup_last_failed_restore_timestamp_seconds{job=\"backups\"} > backup_last_proven_restore_timestamp_seconds{job=\"backups\"}"
         for: "1m"
         labels:
           severity: warning
         annotations:
-          summary: "the last drill of {{ $labels.store }} failed"
-          description: "If its data were lost now, it might not come back. Follow \"A drill failed, or lost too much\" in the runbook."
+          summary: "the last restore test of {{ $labels.store }} failed"
+          description: "If its data were lost now, you might not be able to restore it. Follow \"A restore test failed or missed the RPO\" in the runbook."
       - alert: RestoreLosesCopies
         expr: "backup_restore_lost_seconds{job=\"backups\",store=~\"redis|nats\"} > 28860"
         for: "1m"
@@ -73,7 +73,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.store }} would have lost more than 8h"
-          description: "The last drill brought everything back but the newest part, which is larger than promised. Follow \"A drill failed, or lost too much\" in the runbook."
+          description: "The last restore test succeeded, but lacked more recent data than the RPO allows. Follow \"A restore test failed or missed the RPO\" in the runbook."
       - alert: RestoreLosesLog
         expr: "backup_restore_lost_seconds{job=\"backups\",store=~\"pg\"} > 120"
         for: "1m"
@@ -81,28 +81,28 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.store }} would have lost more than 1m"
-          description: "The last drill brought everything back but the newest part, which is larger than promised. Follow \"A drill failed, or lost too much\" in the runbook."
+          description: "The last restore test succeeded, but lacked more recent data than the RPO allows. Follow \"A restore test failed or missed the RPO\" in the runbook."
       - alert: ArchiveStands
         expr: "time() - backup_archive_newest_timestamp_seconds{job=\"backups\",store=~\"pg\"} > 780"
         for: "15m"
         labels:
           severity: critical
         annotations:
-          summary: "the log of {{ $labels.store }} does not arrive in the repository"
-          description: "Its servers write a little all the time, and send it at least every 1m. If their data is lost now, everything since then is lost. Follow \"PostgreSQL cannot send its log to the repository\" in the runbook."
+          summary: "WAL archiving of {{ $labels.store }} has stalled"
+          description: "Its servers write a little all the time, and should archive WAL at least every 1m. If their data is lost now, everything since the last archived segment is lost. Follow \"WAL archiving is failing\" in the runbook."
       - alert: ArchiveHole
         expr: "backup_archive_missing_segments{job=\"backups\",store=~\"pg\"} > 0"
         for: "15m"
         labels:
           severity: warning
         annotations:
-          summary: "a part of the log of {{ $labels.store }} is missing in the repository"
-          description: "You can go back to later moments only from a new backup on. The repository began one by itself, which is not complete yet. If this lasts, follow \"A backup was not made\" in the runbook."
+          summary: "the WAL archive of {{ $labels.store }} has a gap"
+          description: "Point-in-time recovery past the gap needs a new backup. The repository has started one, which is not complete yet. If this lasts, follow \"A backup failed or is missing\" in the runbook."
       - alert: BackupsCannotArchive
         expr: "sum by (job, instance) (increase(pg_stat_archiver_failed_count[10m])) > 0 and sum by (job, instance) (increase(pg_stat_archiver_archived_count[10m])) == 0"
         for: "5m"
         labels:
           severity: warning
         annotations:
-          summary: "PostgreSQL {{ $labels.instance }} cannot send its log to the repository"
-          description: "It keeps the log on its own disk, up to a limit. What is beyond the limit is dropped, and missing in the backups. Follow \"PostgreSQL cannot send its log to the repository\" in the runbook."
+          summary: "WAL archiving is failing on {{ $labels.instance }}"
+          description: "PostgreSQL queues WAL on its own disk, up to a limit. WAL beyond that is dropped, which leaves a gap in the archive. Follow \"WAL archiving is failing\" in the runbook."

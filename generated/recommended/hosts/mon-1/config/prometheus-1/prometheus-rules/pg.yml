@@ -12,8 +12,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Patroni {{ $labels.instance }} does not answer"
-          description: "PostgreSQL may still run there without it. If it was the primary, another member has taken over or is about to. Look at its log{{ with $labels.host }} on {{ . }}{{ end }}."
+          summary: "Patroni {{ $labels.instance }} is down"
+          description: "PostgreSQL may still run there without it. If it was the primary, another member has taken over or is about to. Check its log{{ with $labels.host }} on {{ . }}{{ end }}."
       - alert: PatroniNoLeader
         expr: "sum by (job, scope) (patroni_primary{job=\"pg\"}) + sum by (job, scope) (patroni_standby_leader{job=\"pg\"}) < 1"
         for: "1m"
@@ -21,14 +21,14 @@ groups:
           severity: critical
         annotations:
           summary: "PostgreSQL {{ $labels.scope }} has no primary"
-          description: "No write succeeds. See whether etcd has its majority, and what `patronictl list` says of the members."
+          description: "All writes fail. Check whether etcd has quorum, and run `patronictl list`."
       - alert: PatroniTwoLeaders
         expr: "sum by (job, scope) (patroni_primary{job=\"pg\"}) > 1"
         for: "1m"
         labels:
           severity: critical
         annotations:
-          summary: "two members of PostgreSQL {{ $labels.scope }} say that they are the primary"
+          summary: "PostgreSQL {{ $labels.scope }} has two primaries (split brain)"
           description: "One of them is isolated. `patronictl list` on a member that reaches etcd names the right one; stop the other."
       - alert: PatroniPostgresDown
         expr: "patroni_postgres_running{job=\"pg\"} == 0"
@@ -36,24 +36,24 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "PostgreSQL does not run on {{ $labels.instance }}"
-          description: "Patroni is still copying it from the primary, or cannot start it: its log says which. To copy the data of a damaged member again, use `patronictl reinit`."
+          summary: "PostgreSQL is not running on {{ $labels.instance }}"
+          description: "Patroni is still cloning the primary, or cannot start PostgreSQL: its log says which. To reinitialize a damaged member, use `patronictl reinit`."
       - alert: PatroniReplicaNotStreaming
         expr: "patroni_replica{job=\"pg\"} == 1 and on (job, instance) patroni_postgres_streaming{job=\"pg\"} == 0"
         for: "5m"
         labels:
           severity: warning
         annotations:
-          summary: "replica {{ $labels.instance }} does not follow the primary"
-          description: "It falls behind, and the primary keeps the missing changes only up to a limit. Look at its log: if changes that it needs are gone, copy its data again with `patronictl reinit`."
+          summary: "replica {{ $labels.instance }} is not streaming from the primary"
+          description: "It falls behind, and the primary retains only a limited amount of WAL. Check its log: if WAL that it needs has been removed, reinitialize it with `patronictl reinit`."
       - alert: PatroniReplicaLagBytes
         expr: "max by (job, scope) (patroni_xlog_location{job=\"pg\"}) - on (job, scope) group_right () (patroni_xlog_replayed_location{job=\"pg\"} and patroni_replica{job=\"pg\"} == 1) > 67108864"
         for: "5m"
         labels:
           severity: warning
         annotations:
-          summary: "replica {{ $labels.instance }} is more than 64 MiB behind"
-          description: "Reads from it are old, and it is not elected. Look at its disk and at long queries on it."
+          summary: "replication lag of {{ $labels.instance }} is above 64 MiB"
+          description: "Reads from it are stale, and it cannot be promoted. Check its disk, and look for long-running queries."
       - alert: PatroniDcsStale
         expr: "time() - patroni_dcs_last_seen{job=\"pg\"} > 60"
         for: "1m"
@@ -61,7 +61,7 @@ groups:
           severity: critical
         annotations:
           summary: "Patroni {{ $labels.instance }} has not reached etcd for a minute"
-          description: "Usually the primary stays while all members reach each other. No other member can take over, and a demoted primary returns only with etcd. Check etcd and the network to it."
+          description: "The primary usually keeps running while it reaches all members. There is no failover, and a demoted primary returns only with etcd. Check etcd and the network to it."
       - alert: PatroniFailsafeActive
         expr: "max by (job, scope) (patroni_failsafe_mode_is_active{job=\"pg\"}) == 1"
         for: "1m"
@@ -69,7 +69,7 @@ groups:
           severity: critical
         annotations:
           summary: "PostgreSQL {{ $labels.scope }} runs without etcd"
-          description: "Losing one member now stops writes, since they must all agree. Bring back etcd; restart nothing else."
+          description: "Failsafe mode is active: writes stop if any member fails. Recover etcd; restart nothing else."
       - alert: PatroniPaused
         expr: "max by (job, scope) (patroni_is_paused{job=\"pg\"}) == 1"
         for: "30m"
@@ -84,8 +84,8 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: "{{ $labels.instance }} has settings that only a restart takes"
-          description: "`patronictl restart` does it, replicas first."
+          summary: "{{ $labels.instance }} has settings that need a restart"
+          description: "Run `patronictl restart`, replicas first."
       - alert: PatroniFailover
         expr: "max by (job, scope) (changes((patroni_postgres_timeline{job=\"pg\"} > 0)[10m:])) > 0"
         for: "1m"
@@ -100,8 +100,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "no second member of PostgreSQL {{ $labels.scope }} confirms writes"
-          description: "Losing the primary now loses what was written last. See which replica is gone or behind."
+          summary: "PostgreSQL {{ $labels.scope }} has no synchronous standby"
+          description: "If the primary fails now, the latest commits are lost. Find the replica that is down or lagging."
   - name: pg-exporter
     rules:
       - record: "job:pg_stat_activity_count:sum"
@@ -115,7 +115,7 @@ groups:
           severity: warning
         annotations:
           summary: "PostgreSQL {{ $labels.instance }} has no metrics"
-          description: "The exporter{{ with $labels.host }} on {{ . }}{{ end }} does not answer. Exhausted connections or a lagging replica would go unnoticed. Look at its log."
+          description: "The exporter{{ with $labels.host }} on {{ . }}{{ end }} does not respond. Connection exhaustion or replication lag would go unnoticed. Check its log."
       - alert: PostgresDown
         expr: "pg_up{job=\"pg-exporter\"} == 0"
         for: "5m"
@@ -123,7 +123,7 @@ groups:
           severity: critical
         annotations:
           summary: "PostgreSQL {{ $labels.instance }} refuses connections"
-          description: "It does not run, all of its connections are in use, or it is a replica whose data is being copied again. While the primary is down, no write succeeds. Look at its log."
+          description: "It is down, all of its connections are in use, or it is a replica that is being rebuilt. While the primary is down, all writes fail. Check its log."
       - alert: PostgresReplicationLag
         expr: "(pg_replication_lag_seconds{job=\"pg-exporter\"} > 30) and on (job, instance) (pg_replication_is_replica{job=\"pg-exporter\"} == 1)"
         for: "5m"
@@ -131,23 +131,23 @@ groups:
           severity: warning
         annotations:
           summary: "replica {{ $labels.instance }} is more than 30 s behind"
-          description: "Reads from it are old, and it is the last that should take over. Look at its disk and at long queries on it."
+          description: "Reads from it are stale, and it is a poor failover candidate. Check its disk, and look for long queries on it."
       - alert: PostgresConnectionsHigh
         expr: "sum by (job, instance) (pg_stat_activity_count{job=\"pg-exporter\"}) / min by (job, instance) (pg_settings_max_connections{job=\"pg-exporter\"}) > 0.85"
         for: "5m"
         labels:
           severity: warning
         annotations:
-          summary: "PostgreSQL {{ $labels.instance }} has few connections left"
-          description: "Beyond the last one, applications are refused. Look for idle transactions and pools that are too large before raising `.max_connections(…)`."
+          summary: "PostgreSQL {{ $labels.instance }} is close to max_connections"
+          description: "At the limit, new connections are refused. Look for idle transactions and pools that are too large before raising `.max_connections(…)`."
       - alert: PostgresDeadlocks
         expr: "sum by (job, instance, datname) (increase(pg_stat_database_deadlocks{job=\"pg-exporter\"}[10m])) > 5"
         for: "1m"
         labels:
           severity: warning
         annotations:
-          summary: "transactions of database {{ $labels.datname }} block each other"
-          description: "Some were rolled back. The server's log shows the statements: they take the same rows in a different order."
+          summary: "database {{ $labels.datname }} has frequent deadlocks"
+          description: "Some transactions were rolled back. The server log shows the statements: they lock the same rows in a different order."
       - alert: PostgresLongTransaction
         expr: "max by (job, instance, datname) (pg_stat_activity_max_tx_duration{job=\"pg-exporter\",state=~\"active|idle in transaction.*\"}) > 1800"
         for: "5m"
@@ -155,15 +155,15 @@ groups:
           severity: warning
         annotations:
           summary: "a transaction in database {{ $labels.datname }} has been open for half an hour"
-          description: "Meanwhile old rows are kept and tables grow. `pg_stat_activity` shows its client; `pg_terminate_backend` ends it."
+          description: "It blocks vacuum, so tables bloat. `pg_stat_activity` shows its client; `pg_terminate_backend` ends it."
       - alert: PostgresSlotRetainsWal
         expr: "max by (job, instance, slot_name) (pg_replication_slots_pg_wal_lsn_diff{job=\"pg-exporter\"}) > 3221225472"
         for: "10m"
         labels:
           severity: critical
         annotations:
-          summary: "PostgreSQL {{ $labels.instance }} keeps more than 3 GiB for slot {{ $labels.slot_name }}"
-          description: "The reader of the slot is gone or too slow. At 4 GiB the slot is lost, and the data of its member must be copied again. Bring the member back before that, or drop the slot if it is no longer needed."
+          summary: "PostgreSQL {{ $labels.instance }} retains more than 3 GiB of WAL for replication slot {{ $labels.slot_name }}"
+          description: "The slot's consumer is down or too slow. At 4 GiB the slot is invalidated, and its replica must be rebuilt. Restart the consumer before that, or drop the slot if it is no longer needed."
       - alert: PostgresDiskFull
         expr: "max by (job, instance) (pg_settings_default_transaction_read_only{job=\"pg-exporter\"}) == 1"
         for: "1m"
@@ -171,12 +171,12 @@ groups:
           severity: critical
         annotations:
           summary: "PostgreSQL {{ $labels.instance }} refuses writes, because its disk is nearly full"
-          description: "Another member takes them if it has room. Make room on this one before the others are full too: follow \"The disk of a member is full\" in the book."
+          description: "Patroni switches over if a replica has space. Free space on this member before the others fill up too: follow \"The disk of a member is full\" in the runbook."
       - alert: PostgresDiffers
         expr: "max by (job, instance, what) (described_differences{job=\"pg-exporter\"}) == 1"
         for: "15m"
         labels:
           severity: info
         annotations:
-          summary: "PostgreSQL {{ $labels.instance }} is not as described: {{ $labels.what }}"
-          description: "Somebody changed it by hand, or the description no longer has it. Nothing is dropped without you: `cargo xtask status` shows the command that ends the difference. Or describe what is there."
+          summary: "PostgreSQL {{ $labels.instance }} has drifted from the description: {{ $labels.what }}"
+          description: "Somebody changed it by hand, or the description no longer has it. Nothing is dropped automatically: `cargo xtask status` shows the command that fixes the drift. Or update the description to match."

@@ -39,8 +39,8 @@ tests:
               host: h
               severity: critical
             exp_annotations:
-              summary: "Alertmanager a does not answer"
-              description: "The other members still send notifications; without any member, none are sent. Read its log on h: it does not start with an invalid configuration."
+              summary: "Alertmanager a is down"
+              description: "The other members still send notifications; without any member, none are sent. Check its log on h: it does not start with an invalid configuration."
   - name: "alertmanager: AlertmanagerDown is silent"
     interval: "1m"
     input_series:
@@ -65,7 +65,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "a still uses its old configuration"
-              description: "It refused the new configuration file, so new receivers get no notifications. Its log names the line."
+              description: "It rejected the new configuration file, so new receivers get no notifications. Its log names the line."
   - name: "alertmanager: AlertmanagerConfigReloadFailed is silent"
     interval: "1m"
     input_series:
@@ -90,7 +90,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "notifications through webhook fail"
-              description: "A receiver refuses notifications, or does not answer. The log of each member says why: most often an outdated token or password. Until this is fixed, watch the alerts on the web page of Alertmanager."
+              description: "A receiver rejects notifications, or is unreachable. The log of each member says why: most often an expired token or password. Until this is fixed, watch the alerts in the Alertmanager web UI."
   - name: "alertmanager: AlertmanagerNotificationsFailing is silent"
     interval: "1m"
     input_series:
@@ -114,7 +114,7 @@ tests:
               instance: a
               severity: warning
             exp_annotations:
-              summary: "a does not see all members of Alertmanager"
+              summary: "a does not see all Alertmanager members"
               description: "Members that do not see each other send notifications twice. Check that all members run, and that TCP and UDP pass between their cluster ports."
   - name: "alertmanager: AlertmanagerClusterSplit is silent"
     interval: "1m"
@@ -140,8 +140,8 @@ tests:
               host: h
               severity: warning
             exp_annotations:
-              summary: "the repository of backups does not answer"
-              description: "No backups are made. PostgreSQL keeps working, and keeps its log until the repository is back, up to a limit. Look at the log of a on h. If its host is lost, follow \"The repository of backups, or its host, is lost\" in the runbook."
+              summary: "the backup repository is down"
+              description: "No backups are made. PostgreSQL keeps working, and queues its WAL up to a limit until the repository is up again. Read the logs of a on h. If its host is lost, follow \"The backup repository or its host is lost\" in the runbook."
   - name: "backups: BackupsDown is silent"
     interval: "1m"
     input_series:
@@ -164,8 +164,8 @@ tests:
               job: backups
               severity: warning
             exp_annotations:
-              summary: "nothing is known about the backups"
-              description: "The collector of metrics does not ask the repository, so no other alert about backups can fire. Compare the jobs of the collector with the file that was generated for it."
+              summary: "backup metrics are absent"
+              description: "The metrics collector does not scrape the repository, so no other backup alert can fire. Compare the collector's scrape jobs with the file that was generated for it."
   - name: "backups: BackupsUntold is silent"
     interval: "1m"
     input_series:
@@ -198,8 +198,8 @@ tests:
               instance: a
               severity: critical
             exp_annotations:
-              summary: "no backups can be kept"
-              description: "The pass, the bucket, its key or the room on the disk is wrong. The log of a says which, and what to do. Then follow \"A backup was not made\" in the runbook."
+              summary: "the repository cannot take backups"
+              description: "The passphrase, the bucket or its key is wrong, the bucket belongs to another target, or the disk is full. The logs of a say which, and what to do. Then follow \"A backup failed or is missing\" in the runbook."
   - name: "backups: BackupsRefused is silent"
     interval: "1m"
     input_series:
@@ -227,8 +227,8 @@ tests:
               instance: a
               severity: warning
             exp_annotations:
-              summary: "the disk of the backups has no room for three more of each store"
-              description: "Without room, no more backups are made, and PostgreSQL keeps its log. Make the disk larger, or keep backups for a shorter time with `.keep(…)`: the next backup then deletes the oldest. Do not delete files in the repository by hand, since newer backups are built on older ones."
+              summary: "the backup disk has no space for three more backups of each store"
+              description: "Without space, no more backups are made, and PostgreSQL queues its WAL. Enlarge the disk, or shorten the retention period with `.keep(…)`: the next backup then deletes the oldest. Do not delete files in the repository by hand, since newer backups depend on older ones."
   - name: "backups: BackupsDiskFull is silent"
     interval: "1m"
     input_series:
@@ -257,8 +257,8 @@ tests:
               store: pg
               severity: warning
             exp_annotations:
-              summary: "pg has no new backup"
-              description: "The schedule is: every 6h. The last run failed or did not begin, or there has never been one. Follow \"A backup was not made\" in the runbook."
+              summary: "pg has no recent backup"
+              description: "The schedule is: every 6h. The last run failed or did not start, or there has never been one. Follow \"A backup failed or is missing\" in the runbook."
   - name: "backups: BackupLate is silent"
     interval: "1m"
     input_series:
@@ -286,7 +286,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "the last backup of pg failed"
-              description: "Older ones are still there, and the next run is at its usual time. Follow \"A backup was not made\" in the runbook."
+              description: "Older ones are still there, and the next run is at its usual time. Follow \"A backup failed or is missing\" in the runbook."
   - name: "backups: BackupFailed is silent"
     interval: "1m"
     input_series:
@@ -313,8 +313,8 @@ tests:
               store: pg
               severity: warning
             exp_annotations:
-              summary: "the last drill of pg failed, or did not begin"
-              description: "Nobody knows whether its backups can be used. The schedule of the drills is: sunday 05:00. There may never have been one. Follow \"A drill failed, or lost too much\" in the runbook."
+              summary: "the last restore test of pg failed or did not start"
+              description: "Nobody knows whether its backups can be restored. The restore test schedule is: sunday 05:00. There may never have been one. Follow \"A restore test failed or missed the RPO\" in the runbook."
   - name: "backups: RestoreUnproven is silent"
     interval: "1m"
     input_series:
@@ -341,8 +341,8 @@ tests:
               store: pg
               severity: warning
             exp_annotations:
-              summary: "the last drill of pg failed"
-              description: "If its data were lost now, it might not come back. Follow \"A drill failed, or lost too much\" in the runbook."
+              summary: "the last restore test of pg failed"
+              description: "If its data were lost now, you might not be able to restore it. Follow \"A restore test failed or missed the RPO\" in the runbook."
   - name: "backups: RestoreFailed is silent"
     interval: "1m"
     input_series:
@@ -370,7 +370,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "redis would have lost more than 8h"
-              description: "The last drill brought everything back but the newest part, which is larger than promised. Follow \"A drill failed, or lost too much\" in the runbook."
+              description: "The last restore test succeeded, but lacked more recent data than the RPO allows. Follow \"A restore test failed or missed the RPO\" in the runbook."
   - name: "backups: RestoreLosesCopies is silent"
     interval: "1m"
     input_series:
@@ -396,7 +396,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "pg would have lost more than 1m"
-              description: "The last drill brought everything back but the newest part, which is larger than promised. Follow \"A drill failed, or lost too much\" in the runbook."
+              description: "The last restore test succeeded, but lacked more recent data than the RPO allows. Follow \"A restore test failed or missed the RPO\" in the runbook."
   - name: "backups: RestoreLosesLog is silent"
     interval: "1m"
     input_series:
@@ -421,8 +421,8 @@ tests:
               store: pg
               severity: critical
             exp_annotations:
-              summary: "the log of pg does not arrive in the repository"
-              description: "Its servers write a little all the time, and send it at least every 1m. If their data is lost now, everything since then is lost. Follow \"PostgreSQL cannot send its log to the repository\" in the runbook."
+              summary: "WAL archiving of pg has stalled"
+              description: "Its servers write a little all the time, and should archive WAL at least every 1m. If their data is lost now, everything since the last archived segment is lost. Follow \"WAL archiving is failing\" in the runbook."
   - name: "backups: ArchiveStands is silent"
     interval: "1m"
     input_series:
@@ -447,8 +447,8 @@ tests:
               store: pg
               severity: warning
             exp_annotations:
-              summary: "a part of the log of pg is missing in the repository"
-              description: "You can go back to later moments only from a new backup on. The repository began one by itself, which is not complete yet. If this lasts, follow \"A backup was not made\" in the runbook."
+              summary: "the WAL archive of pg has a gap"
+              description: "Point-in-time recovery past the gap needs a new backup. The repository has started one, which is not complete yet. If this lasts, follow \"A backup failed or is missing\" in the runbook."
   - name: "backups: ArchiveHole is silent"
     interval: "1m"
     input_series:
@@ -474,8 +474,8 @@ tests:
               instance: p
               severity: warning
             exp_annotations:
-              summary: "PostgreSQL p cannot send its log to the repository"
-              description: "It keeps the log on its own disk, up to a limit. What is beyond the limit is dropped, and missing in the backups. Follow \"PostgreSQL cannot send its log to the repository\" in the runbook."
+              summary: "WAL archiving is failing on p"
+              description: "PostgreSQL queues WAL on its own disk, up to a limit. WAL beyond that is dropped, which leaves a gap in the archive. Follow \"WAL archiving is failing\" in the runbook."
   - name: "backups: BackupsCannotArchive is silent"
     interval: "1m"
     input_series:
@@ -504,7 +504,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "Service instance a is down"
-              description: "The other instances of billing keep serving. Read the log of the instance. It restarts automatically if its program ends."
+              description: "The other instances of billing keep serving. Check the instance's logs. It restarts automatically if its process exits."
   - name: "billing: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -529,8 +529,8 @@ tests:
               job: billing
               severity: critical
             exp_annotations:
-              summary: "Metrics of billing are not collected"
-              description: "Until this is fixed, no other alert about billing can fire. Compare the jobs of the metrics collector with the file that was generated for it."
+              summary: "Metrics for billing are not being scraped"
+              description: "Until this is fixed, no other alert about billing can fire. Compare the running scrape jobs with the generated configuration."
   - name: "billing: BillingJobAbsent is silent"
     interval: "1m"
     input_series:
@@ -555,8 +555,8 @@ tests:
               host: h
               severity: critical
             exp_annotations:
-              summary: "Caddy a does not answer"
-              description: "Meanwhile the edge sends requests to the Caddy of another host. Read the end of its log: it names an invalid line of its file."
+              summary: "Caddy a is down"
+              description: "Meanwhile the edge sends requests to the Caddy of another host. Check the end of its log: it shows the line of a configuration error."
   - name: "caddy: CaddyDown is silent"
     interval: "1m"
     input_series:
@@ -581,7 +581,7 @@ tests:
               upstream: "10.0.0.11:18100"
               severity: warning
             exp_annotations:
-              summary: "Caddy a sends no requests to 10.0.0.11:18100, which is unhealthy"
+              summary: "Caddy a has marked upstream 10.0.0.11:18100 as unhealthy"
               description: "Other instances of the service get its requests. Run the readiness check of the unhealthy instance, and read its log."
   - name: "caddy: CaddyUpstreamUnhealthy is silent"
     interval: "1m"
@@ -611,7 +611,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "more than 5 % of requests through Caddy a fail"
-              description: "Its log names the service of each failed request, and why. Where services answer with errors themselves, read theirs."
+              description: "Its log shows the upstream and the cause of each failed request. If a service returns the errors itself, check that service's log."
   - name: "caddy: CaddyErrors5xx is silent"
     interval: "1m"
     input_series:
@@ -641,8 +641,8 @@ tests:
               instance: a
               severity: warning
             exp_annotations:
-              summary: "answers through Caddy a begin late"
-              description: "One in twenty requests waits longer than five seconds for its first byte. Compare the services behind it, and the providers behind these."
+              summary: "responses through Caddy a are slow"
+              description: "The 95th percentile of the time to first byte is above five seconds. Check the upstream services and their dependencies."
   - name: "caddy: CaddyLatencyHigh is silent"
     interval: "1m"
     input_series:
@@ -670,8 +670,8 @@ tests:
               instance: a
               severity: critical
             exp_annotations:
-              summary: "ClickHouse a does not answer"
-              description: "Until it is back, no logs are stored. Read its own log: a full volume or the memory limit stops it."
+              summary: "ClickHouse a is down"
+              description: "No logs are stored while it is down. Check its server log: a full volume or the memory limit stops it."
   - name: "clickhouse: ClickHouseDown is silent"
     interval: "1m"
     input_series:
@@ -695,8 +695,8 @@ tests:
               instance: a
               severity: warning
             exp_annotations:
-              summary: "ClickHouse slows writers down"
-              description: "There are too many small parts: the writer has to send more lines at once, at most once a second."
+              summary: "ClickHouse is delaying inserts"
+              description: "There are too many small parts: the writer must insert larger batches, at most once a second."
   - name: "clickhouse: ClickHouseInsertsDelayed is silent"
     interval: "1m"
     input_series:
@@ -720,8 +720,8 @@ tests:
               instance: a
               severity: critical
             exp_annotations:
-              summary: "ClickHouse refuses lines of logs"
-              description: "There are far too many small parts: the writer has to send more lines at once. What it cannot keep is lost."
+              summary: "ClickHouse is rejecting inserts"
+              description: "There are far too many small parts: the writer must insert larger batches. Rows that it cannot buffer are lost."
   - name: "clickhouse: ClickHouseInsertsRejected is silent"
     interval: "1m"
     input_series:
@@ -747,8 +747,8 @@ tests:
               instance: a
               severity: warning
             exp_annotations:
-              summary: "more than a tenth of the queries of ClickHouse fail"
-              description: "`SELECT query, exception FROM system.query_log WHERE type > 2 ORDER BY event_time DESC LIMIT 10` says which."
+              summary: "more than 10 % of ClickHouse queries fail"
+              description: "`SELECT query, exception FROM system.query_log WHERE type > 2 ORDER BY event_time DESC LIMIT 10` lists them."
   - name: "clickhouse: ClickHouseQueriesFailing is silent"
     interval: "1m"
     input_series:
@@ -774,8 +774,8 @@ tests:
               instance: a
               severity: critical
             exp_annotations:
-              summary: "Consul a does not answer"
-              description: "The catalogue still works while a majority of the servers answers. Instances on the host of this server are missing from the catalogue until it is back. Check its log and its host."
+              summary: "Consul a is down"
+              description: "The catalogue still works while the servers have quorum. Instances on this server's host are missing from the catalogue until it is back. Check its log and its host."
   - name: "consul: ConsulServerDown is silent"
     interval: "1m"
     input_series:
@@ -798,8 +798,8 @@ tests:
               job: consul
               severity: critical
             exp_annotations:
-              summary: "a Consul server is missing or out of date"
-              description: "`consul operator raft list-peers` shows which server is missing. Without a majority of the servers, the catalogue no longer changes."
+              summary: "a Consul server is missing or lagging"
+              description: "`consul operator raft list-peers` shows which server is missing. Without quorum, the catalogue cannot be updated."
   - name: "consul: ConsulUnhealthy is silent"
     interval: "1m"
     input_series:
@@ -823,8 +823,8 @@ tests:
               instance: a
               severity: warning
             exp_annotations:
-              summary: "Consul elects its leader again and again"
-              description: "Servers do not hear their leader in time: look at their CPU, disk and network."
+              summary: "Consul has frequent leader elections"
+              description: "The leader's heartbeats arrive too late: check the servers' CPU, disk and network."
   - name: "consul: ConsulElections is silent"
     interval: "1m"
     input_series:
@@ -849,8 +849,8 @@ tests:
               quantile: "0.9"
               severity: warning
             exp_annotations:
-              summary: "the Consul leader hears its followers late"
-              description: "Above 200 ms an election is near: look at the CPU, disk and network of the servers."
+              summary: "the Consul leader is slow to reach its followers"
+              description: "Above 200 ms an election is likely: check the servers' CPU, disk and network."
   - name: "consul: ConsulLeaderContactSlow is silent"
     interval: "1m"
     input_series:
@@ -874,7 +874,7 @@ tests:
               instance: a
               severity: warning
             exp_annotations:
-              summary: "Consul a does not answer"
+              summary: "Consul a is down"
               description: "Instances on its host are missing from the catalogue while it is down. Check its log and its host."
   - name: "consul-agents: ConsulAgentDown is silent"
     interval: "1m"
@@ -900,8 +900,8 @@ tests:
               host: h
               severity: critical
             exp_annotations:
-              summary: "etcd a does not answer"
-              description: "The other members keep working while they are a majority; one more loss may stop etcd. Read its log on h. If the member has lost its volume, replace it: see the runbook."
+              summary: "etcd a is down"
+              description: "etcd works while the other members have quorum; one more failure may stop it. Check its log on h. If the member has lost its volume, replace it: see the runbook."
   - name: "etcd: EtcdMemberDown is silent"
     interval: "1m"
     input_series:
@@ -924,8 +924,8 @@ tests:
               job: etcd
               severity: critical
             exp_annotations:
-              summary: "etcd has lost its majority"
-              description: "No leader can be elected. The primary of PostgreSQL usually stays while its members see each other, but a lost primary is not replaced. Bring back etcd members, and first those that still have their volumes."
+              summary: "etcd has lost quorum"
+              description: "No leader can be elected. The PostgreSQL primary usually keeps running while it reaches its replicas, but there is no failover. Restart the etcd members, first those that still have their volumes."
   - name: "etcd: EtcdQuorumLost is silent"
     interval: "1m"
     input_series:
@@ -951,8 +951,8 @@ tests:
               instance: a
               severity: critical
             exp_annotations:
-              summary: "etcd a sees no leader"
-              description: "It answers neither reads nor writes. If all members see no leader, the majority is lost. If only one does, the network between it and the others is down."
+              summary: "etcd a has no leader"
+              description: "It serves neither reads nor writes. If no member has a leader, quorum is lost. If only this one has none, it is cut off from the others."
   - name: "etcd: EtcdNoLeader is silent"
     interval: "1m"
     input_series:
@@ -976,8 +976,8 @@ tests:
               instance: a
               severity: warning
             exp_annotations:
-              summary: "etcd elects its leader again and again, as a sees it"
-              description: "Heartbeats arrive too late: check the disks and processors of its hosts, and the round trips between them."
+              summary: "etcd a sees frequent leader changes"
+              description: "Heartbeats arrive too late: check disk latency and CPU load on the etcd hosts, and the network latency between them."
   - name: "etcd: EtcdLeaderChanges is silent"
     interval: "1m"
     input_series:
@@ -1005,8 +1005,8 @@ tests:
               instance: a
               severity: warning
             exp_annotations:
-              summary: "the disk of etcd a takes over half a second to make a write safe"
-              description: "Elections follow when it becomes longer than the election timeout. See what else writes to that disk, and move it away."
+              summary: "WAL fsync on etcd a takes more than 500 ms"
+              description: "Latency above the election timeout causes leader elections. Find what else writes to that disk, and move it elsewhere."
   - name: "etcd: EtcdWalFsyncSlow is silent"
     interval: "1m"
     input_series:
@@ -1034,8 +1034,8 @@ tests:
               instance: a
               severity: critical
             exp_annotations:
-              summary: "etcd a has used four fifths of its quota"
-              description: "Beyond the quota every write is refused. Compact and defragment (`etcdctl compaction`, `etcdctl defrag`, one member at a time) as the runbook says, or raise `.quota(…)`."
+              summary: "etcd a has used 80% of its quota"
+              description: "Above the quota, all writes are rejected. Compact and defragment (`etcdctl compaction`, `etcdctl defrag`, one member at a time) as the runbook says, or raise `.quota(…)`."
   - name: "etcd: EtcdDatabaseNearQuota is silent"
     interval: "1m"
     input_series:
@@ -1062,7 +1062,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "writes through etcd a fail"
-              description: "The cause is an election or a lost majority. If it is neither, check its disk and the network."
+              description: "The cause is an election or lost quorum. If it is neither, check its disk and the network."
   - name: "etcd: EtcdProposalsFailing is silent"
     interval: "1m"
     input_series:
@@ -1087,8 +1087,8 @@ tests:
               job: etcd
               severity: warning
             exp_annotations:
-              summary: "one more loss stops etcd"
-              description: "Only a bare majority of its members answers. Bring back the others before you restart anything else."
+              summary: "etcd loses quorum if one more member fails"
+              description: "Only a bare majority of its members is up. Recover the others before you restart anything else."
   - name: "etcd: EtcdQuorumAtRisk is silent"
     interval: "1m"
     input_series:
@@ -1117,8 +1117,8 @@ tests:
               host: h
               severity: warning
             exp_annotations:
-              summary: "Prometheus a does not answer"
-              description: "The servers whose aggregates it takes collect and alert as before. Its own aggregates have a gap for this time. Look at its log, and at its disk on h: a full volume stops it."
+              summary: "Prometheus a is down"
+              description: "The servers that it federates keep scraping and alerting. Its own aggregates will have a gap. Check its log and its disk on h: a full volume stops it."
   - name: "federation: PrometheusDown fires"
     interval: "1m"
     input_series:
@@ -1133,8 +1133,8 @@ tests:
               instance: a
               severity: warning
             exp_annotations:
-              summary: "Prometheus a does not answer"
-              description: "The servers whose aggregates it takes collect and alert as before. Its own aggregates have a gap for this time. Look at its log, and at its disk: a full volume stops it."
+              summary: "Prometheus a is down"
+              description: "The servers that it federates keep scraping and alerting. Its own aggregates will have a gap. Check its log and its disk: a full volume stops it."
   - name: "federation: PrometheusDown is silent"
     interval: "1m"
     input_series:
@@ -1158,8 +1158,8 @@ tests:
               instance: a
               severity: critical
             exp_annotations:
-              summary: "a still uses its old configuration"
-              description: "It refused the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
+              summary: "a failed to reload its configuration"
+              description: "It rejected the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
   - name: "federation: PrometheusConfigReloadFailed is silent"
     interval: "1m"
     input_series:
@@ -1183,8 +1183,8 @@ tests:
               instance: a
               severity: critical
             exp_annotations:
-              summary: "a fails to evaluate some of its rules"
-              description: "Their alerts cannot fire. The page of rules shows the error beside the rule; most often two series match where one is expected."
+              summary: "rule evaluations are failing on a"
+              description: "Their alerts cannot fire. The Rules page shows the error; most often two series match where one is expected."
   - name: "federation: PrometheusRuleFailures is silent"
     interval: "1m"
     input_series:
@@ -1208,8 +1208,8 @@ tests:
               instance: a
               severity: warning
             exp_annotations:
-              summary: "a fails to write its series to disk"
-              description: "Series stay in memory until it runs out. Look at the free space of its volume and at its log."
+              summary: "TSDB compactions are failing on a"
+              description: "Series stay in memory until it runs out. Check the free space on its volume, and its log."
   - name: "federation: PrometheusCompactionsFailing is silent"
     interval: "1m"
     input_series:
@@ -1236,7 +1236,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "Service instance a is down"
-              description: "The other instances of gateway keep serving. Read the log of the instance. It restarts automatically if its program ends."
+              description: "The other instances of gateway keep serving. Check the instance's logs. It restarts automatically if its process exits."
   - name: "gateway: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -1261,8 +1261,8 @@ tests:
               job: gateway
               severity: critical
             exp_annotations:
-              summary: "Metrics of gateway are not collected"
-              description: "Until this is fixed, no other alert about gateway can fire. Compare the jobs of the metrics collector with the file that was generated for it."
+              summary: "Metrics for gateway are not being scraped"
+              description: "Until this is fixed, no other alert about gateway can fire. Compare the running scrape jobs with the generated configuration."
   - name: "gateway: GatewayJobAbsent is silent"
     interval: "1m"
     input_series:
@@ -1286,8 +1286,8 @@ tests:
               instance: a
               severity: warning
             exp_annotations:
-              summary: "Grafana a does not answer"
-              description: "Dashboards cannot be seen there; alerts do not depend on it. Check its log and its host."
+              summary: "Grafana a is down"
+              description: "Its dashboards are unavailable; alerts do not depend on it. Check its log and its host."
   - name: "grafana: GrafanaDown is silent"
     interval: "1m"
     input_series:
@@ -1311,8 +1311,8 @@ tests:
               instance: a
               severity: warning
             exp_annotations:
-              summary: "queries of a fail"
-              description: "The datasource does not answer. Check whether Prometheus is up. Until it is, choose another server at the top of the dashboard."
+              summary: "datasource queries from a are failing"
+              description: "The datasource is not responding. Check whether Prometheus is up. Until it is, choose another server at the top of the dashboard."
   - name: "grafana: GrafanaQueriesFail is silent"
     interval: "1m"
     input_series:
@@ -1337,8 +1337,8 @@ tests:
               host: h
               severity: critical
             exp_annotations:
-              summary: "HAProxy a does not answer"
-              description: "Applications on h reach no database through it. Check its log. It starts without a database too, so the most likely cause is an invalid configuration."
+              summary: "HAProxy a is down"
+              description: "Applications on h cannot reach the database through it. Check its logs. It starts even without a database, so the most likely cause is an invalid configuration."
   - name: "haproxy: HAProxyDown is silent"
     interval: "1m"
     input_series:
@@ -1364,7 +1364,7 @@ tests:
               state: UP
               severity: critical
             exp_annotations:
-              summary: "HAProxy a finds no primary of PostgreSQL"
+              summary: "HAProxy a finds no PostgreSQL primary"
               description: "Writes wait and then fail. During a failover this lasts less than a minute. If it lasts longer, check whether the members have elected a primary, and whether this host can reach their REST port."
   - name: "haproxy: HAProxyNoPrimary is silent"
     interval: "1m"
@@ -1390,8 +1390,8 @@ tests:
               proxy: postgres_ro
               severity: warning
             exp_annotations:
-              summary: "HAProxy a finds no up-to-date replica of PostgreSQL"
-              description: "Reads go to the primary until then, and no member could take over without data loss. Check the lag of the replicas."
+              summary: "HAProxy a finds no up-to-date PostgreSQL replica"
+              description: "Meanwhile reads go to the primary, and a failover would lose data. Check the replication lag."
   - name: "haproxy: HAProxyNoReplica is silent"
     interval: "1m"
     input_series:
@@ -1418,8 +1418,8 @@ tests:
               proxy: postgres_rw
               severity: critical
             exp_annotations:
-              summary: "HAProxy a finds two primaries of PostgreSQL, and refuses writes"
-              description: "One of them is isolated and has not noticed. Find out which one the store names as leader, and stop the other."
+              summary: "HAProxy a finds two PostgreSQL primaries (split brain) and refuses writes"
+              description: "One of them is isolated and has not noticed. Find out which one holds the leader lock, and stop the other."
   - name: "haproxy: HAProxyTwoPrimaries is silent"
     interval: "1m"
     input_series:
@@ -1446,7 +1446,7 @@ tests:
               proxy: postgres_rw
               severity: warning
             exp_annotations:
-              summary: "clients of postgres_rw wait at HAProxy a"
+              summary: "clients of postgres_rw are queued at HAProxy a"
               description: "All connections that the database allows are in use. Look for long transactions before raising the limit."
   - name: "haproxy: HAProxyQueueing is silent"
     interval: "1m"
@@ -1473,8 +1473,8 @@ tests:
               instance: a
               severity: warning
             exp_annotations:
-              summary: "HAProxy a has few connections left"
-              description: "Beyond `.max_connections(…)` clients wait. Look for applications that open connections and keep them."
+              summary: "HAProxy a is near its connection limit"
+              description: "Beyond `.max_connections(…)` clients wait. Look for applications that leak connections."
   - name: "haproxy: HAProxyConnectionLimit is silent"
     interval: "1m"
     input_series:
@@ -1529,7 +1529,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "Service instance a is down"
-              description: "The other instances of log keep serving. Read the log of the instance. It restarts automatically if its program ends."
+              description: "The other instances of log keep serving. Check the instance's logs. It restarts automatically if its process exits."
   - name: "log: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -1554,8 +1554,8 @@ tests:
               job: log
               severity: critical
             exp_annotations:
-              summary: "Metrics of log are not collected"
-              description: "Until this is fixed, no other alert about log can fire. Compare the jobs of the metrics collector with the file that was generated for it."
+              summary: "Metrics for log are not being scraped"
+              description: "Until this is fixed, no other alert about log can fire. Compare the running scrape jobs with the generated configuration."
   - name: "log: LogJobAbsent is silent"
     interval: "1m"
     input_series:
@@ -1581,7 +1581,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "NATS a is not monitored"
-              description: "The exporter on h does not answer, so a failure of this server would not be noticed. Check its log."
+              description: "The exporter on h is down, so a failure of this server would go unnoticed. Check its log."
   - name: "nats: NatsExporterDown is silent"
     interval: "1m"
     input_series:
@@ -1606,8 +1606,8 @@ tests:
               host: h
               severity: critical
             exp_annotations:
-              summary: "NATS a does not answer"
-              description: "Clients have moved to the other servers. Streams work while a majority of their copies is online. Check its log on h."
+              summary: "NATS a is down"
+              description: "Clients have moved to the other servers. Streams work while a majority of their replicas is online. Check its log on h."
   - name: "nats: NatsServerGone is silent"
     interval: "1m"
     input_series:
@@ -1633,8 +1633,8 @@ tests:
               instance: a
               severity: critical
             exp_annotations:
-              summary: "NATS a reports that it is not healthy"
-              description: "`/healthz` of its monitoring page says why. Usually JetStream has no leader yet, or a stream is not current. Do not restart other servers until it is healthy."
+              summary: "NATS a is unhealthy"
+              description: "`/healthz` on its monitoring port shows why. Usually JetStream has no leader yet, or a stream is not current. Do not restart other servers until it is healthy."
   - name: "nats: NatsUnhealthy is silent"
     interval: "1m"
     input_series:
@@ -1659,8 +1659,8 @@ tests:
               server_id: s
               severity: warning
             exp_annotations:
-              summary: "NATS a cuts off clients that read too slowly"
-              description: "These clients lose messages that no stream stores. The server's log names the clients."
+              summary: "NATS a is disconnecting slow consumers"
+              description: "These clients lose any messages that are not stored in a stream. The server's log names the clients."
   - name: "nats: NatsSlowConsumers is silent"
     interval: "1m"
     input_series:
@@ -1684,8 +1684,8 @@ tests:
               instance: a
               severity: critical
             exp_annotations:
-              summary: "NATS a has switched JetStream off"
-              description: "Its store is damaged or its disk is full. Its log says which. If you empty its store, the server gets its copies from the others."
+              summary: "NATS a has disabled JetStream"
+              description: "Its store is corrupt or its disk is full; check its log. If you empty its store, the server resynchronizes its replicas from the others."
   - name: "nats: JetStreamDisabled is silent"
     interval: "1m"
     input_series:
@@ -1709,7 +1709,7 @@ tests:
               cluster: c
               severity: critical
             exp_annotations:
-              summary: "the servers of NATS cluster c have no leader"
+              summary: "NATS cluster c has no JetStream meta leader"
               description: "Streams cannot be created or moved, and a stream that loses its leader gets no new one. A majority of the servers is down, or the servers cannot reach each other."
   - name: "nats: JetStreamNoMetaLeader is silent"
     interval: "1m"
@@ -1737,8 +1737,8 @@ tests:
               server_id: s
               severity: warning
             exp_annotations:
-              summary: "streams have filled most of the disk that NATS a may use"
-              description: "When the disk is full, publishers are refused. Lower `.max_bytes(…)` of a stream, or raise `.max_file_store(…)`."
+              summary: "NATS a uses more than 85% of its JetStream storage"
+              description: "When it is full, publishing fails. Lower `.max_bytes(…)` of a stream, or raise `.max_file_store(…)`."
   - name: "nats: JetStreamStorageFull is silent"
     interval: "1m"
     input_series:
@@ -1765,8 +1765,8 @@ tests:
               consumer_name: c
               severity: warning
             exp_annotations:
-              summary: "consumer c of stream S is far behind"
-              description: "It reads more slowly than messages are published, or not at all. Check whether its program runs."
+              summary: "consumer c of stream S has a large backlog"
+              description: "It reads more slowly than messages are published, or not at all. Check that its application is running."
   - name: "nats: JetStreamConsumerBacklog is silent"
     interval: "1m"
     input_series:
@@ -1791,7 +1791,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "NATS a is not connected to all other servers"
-              description: "A server is down, or the network between them is interrupted. Streams work while a majority is connected. Check which server the others miss too."
+              description: "A server is down, or there is a network partition. Streams work while a majority is connected. Check which server is missing from the routes of the others."
   - name: "nats: NATSClusterSizeChanged is silent"
     interval: "1m"
     input_series:
@@ -1815,8 +1815,8 @@ tests:
               instance: x
               severity: critical
             exp_annotations:
-              summary: "Nginx x does not answer"
-              description: "Its exporter and its host still run. Read its log, which names a certificate that Nginx cannot read."
+              summary: "Nginx x is down"
+              description: "Its exporter and its host are still up. Check its log, for example for a certificate that Nginx cannot read."
   - name: "nginx: NginxDown is silent"
     interval: "1m"
     input_series:
@@ -1842,8 +1842,8 @@ tests:
               instance: x
               severity: warning
             exp_annotations:
-              summary: "Nginx x drops connections"
-              description: "A worker has no free connections. Raise `.connections(…)` of the component, or add an instance."
+              summary: "Nginx x is dropping connections"
+              description: "A worker has no free connections. Raise `.connections(…)` on the component, or add an instance."
   - name: "nginx: NginxConnectionsDropped is silent"
     interval: "1m"
     input_series:
@@ -1870,8 +1870,8 @@ tests:
               host: h
               severity: critical
             exp_annotations:
-              summary: "host h sends no metrics"
-              description: "Its node exporter does not answer. If other alerts of h arrive too, the host is down: follow the book for each of its members. If not, check the exporter's log."
+              summary: "host h is not reporting metrics"
+              description: "Its node exporter is not responding. If other alerts fire for h too, the host is down: follow the runbook for each of its members. If not, check the exporter's log."
   - name: "node-exporter: HostDown is silent"
     interval: "1m"
     input_series:
@@ -1903,8 +1903,8 @@ tests:
               mountpoint: /
               severity: critical
             exp_annotations:
-              summary: "less than a tenth of / on h is free"
-              description: "A full disk stops databases and message queues at once. Find what grows with `du -xh -d 2 /`: logs, unused images, write-ahead logs kept for a replica that is gone."
+              summary: "/ on h has less than 10 % free disk space"
+              description: "A full disk stops databases and message queues at once. Find what is growing with `du -xh -d 2 /`: logs, unused images, WAL retained for a replica that is gone."
   - name: "node-exporter: HostDiskFull is silent"
     interval: "1m"
     input_series:
@@ -1939,7 +1939,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "/ on h will be full within a day at this rate"
-              description: "Find what grows with `du -xh -d 2 /` before it is urgent."
+              description: "Find what is growing with `du -xh -d 2 /` before it is urgent."
   - name: "node-exporter: HostDiskFillsInADay is silent"
     interval: "1m"
     input_series:
@@ -1971,7 +1971,7 @@ tests:
               mountpoint: /
               severity: warning
             exp_annotations:
-              summary: "/ on h has no room for many more files"
+              summary: "/ on h is running out of inodes"
               description: "Look for a folder with very many small files: `find / -xdev -type d -size +1M`."
   - name: "node-exporter: HostInodesLow is silent"
     interval: "1m"
@@ -2000,8 +2000,8 @@ tests:
               device: /dev/vda
               severity: critical
             exp_annotations:
-              summary: "/dev/vda on h can only be read"
-              description: "The kernel stopped writing after disk errors: see `dmesg`. Move the programs to another host, then check or replace the disk."
+              summary: "/dev/vda on h is read-only"
+              description: "The kernel remounted it read-only after disk errors: see `dmesg`. Move the programs to another host, then check or replace the disk."
   - name: "node-exporter: HostDiskReadonly is silent"
     interval: "1m"
     input_series:
@@ -2028,8 +2028,8 @@ tests:
               host: h
               severity: warning
             exp_annotations:
-              summary: "less than a tenth of the memory of h is left"
-              description: "The kernel kills programs when no memory is left. Compare what each member uses with its limit. A program outside of the cluster may also be the one that grows."
+              summary: "h has less than 10 % of its memory available"
+              description: "The OOM killer kills processes when memory runs out. Compare each member's usage with its limit. The cause may also be a process outside the cluster."
   - name: "node-exporter: HostMemoryLow is silent"
     interval: "1m"
     input_series:
@@ -2056,8 +2056,8 @@ tests:
               host: h
               severity: warning
             exp_annotations:
-              summary: "the processors of h have been busy for a quarter of an hour"
-              description: "Elections and health checks become late, and healthy members are treated as failed. Find the busy programs with `top`."
+              summary: "CPU usage on h has been above 90 % for 15 minutes"
+              description: "Elections and health checks are delayed, and healthy members are treated as failed. Find the busy processes with `top`."
   - name: "node-exporter: HostCpuBusy is silent"
     interval: "1m"
     input_series:
@@ -2082,7 +2082,7 @@ tests:
               host: h
               severity: warning
             exp_annotations:
-              summary: "the kernel of h killed a program for its memory"
+              summary: "the OOM killer killed a process on h"
               description: "`dmesg` says which one. A container that reached its limit restarts automatically. Raise the limit, or find out what uses the memory."
   - name: "node-exporter: HostKilledForMemory is silent"
     interval: "1m"
@@ -2135,7 +2135,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "the clock of h is off by more than 50 ms"
-              description: "Check its time service with `chronyc sources`. It may follow a server whose time is wrong."
+              description: "Check its time service with `chronyc sources`. It may be synchronised to a server whose time is wrong."
   - name: "node-exporter: HostClockSkew is silent"
     interval: "1m"
     input_series:
@@ -2162,7 +2162,7 @@ tests:
               host: h
               severity: warning
             exp_annotations:
-              summary: "the firewall of h can track few more connections"
+              summary: "the conntrack table on h is almost full"
               description: "New connections are dropped silently when the table is full. Raise `net.netfilter.nf_conntrack_max`, or find the program that opens so many: `conntrack -L | awk '{print $5}' | sort | uniq -c | sort -rn | head`."
   - name: "node-exporter: HostConnectionsTracked is silent"
     interval: "1m"
@@ -2190,8 +2190,8 @@ tests:
               what: w
               severity: info
             exp_annotations:
-              summary: "h is not as described: w"
-              description: "Somebody changed it by hand, or its programs still run with older files. `cargo xtask status --on hosts` shows the command that ends the difference. To keep the difference, describe it."
+              summary: "configuration drift on h: w"
+              description: "Somebody changed it by hand, or its programs still run with older files. `cargo xtask status --on hosts` shows the command that fixes it. To keep the change, add it to the description."
   - name: "node-exporter: HostDiffers is silent"
     interval: "1m"
     input_series:
@@ -2217,8 +2217,8 @@ tests:
               file: /told/described_differences.prom
               severity: info
             exp_annotations:
-              summary: "h has not been compared with its description for an hour"
-              description: "Whatever somebody changes there by hand goes unnoticed. `systemctl list-timers` on the host names the timer that compares it, and the log of its unit says what failed."
+              summary: "the drift check on h has not run for an hour"
+              description: "Manual changes there go unnoticed. `systemctl list-timers` on the host shows the timer of the drift check, and the journal of its unit says what failed."
   - name: "node-exporter: HostNotCompared is silent"
     interval: "1m"
     input_series:
@@ -2253,7 +2253,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "certificate web on h expires in less than 10 days"
-              description: "Browsers and other clients refuse it from then on. Whatever renews it has failed, or the new one has not reached this host."
+              description: "Browsers and other clients reject an expired certificate. Its renewal has failed, or the new certificate has not reached this host."
   - name: "node-exporter: CertificateExpires is silent"
     interval: "1m"
     input_series:
@@ -2278,8 +2278,8 @@ tests:
               host: h
               severity: critical
             exp_annotations:
-              summary: "Patroni a does not answer"
-              description: "PostgreSQL may still run there without it. If it was the primary, another member has taken over or is about to. Look at its log on h."
+              summary: "Patroni a is down"
+              description: "PostgreSQL may still run there without it. If it was the primary, another member has taken over or is about to. Check its log on h."
   - name: "pg: PatroniDown is silent"
     interval: "1m"
     input_series:
@@ -2306,7 +2306,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "PostgreSQL s has no primary"
-              description: "No write succeeds. See whether etcd has its majority, and what `patronictl list` says of the members."
+              description: "All writes fail. Check whether etcd has quorum, and run `patronictl list`."
   - name: "pg: PatroniNoLeader is silent"
     interval: "1m"
     input_series:
@@ -2334,7 +2334,7 @@ tests:
               scope: s
               severity: critical
             exp_annotations:
-              summary: "two members of PostgreSQL s say that they are the primary"
+              summary: "PostgreSQL s has two primaries (split brain)"
               description: "One of them is isolated. `patronictl list` on a member that reaches etcd names the right one; stop the other."
   - name: "pg: PatroniTwoLeaders is silent"
     interval: "1m"
@@ -2363,8 +2363,8 @@ tests:
               name: "n"
               severity: critical
             exp_annotations:
-              summary: "PostgreSQL does not run on a"
-              description: "Patroni is still copying it from the primary, or cannot start it: its log says which. To copy the data of a damaged member again, use `patronictl reinit`."
+              summary: "PostgreSQL is not running on a"
+              description: "Patroni is still cloning the primary, or cannot start PostgreSQL: its log says which. To reinitialize a damaged member, use `patronictl reinit`."
   - name: "pg: PatroniPostgresDown is silent"
     interval: "1m"
     input_series:
@@ -2392,8 +2392,8 @@ tests:
               name: "n"
               severity: warning
             exp_annotations:
-              summary: "replica a does not follow the primary"
-              description: "It falls behind, and the primary keeps the missing changes only up to a limit. Look at its log: if changes that it needs are gone, copy its data again with `patronictl reinit`."
+              summary: "replica a is not streaming from the primary"
+              description: "It falls behind, and the primary retains only a limited amount of WAL. Check its log: if WAL that it needs has been removed, reinitialize it with `patronictl reinit`."
   - name: "pg: PatroniReplicaNotStreaming is silent"
     interval: "1m"
     input_series:
@@ -2425,8 +2425,8 @@ tests:
               name: "n"
               severity: warning
             exp_annotations:
-              summary: "replica a is more than 64 MiB behind"
-              description: "Reads from it are old, and it is not elected. Look at its disk and at long queries on it."
+              summary: "replication lag of a is above 64 MiB"
+              description: "Reads from it are stale, and it cannot be promoted. Check its disk, and look for long-running queries."
   - name: "pg: PatroniReplicaLagBytes is silent"
     interval: "1m"
     input_series:
@@ -2457,7 +2457,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "Patroni a has not reached etcd for a minute"
-              description: "Usually the primary stays while all members reach each other. No other member can take over, and a demoted primary returns only with etcd. Check etcd and the network to it."
+              description: "The primary usually keeps running while it reaches all members. There is no failover, and a demoted primary returns only with etcd. Check etcd and the network to it."
   - name: "pg: PatroniDcsStale is silent"
     interval: "1m"
     input_series:
@@ -2482,7 +2482,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "PostgreSQL s runs without etcd"
-              description: "Losing one member now stops writes, since they must all agree. Bring back etcd; restart nothing else."
+              description: "Failsafe mode is active: writes stop if any member fails. Recover etcd; restart nothing else."
   - name: "pg: PatroniFailsafeActive is silent"
     interval: "1m"
     input_series:
@@ -2533,8 +2533,8 @@ tests:
               name: "n"
               severity: info
             exp_annotations:
-              summary: "a has settings that only a restart takes"
-              description: "`patronictl restart` does it, replicas first."
+              summary: "a has settings that need a restart"
+              description: "Run `patronictl restart`, replicas first."
   - name: "pg: PatroniPendingRestart is silent"
     interval: "1m"
     input_series:
@@ -2583,8 +2583,8 @@ tests:
               scope: s
               severity: warning
             exp_annotations:
-              summary: "no second member of PostgreSQL s confirms writes"
-              description: "Losing the primary now loses what was written last. See which replica is gone or behind."
+              summary: "PostgreSQL s has no synchronous standby"
+              description: "If the primary fails now, the latest commits are lost. Find the replica that is down or lagging."
   - name: "pg: PatroniNoSyncStandby is silent"
     interval: "1m"
     input_series:
@@ -2610,7 +2610,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "PostgreSQL a has no metrics"
-              description: "The exporter on h does not answer. Exhausted connections or a lagging replica would go unnoticed. Look at its log."
+              description: "The exporter on h does not respond. Connection exhaustion or replication lag would go unnoticed. Check its log."
   - name: "pg-exporter: PostgresExporterDown is silent"
     interval: "1m"
     input_series:
@@ -2635,7 +2635,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "PostgreSQL a refuses connections"
-              description: "It does not run, all of its connections are in use, or it is a replica whose data is being copied again. While the primary is down, no write succeeds. Look at its log."
+              description: "It is down, all of its connections are in use, or it is a replica that is being rebuilt. While the primary is down, all writes fail. Check its log."
   - name: "pg-exporter: PostgresDown is silent"
     interval: "1m"
     input_series:
@@ -2662,7 +2662,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "replica a is more than 30 s behind"
-              description: "Reads from it are old, and it is the last that should take over. Look at its disk and at long queries on it."
+              description: "Reads from it are stale, and it is a poor failover candidate. Check its disk, and look for long queries on it."
   - name: "pg-exporter: PostgresReplicationLag is silent"
     interval: "1m"
     input_series:
@@ -2690,8 +2690,8 @@ tests:
               instance: a
               severity: warning
             exp_annotations:
-              summary: "PostgreSQL a has few connections left"
-              description: "Beyond the last one, applications are refused. Look for idle transactions and pools that are too large before raising `.max_connections(…)`."
+              summary: "PostgreSQL a is close to max_connections"
+              description: "At the limit, new connections are refused. Look for idle transactions and pools that are too large before raising `.max_connections(…)`."
   - name: "pg-exporter: PostgresConnectionsHigh is silent"
     interval: "1m"
     input_series:
@@ -2718,8 +2718,8 @@ tests:
               datname: d
               severity: warning
             exp_annotations:
-              summary: "transactions of database d block each other"
-              description: "Some were rolled back. The server's log shows the statements: they take the same rows in a different order."
+              summary: "database d has frequent deadlocks"
+              description: "Some transactions were rolled back. The server log shows the statements: they lock the same rows in a different order."
   - name: "pg-exporter: PostgresDeadlocks is silent"
     interval: "1m"
     input_series:
@@ -2745,7 +2745,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "a transaction in database d has been open for half an hour"
-              description: "Meanwhile old rows are kept and tables grow. `pg_stat_activity` shows its client; `pg_terminate_backend` ends it."
+              description: "It blocks vacuum, so tables bloat. `pg_stat_activity` shows its client; `pg_terminate_backend` ends it."
   - name: "pg-exporter: PostgresLongTransaction is silent"
     interval: "1m"
     input_series:
@@ -2770,8 +2770,8 @@ tests:
               slot_name: s
               severity: critical
             exp_annotations:
-              summary: "PostgreSQL a keeps more than 3 GiB for slot s"
-              description: "The reader of the slot is gone or too slow. At 4 GiB the slot is lost, and the data of its member must be copied again. Bring the member back before that, or drop the slot if it is no longer needed."
+              summary: "PostgreSQL a retains more than 3 GiB of WAL for replication slot s"
+              description: "The slot's consumer is down or too slow. At 4 GiB the slot is invalidated, and its replica must be rebuilt. Restart the consumer before that, or drop the slot if it is no longer needed."
   - name: "pg-exporter: PostgresSlotRetainsWal is silent"
     interval: "1m"
     input_series:
@@ -2796,7 +2796,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "PostgreSQL a refuses writes, because its disk is nearly full"
-              description: "Another member takes them if it has room. Make room on this one before the others are full too: follow \"The disk of a member is full\" in the book."
+              description: "Patroni switches over if a replica has space. Free space on this member before the others fill up too: follow \"The disk of a member is full\" in the runbook."
   - name: "pg-exporter: PostgresDiskFull is silent"
     interval: "1m"
     input_series:
@@ -2821,8 +2821,8 @@ tests:
               what: w
               severity: info
             exp_annotations:
-              summary: "PostgreSQL a is not as described: w"
-              description: "Somebody changed it by hand, or the description no longer has it. Nothing is dropped without you: `cargo xtask status` shows the command that ends the difference. Or describe what is there."
+              summary: "PostgreSQL a has drifted from the description: w"
+              description: "Somebody changed it by hand, or the description no longer has it. Nothing is dropped automatically: `cargo xtask status` shows the command that fixes the drift. Or update the description to match."
   - name: "pg-exporter: PostgresDiffers is silent"
     interval: "1m"
     input_series:
@@ -2846,7 +2846,7 @@ tests:
               instance: p
               severity: critical
             exp_annotations:
-              summary: "PgBouncer p does not answer its exporter"
+              summary: "PgBouncer p is down"
               description: "Applications that use it cannot reach the database. Check whether it runs, and read its log."
   - name: "pgbouncer: PgBouncerDown is silent"
     interval: "1m"
@@ -2898,8 +2898,8 @@ tests:
               database: d
               severity: critical
             exp_annotations:
-              summary: "clients of d wait for seconds for a connection at p"
-              description: "Either the server refuses connections, as during a failover that does not end, or every connection of the pool is in a long transaction."
+              summary: "clients of d wait more than 5 seconds for a connection at p"
+              description: "Either the server refuses connections, as in a stuck failover, or every pooled connection is held by a long transaction."
   - name: "pgbouncer: PgBouncerMaxWait is silent"
     interval: "1m"
     input_series:
@@ -2925,7 +2925,7 @@ tests:
               instance: p
               severity: warning
             exp_annotations:
-              summary: "PgBouncer p has nearly as many clients as it takes"
+              summary: "PgBouncer p is near its client limit"
               description: "Clients beyond the limit are refused. Check which application opens them, and raise max_clients if they are intended."
   - name: "pgbouncer: PgBouncerClientLimit is silent"
     interval: "1m"
@@ -2952,8 +2952,8 @@ tests:
               instance: a
               severity: critical
             exp_annotations:
-              summary: "a sends its alerts nowhere"
-              description: "It knows no Alertmanager. Compare `alerting` in its configuration with the members of Alertmanager. This alert was sent by another server."
+              summary: "a is not connected to any Alertmanager"
+              description: "Its alerts are not delivered. Compare `alerting` in its configuration with the Alertmanager members. This alert was sent by another server."
   - name: "prometheus: PrometheusNoAlertmanager is silent"
     interval: "1m"
     input_series:
@@ -2977,8 +2977,8 @@ tests:
               instance: a
               severity: warning
             exp_annotations:
-              summary: "a cannot deliver alerts and drops them"
-              description: "Alertmanager does not answer it, or too slowly. Look at the members of Alertmanager and at the network between."
+              summary: "a is dropping alert notifications"
+              description: "Alertmanager is not responding, or is too slow. Check the Alertmanager members and the network path to them."
   - name: "prometheus: PrometheusNotificationsDropped is silent"
     interval: "1m"
     input_series:
@@ -3003,8 +3003,8 @@ tests:
               host: h
               severity: critical
             exp_annotations:
-              summary: "Prometheus a does not answer"
-              description: "The other servers continue. If none is left, no alerts are sent. Look at its log, and at its disk on h: a full volume stops it."
+              summary: "Prometheus a is down"
+              description: "The other servers continue. If none is left, no alerts are sent. Check its log and its disk on h: a full volume stops it."
   - name: "prometheus: PrometheusDown fires"
     interval: "1m"
     input_series:
@@ -3019,8 +3019,8 @@ tests:
               instance: a
               severity: critical
             exp_annotations:
-              summary: "Prometheus a does not answer"
-              description: "The other servers continue. If none is left, no alerts are sent. Look at its log, and at its disk: a full volume stops it."
+              summary: "Prometheus a is down"
+              description: "The other servers continue. If none is left, no alerts are sent. Check its log and its disk: a full volume stops it."
   - name: "prometheus: PrometheusDown is silent"
     interval: "1m"
     input_series:
@@ -3044,8 +3044,8 @@ tests:
               instance: a
               severity: critical
             exp_annotations:
-              summary: "a still uses its old configuration"
-              description: "It refused the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
+              summary: "a failed to reload its configuration"
+              description: "It rejected the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
   - name: "prometheus: PrometheusConfigReloadFailed is silent"
     interval: "1m"
     input_series:
@@ -3069,8 +3069,8 @@ tests:
               instance: a
               severity: critical
             exp_annotations:
-              summary: "a fails to evaluate some of its rules"
-              description: "Their alerts cannot fire. The page of rules shows the error beside the rule; most often two series match where one is expected."
+              summary: "rule evaluations are failing on a"
+              description: "Their alerts cannot fire. The Rules page shows the error; most often two series match where one is expected."
   - name: "prometheus: PrometheusRuleFailures is silent"
     interval: "1m"
     input_series:
@@ -3094,8 +3094,8 @@ tests:
               instance: a
               severity: warning
             exp_annotations:
-              summary: "a fails to write its series to disk"
-              description: "Series stay in memory until it runs out. Look at the free space of its volume and at its log."
+              summary: "TSDB compactions are failing on a"
+              description: "Series stay in memory until it runs out. Check the free space on its volume, and its log."
   - name: "prometheus: PrometheusCompactionsFailing is silent"
     interval: "1m"
     input_series:
@@ -3122,7 +3122,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "Service instance a is down"
-              description: "The other instances of provider keep serving. Read the log of the instance. It restarts automatically if its program ends."
+              description: "The other instances of provider keep serving. Check the instance's logs. It restarts automatically if its process exits."
   - name: "provider: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -3147,8 +3147,8 @@ tests:
               job: provider
               severity: critical
             exp_annotations:
-              summary: "Metrics of provider are not collected"
-              description: "Until this is fixed, no other alert about provider can fire. Compare the jobs of the metrics collector with the file that was generated for it."
+              summary: "Metrics for provider are not being scraped"
+              description: "Until this is fixed, no other alert about provider can fire. Compare the running scrape jobs with the generated configuration."
   - name: "provider: ProviderJobAbsent is silent"
     interval: "1m"
     input_series:
@@ -3173,8 +3173,8 @@ tests:
               host: h
               severity: warning
             exp_annotations:
-              summary: "metrics of Redis a are missing"
-              description: "The exporter on h does not answer, so a failure of this member would not be noticed. Check the log of the exporter."
+              summary: "Redis a is not monitored"
+              description: "The exporter on h is down, so a failure of this member would go unnoticed. Check the exporter's log."
   - name: "redis: RedisExporterDown is silent"
     interval: "1m"
     input_series:
@@ -3201,7 +3201,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "Redis a uses more than 90% of its memory"
-              description: "A full member refuses writes or deletes keys, depending on its policy. Find the largest keys with `redis-cli --bigkeys`, or raise `.max_memory(…)`."
+              description: "At the limit, it rejects writes or evicts keys, depending on its policy. Find the largest keys with `redis-cli --bigkeys`, or raise `.max_memory(…)`."
   - name: "redis: RedisMemoryHigh is silent"
     interval: "1m"
     input_series:
@@ -3228,7 +3228,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "Redis a rejects client connections"
-              description: "All of its connections are in use. `redis-cli client list` shows which clients use them; look for connection pools without a limit."
+              description: "It has reached `maxclients`. `redis-cli client list` shows the connected clients; look for connection pools without a limit."
   - name: "redis: RedisRejectedConnections is silent"
     interval: "1m"
     input_series:
@@ -3253,7 +3253,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "Redis a cannot write its data to disk"
-              description: "A restart would lose what it has in memory. Look at the free space of its volume, and at its log."
+              description: "A restart would lose the unsaved data. Check the free space on its volume, and its log."
   - name: "redis: RedisPersistenceFailing is silent"
     interval: "1m"
     input_series:
@@ -3280,8 +3280,8 @@ tests:
               host: h
               severity: critical
             exp_annotations:
-              summary: "Redis a does not answer"
-              description: "If it was a master, a replica has taken over. Look at its log on h; when it is back, it follows the new master: fail back as the book describes, so that one host does not carry two masters."
+              summary: "Redis a is down"
+              description: "If it was a master, a replica has been promoted. Check its log on h; when it restarts, it replicates the new master. Then fail back as the runbook describes, so that no host runs two masters."
   - name: "redis: RedisDown is silent"
     interval: "1m"
     input_series:
@@ -3305,8 +3305,8 @@ tests:
               instance: a
               severity: critical
             exp_annotations:
-              summary: "the Redis Cluster refuses commands, according to a"
-              description: "A shard has no master, or this member sees no majority of masters. `redis-cli --cluster check` says which slots are lost; bring back a copy of that shard."
+              summary: "the Redis Cluster is down, according to a"
+              description: "A shard has no master, or this member sees no majority of masters. `redis-cli --cluster check` shows which slots are not covered; start a node of that shard."
   - name: "redis: RedisClusterDown is silent"
     interval: "1m"
     input_series:
@@ -3330,8 +3330,8 @@ tests:
               instance: a
               severity: critical
             exp_annotations:
-              summary: "keys of the Redis Cluster have no master, according to a"
-              description: "Commands on them fail. `redis-cli --cluster check` says which shard it is; bring back one of its copies."
+              summary: "some Redis Cluster slots have no master, according to a"
+              description: "Commands on their keys fail. `redis-cli --cluster check` shows the shard; start one of its nodes."
   - name: "redis: RedisClusterSlotsLost is silent"
     interval: "1m"
     input_series:
@@ -3356,7 +3356,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "Redis a does not know all members of its cluster"
-              description: "A member was removed, or has never joined. Run the task that forms the cluster again to add it."
+              description: "A member was removed, or has never joined. Rerun the task that forms the cluster to add it."
   - name: "redis: RedisClusterNodesMissing is silent"
     interval: "1m"
     input_series:
@@ -3381,8 +3381,8 @@ tests:
               host: h
               severity: warning
             exp_annotations:
-              summary: "Redis replica a has lost its master"
-              description: "It falls behind, and can no longer take over once its data is too old. Check the network between them, and the logs of both: they also show buffers that are too small."
+              summary: "Redis replica a has lost the link to its master"
+              description: "Replication lag is growing, and a replica with stale data cannot be promoted. Check the network between the two, and both logs: they also show whether the replication buffer overflows."
   - name: "redis: RedisReplicaLinkDown is silent"
     interval: "1m"
     input_series:
@@ -3408,8 +3408,8 @@ tests:
               host: h
               severity: warning
             exp_annotations:
-              summary: "host h carries more than one Redis master"
-              description: "All keys are served, but losing this host would take the masters of several shards at once. Without a majority of masters there is no failover. When all members are back, fail back as the book describes."
+              summary: "host h runs more than one Redis master"
+              description: "All keys are served, but a failure of this host would take down several masters at once. Without a majority of masters there is no failover. When all members are back, fail back as the runbook describes."
   - name: "redis: RedisMastersTogether is silent"
     interval: "1m"
     input_series:
@@ -3440,7 +3440,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "Redis master a has no replica"
-              description: "Losing it now loses its keys. See which member should follow it, and why it does not."
+              description: "If it fails now, there is no failover. Find out which member should replicate it, and why it does not."
   - name: "redis: RedisMasterWithoutReplica is silent"
     interval: "1m"
     input_series:
@@ -3469,7 +3469,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "Service instance a is down"
-              description: "It is the only instance, so sync is unavailable. Read the log of the instance. It restarts automatically if its program ends."
+              description: "It is the only instance, so sync is unavailable. Check the instance's logs. It restarts automatically if its process exits."
   - name: "sync: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -3494,8 +3494,8 @@ tests:
               job: sync
               severity: critical
             exp_annotations:
-              summary: "Metrics of sync are not collected"
-              description: "Until this is fixed, no other alert about sync can fire. Compare the jobs of the metrics collector with the file that was generated for it."
+              summary: "Metrics for sync are not being scraped"
+              description: "Until this is fixed, no other alert about sync can fire. Compare the running scrape jobs with the generated configuration."
   - name: "sync: SyncJobAbsent is silent"
     interval: "1m"
     input_series:

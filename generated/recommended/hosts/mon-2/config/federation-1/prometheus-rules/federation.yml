@@ -8,5 +8,5 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "aggregates of {{ $labels.instance }} are missing"
-          description: "The Prometheus server {{ $labels.instance }}{{ with $labels.host }} on {{ . }}{{ end }} does not answer. If no other server of that Prometheus is left, no alerts are sent."
+          summary: "federation from {{ $labels.instance }} is failing"
+          description: "The Prometheus server {{ $labels.instance }}{{ with $labels.host }} on {{ . }}{{ end }} is not responding. If no other server of that Prometheus is left, no alerts are sent."

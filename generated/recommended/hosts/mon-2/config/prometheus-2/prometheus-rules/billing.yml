@@ -9,12 +9,12 @@ groups:
           severity: critical
         annotations:
           summary: "Service instance {{ $labels.instance }} is down"
-          description: "The other instances of billing keep serving. Read the log of the instance. It restarts automatically if its program ends."
+          description: "The other instances of billing keep serving. Check the instance's logs. It restarts automatically if its process exits."
       - alert: BillingJobAbsent
         expr: "absent(up{job=\"billing\"})"
         for: "5m"
         labels:
           severity: critical
         annotations:
-          summary: "Metrics of billing are not collected"
-          description: "Until this is fixed, no other alert about billing can fire. Compare the jobs of the metrics collector with the file that was generated for it."
+          summary: "Metrics for billing are not being scraped"
+          description: "Until this is fixed, no other alert about billing can fire. Compare the running scrape jobs with the generated configuration."

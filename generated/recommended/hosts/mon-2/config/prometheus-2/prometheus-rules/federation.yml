@@ -12,29 +12,29 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Prometheus {{ $labels.instance }} does not answer"
-          description: "The servers whose aggregates it takes collect and alert as before. Its own aggregates have a gap for this time. Look at its log, and at its disk{{ with $labels.host }} on {{ . }}{{ end }}: a full volume stops it."
+          summary: "Prometheus {{ $labels.instance }} is down"
+          description: "The servers that it federates keep scraping and alerting. Its own aggregates will have a gap. Check its log and its disk{{ with $labels.host }} on {{ . }}{{ end }}: a full volume stops it."
       - alert: PrometheusConfigReloadFailed
         expr: "prometheus_config_last_reload_successful{job=\"federation\"} == 0"
         for: "5m"
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} still uses its old configuration"
-          description: "It refused the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
+          summary: "{{ $labels.instance }} failed to reload its configuration"
+          description: "It rejected the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
       - alert: PrometheusRuleFailures
         expr: "sum by (job, instance) (increase(prometheus_rule_evaluation_failures_total{job=\"federation\"}[5m])) > 0"
         for: "5m"
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} fails to evaluate some of its rules"
-          description: "Their alerts cannot fire. The page of rules shows the error beside the rule; most often two series match where one is expected."
+          summary: "rule evaluations are failing on {{ $labels.instance }}"
+          description: "Their alerts cannot fire. The Rules page shows the error; most often two series match where one is expected."
       - alert: PrometheusCompactionsFailing
         expr: "increase(prometheus_tsdb_compactions_failed_total{job=\"federation\"}[3h]) > 0"
         for: "1m"
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} fails to write its series to disk"
-          description: "Series stay in memory until it runs out. Look at the free space of its volume and at its log."
+          summary: "TSDB compactions are failing on {{ $labels.instance }}"
+          description: "Series stay in memory until it runs out. Check the free space on its volume, and its log."

@@ -10,15 +10,15 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "HAProxy {{ $labels.instance }} does not answer"
-          description: "Applications on {{ $labels.host }} reach no database through it. Check its log. It starts without a database too, so the most likely cause is an invalid configuration."
+          summary: "HAProxy {{ $labels.instance }} is down"
+          description: "Applications on {{ $labels.host }} cannot reach the database through it. Check its logs. It starts even without a database, so the most likely cause is an invalid configuration."
       - alert: HAProxyNoPrimary
         expr: "haproxy_backend_status{job=\"haproxy\",proxy=\"postgres_rw\",state=\"UP\"} == 0"
         for: "1m"
         labels:
           severity: critical
         annotations:
-          summary: "HAProxy {{ $labels.instance }} finds no primary of PostgreSQL"
+          summary: "HAProxy {{ $labels.instance }} finds no PostgreSQL primary"
           description: "Writes wait and then fail. During a failover this lasts less than a minute. If it lasts longer, check whether the members have elected a primary, and whether this host can reach their REST port."
       - alert: HAProxyNoReplica
         expr: "sum by (job, instance, proxy) (haproxy_server_status{job=\"haproxy\",proxy=\"postgres_ro\",state=\"UP\"}) < 1"
@@ -26,23 +26,23 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "HAProxy {{ $labels.instance }} finds no up-to-date replica of PostgreSQL"
-          description: "Reads go to the primary until then, and no member could take over without data loss. Check the lag of the replicas."
+          summary: "HAProxy {{ $labels.instance }} finds no up-to-date PostgreSQL replica"
+          description: "Meanwhile reads go to the primary, and a failover would lose data. Check the replication lag."
       - alert: HAProxyTwoPrimaries
         expr: "sum by (job, instance, proxy) (haproxy_server_status{job=\"haproxy\",proxy=\"postgres_rw\",state=\"UP\"}) > 1"
         for: "1m"
         labels:
           severity: critical
         annotations:
-          summary: "HAProxy {{ $labels.instance }} finds two primaries of PostgreSQL, and refuses writes"
-          description: "One of them is isolated and has not noticed. Find out which one the store names as leader, and stop the other."
+          summary: "HAProxy {{ $labels.instance }} finds two PostgreSQL primaries (split brain) and refuses writes"
+          description: "One of them is isolated and has not noticed. Find out which one holds the leader lock, and stop the other."
       - alert: HAProxyQueueing
         expr: "haproxy_backend_current_queue{job=\"haproxy\"} > 10"
         for: "2m"
         labels:
           severity: warning
         annotations:
-          summary: "clients of {{ $labels.proxy }} wait at HAProxy {{ $labels.instance }}"
+          summary: "clients of {{ $labels.proxy }} are queued at HAProxy {{ $labels.instance }}"
           description: "All connections that the database allows are in use. Look for long transactions before raising the limit."
       - alert: HAProxyConnectionLimit
         expr: "haproxy_process_current_connections{job=\"haproxy\"} / haproxy_process_max_connections{job=\"haproxy\"} > 0.8"
@@ -50,8 +50,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "HAProxy {{ $labels.instance }} has few connections left"
-          description: "Beyond `.max_connections(…)` clients wait. Look for applications that open connections and keep them."
+          summary: "HAProxy {{ $labels.instance }} is near its connection limit"
+          description: "Beyond `.max_connections(…)` clients wait. Look for applications that leak connections."
       - alert: HAProxyConnectErrors
         expr: "rate(haproxy_backend_connection_errors_total{job=\"haproxy\"}[5m]) > 1"
         for: "5m"

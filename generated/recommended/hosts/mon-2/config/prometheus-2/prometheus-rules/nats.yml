@@ -13,46 +13,46 @@ groups:
           severity: warning
         annotations:
           summary: "NATS {{ $labels.instance }} is not monitored"
-          description: "The exporter{{ with $labels.host }} on {{ . }}{{ end }} does not answer, so a failure of this server would not be noticed. Check its log."
+          description: "The exporter{{ with $labels.host }} on {{ . }}{{ end }} is down, so a failure of this server would go unnoticed. Check its log."
       - alert: NatsServerGone
         expr: "up{job=\"nats\"} == 1 unless on (job, instance) gnatsd_healthz_status{job=\"nats\"}"
         for: "2m"
         labels:
           severity: critical
         annotations:
-          summary: "NATS {{ $labels.instance }} does not answer"
-          description: "Clients have moved to the other servers. Streams work while a majority of their copies is online. Check its log{{ with $labels.host }} on {{ . }}{{ end }}."
+          summary: "NATS {{ $labels.instance }} is down"
+          description: "Clients have moved to the other servers. Streams work while a majority of their replicas is online. Check its log{{ with $labels.host }} on {{ . }}{{ end }}."
       - alert: NatsUnhealthy
         expr: "max by (job, instance) (gnatsd_healthz_status{job=\"nats\"}) == 1"
         for: "1m"
         labels:
           severity: critical
         annotations:
-          summary: "NATS {{ $labels.instance }} reports that it is not healthy"
-          description: "`/healthz` of its monitoring page says why. Usually JetStream has no leader yet, or a stream is not current. Do not restart other servers until it is healthy."
+          summary: "NATS {{ $labels.instance }} is unhealthy"
+          description: "`/healthz` on its monitoring port shows why. Usually JetStream has no leader yet, or a stream is not current. Do not restart other servers until it is healthy."
       - alert: NatsSlowConsumers
         expr: "increase(gnatsd_varz_slow_consumers{job=\"nats\"}[5m]) > 0"
         for: "1m"
         labels:
           severity: warning
         annotations:
-          summary: "NATS {{ $labels.instance }} cuts off clients that read too slowly"
-          description: "These clients lose messages that no stream stores. The server's log names the clients."
+          summary: "NATS {{ $labels.instance }} is disconnecting slow consumers"
+          description: "These clients lose any messages that are not stored in a stream. The server's log names the clients."
       - alert: JetStreamDisabled
         expr: "max by (job, instance) (jetstream_server_jetstream_disabled{job=\"nats\"}) == 1"
         for: "1m"
         labels:
           severity: critical
         annotations:
-          summary: "NATS {{ $labels.instance }} has switched JetStream off"
-          description: "Its store is damaged or its disk is full. Its log says which. If you empty its store, the server gets its copies from the others."
+          summary: "NATS {{ $labels.instance }} has disabled JetStream"
+          description: "Its store is corrupt or its disk is full; check its log. If you empty its store, the server resynchronizes its replicas from the others."
       - alert: JetStreamNoMetaLeader
         expr: "count by (job, cluster) (jetstream_server_total_streams{job=\"nats\"}) unless on (job, cluster) count by (job, cluster) (jetstream_server_total_streams{job=\"nats\",is_meta_leader=\"true\"})"
         for: "2m"
         labels:
           severity: critical
         annotations:
-          summary: "the servers of NATS cluster {{ $labels.cluster }} have no leader"
+          summary: "NATS cluster {{ $labels.cluster }} has no JetStream meta leader"
           description: "Streams cannot be created or moved, and a stream that loses its leader gets no new one. A majority of the servers is down, or the servers cannot reach each other."
       - alert: JetStreamStorageFull
         expr: "gnatsd_varz_jetstream_stats_storage{job=\"nats\"} / (gnatsd_varz_jetstream_config_max_storage{job=\"nats\"} > 0) > 0.85"
@@ -60,16 +60,16 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "streams have filled most of the disk that NATS {{ $labels.instance }} may use"
-          description: "When the disk is full, publishers are refused. Lower `.max_bytes(…)` of a stream, or raise `.max_file_store(…)`."
+          summary: "NATS {{ $labels.instance }} uses more than 85% of its JetStream storage"
+          description: "When it is full, publishing fails. Lower `.max_bytes(…)` of a stream, or raise `.max_file_store(…)`."
       - alert: JetStreamConsumerBacklog
         expr: "max by (job, stream_name, consumer_name) (jetstream_consumer_num_pending{job=\"nats\",is_consumer_leader=\"true\"}) > 10000"
         for: "10m"
         labels:
           severity: warning
         annotations:
-          summary: "consumer {{ $labels.consumer_name }} of stream {{ $labels.stream_name }} is far behind"
-          description: "It reads more slowly than messages are published, or not at all. Check whether its program runs."
+          summary: "consumer {{ $labels.consumer_name }} of stream {{ $labels.stream_name }} has a large backlog"
+          description: "It reads more slowly than messages are published, or not at all. Check that its application is running."
       - alert: NATSClusterSizeChanged
         expr: "min by (job, instance) (gnatsd_varz_remotes{job=\"nats\"}) < 2"
         for: "2m"
@@ -77,4 +77,4 @@ groups:
           severity: critical
         annotations:
           summary: "NATS {{ $labels.instance }} is not connected to all other servers"
-          description: "A server is down, or the network between them is interrupted. Streams work while a majority is connected. Check which server the others miss too."
+          description: "A server is down, or there is a network partition. Streams work while a majority is connected. Check which server is missing from the routes of the others."

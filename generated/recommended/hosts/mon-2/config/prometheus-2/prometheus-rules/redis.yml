@@ -8,14 +8,20 @@ groups:
         expr: "sum by (job) (redis_memory_used_bytes{job=\"redis\"})"
       - record: "job:redis_commands_processed:rate5m"
         expr: "sum by (job) (rate(redis_commands_processed_total{job=\"redis\"}[5m]))"
+      - record: redis_config_maxclients
+        expr: "redis_max_clients{job=\"redis\"}"
+      - record: redis_config_maxmemory
+        expr: "redis_memory_max_bytes{job=\"redis\"}"
+      - record: redis_config_repl_backlog_size
+        expr: "redis_replication_backlog_bytes{job=\"redis\"}"
       - alert: RedisExporterDown
         expr: "up{job=\"redis\"} == 0"
         for: "2m"
         labels:
           severity: warning
         annotations:
-          summary: "metrics of Redis {{ $labels.instance }} are missing"
-          description: "The exporter{{ with $labels.host }} on {{ . }}{{ end }} does not answer, so a failure of this member would not be noticed. Check the log of the exporter."
+          summary: "Redis {{ $labels.instance }} is not monitored"
+          description: "The exporter{{ with $labels.host }} on {{ . }}{{ end }} is down, so a failure of this member would go unnoticed. Check the exporter's log."
       - alert: RedisMemoryHigh
         expr: "redis_memory_used_bytes{job=\"redis\"} / (redis_memory_max_bytes{job=\"redis\"} > 0) > 0.9"
         for: "5m"
@@ -23,7 +29,7 @@ groups:
           severity: warning
         annotations:
           summary: "Redis {{ $labels.instance }} uses more than 90% of its memory"
-          description: "A full member refuses writes or deletes keys, depending on its policy. Find the largest keys with `redis-cli --bigkeys`, or raise `.max_memory(…)`."
+          description: "At the limit, it rejects writes or evicts keys, depending on its policy. Find the largest keys with `redis-cli --bigkeys`, or raise `.max_memory(…)`."
       - alert: RedisRejectedConnections
         expr: "increase(redis_rejected_connections_total{job=\"redis\"}[5m]) > 0"
         for: "1m"
@@ -31,7 +37,7 @@ groups:
           severity: critical
         annotations:
           summary: "Redis {{ $labels.instance }} rejects client connections"
-          description: "All of its connections are in use. `redis-cli client list` shows which clients use them; look for connection pools without a limit."
+          description: "It has reached `maxclients`. `redis-cli client list` shows the connected clients; look for connection pools without a limit."
       - alert: RedisPersistenceFailing
         expr: "redis_rdb_last_bgsave_status{job=\"redis\"} == 0 or redis_aof_last_write_status{job=\"redis\"} == 0"
         for: "5m"
@@ -39,31 +45,31 @@ groups:
           severity: warning
         annotations:
           summary: "Redis {{ $labels.instance }} cannot write its data to disk"
-          description: "A restart would lose what it has in memory. Look at the free space of its volume, and at its log."
+          description: "A restart would lose the unsaved data. Check the free space on its volume, and its log."
       - alert: RedisDown
         expr: "redis_up{job=\"redis\"} == 0"
         for: "1m"
         labels:
           severity: critical
         annotations:
-          summary: "Redis {{ $labels.instance }} does not answer"
-          description: "If it was a master, a replica has taken over. Look at its log{{ with $labels.host }} on {{ . }}{{ end }}; when it is back, it follows the new master: fail back as the book describes, so that one host does not carry two masters."
+          summary: "Redis {{ $labels.instance }} is down"
+          description: "If it was a master, a replica has been promoted. Check its log{{ with $labels.host }} on {{ . }}{{ end }}; when it restarts, it replicates the new master. Then fail back as the runbook describes, so that no host runs two masters."
       - alert: RedisClusterDown
         expr: "redis_cluster_state{job=\"redis\"} == 0"
         for: "1m"
         labels:
           severity: critical
         annotations:
-          summary: "the Redis Cluster refuses commands, according to {{ $labels.instance }}"
-          description: "A shard has no master, or this member sees no majority of masters. `redis-cli --cluster check` says which slots are lost; bring back a copy of that shard."
+          summary: "the Redis Cluster is down, according to {{ $labels.instance }}"
+          description: "A shard has no master, or this member sees no majority of masters. `redis-cli --cluster check` shows which slots are not covered; start a node of that shard."
       - alert: RedisClusterSlotsLost
         expr: "redis_cluster_slots_ok{job=\"redis\"} < 16384"
         for: "1m"
         labels:
           severity: critical
         annotations:
-          summary: "keys of the Redis Cluster have no master, according to {{ $labels.instance }}"
-          description: "Commands on them fail. `redis-cli --cluster check` says which shard it is; bring back one of its copies."
+          summary: "some Redis Cluster slots have no master, according to {{ $labels.instance }}"
+          description: "Commands on their keys fail. `redis-cli --cluster check` shows the shard; start one of its nodes."
       - alert: RedisClusterNodesMissing
         expr: "redis_cluster_known_nodes{job=\"redis\"} < 6"
         for: "5m"
@@ -71,23 +77,23 @@ groups:
           severity: warning
         annotations:
           summary: "Redis {{ $labels.instance }} does not know all members of its cluster"
-          description: "A member was removed, or has never joined. Run the task that forms the cluster again to add it."
+          description: "A member was removed, or has never joined. Rerun the task that forms the cluster to add it."
       - alert: RedisReplicaLinkDown
         expr: "min by (job, instance, host) (redis_master_link_up{job=\"redis\"}) == 0"
         for: "2m"
         labels:
           severity: warning
         annotations:
-          summary: "Redis replica {{ $labels.instance }} has lost its master"
-          description: "It falls behind, and can no longer take over once its data is too old. Check the network between them, and the logs of both: they also show buffers that are too small."
+          summary: "Redis replica {{ $labels.instance }} has lost the link to its master"
+          description: "Replication lag is growing, and a replica with stale data cannot be promoted. Check the network between the two, and both logs: they also show whether the replication buffer overflows."
       - alert: RedisMastersTogether
         expr: "count by (job, host) (redis_instance_info{job=\"redis\",host!=\"\",role=\"master\"}) > 1"
         for: "10m"
         labels:
           severity: warning
         annotations:
-          summary: "host {{ $labels.host }} carries more than one Redis master"
-          description: "All keys are served, but losing this host would take the masters of several shards at once. Without a majority of masters there is no failover. When all members are back, fail back as the book describes."
+          summary: "host {{ $labels.host }} runs more than one Redis master"
+          description: "All keys are served, but a failure of this host would take down several masters at once. Without a majority of masters there is no failover. When all members are back, fail back as the runbook describes."
       - alert: RedisMasterWithoutReplica
         expr: "redis_connected_slaves{job=\"redis\"} == 0 and on (job, instance) redis_instance_info{job=\"redis\",role=\"master\"} == 1"
         for: "5m"
@@ -95,4 +101,4 @@ groups:
           severity: warning
         annotations:
           summary: "Redis master {{ $labels.instance }} has no replica"
-          description: "Losing it now loses its keys. See which member should follow it, and why it does not."
+          description: "If it fails now, there is no failover. Find out which member should replicate it, and why it does not."
