@@ -56,10 +56,10 @@ struct Door {
     trust: Trust,
 }
 
-/// The time limit for a connection. Statements have the time limit of the lane.
+/// The time limit for the connection of a lane. Statements have the time limit of the lane.
 const CONNECT: Duration = Duration::from_secs(3);
 
-/// The time limit for a statement outside of the lanes.
+/// The time limit for a connection or a statement outside of the lanes.
 const STATEMENT: Duration = Duration::from_secs(20);
 
 /// The time limit until a row appears on a replica, including the balancer's checks.
@@ -338,13 +338,18 @@ impl Way for Door {
     }
 
     async fn open(self) -> Result<Client> {
-        connect(&self.config, &self.trust).await
+        connect_within(CONNECT, &self.config, &self.trust).await
     }
 }
 
-/// Connects. The connection ends with its client, which also gets its error, from the statement that failed.
+/// Connects for a check that is made only once, and must not fail because the machine is busy.
 async fn connect(config: &Config, trust: &Trust) -> Result<Client> {
-    let connected = tokio::time::timeout(CONNECT, async {
+    connect_within(STATEMENT, config, trust).await
+}
+
+/// Connects. The connection ends with its client, which also gets its error, from the statement that failed.
+async fn connect_within(limit: Duration, config: &Config, trust: &Trust) -> Result<Client> {
+    let connected = tokio::time::timeout(limit, async {
         if config.get_ssl_mode() == SslMode::Disable {
             let (client, connection) = config.connect(NoTls).await?;
             tokio::spawn(connection);
@@ -358,7 +363,7 @@ async fn connect(config: &Config, trust: &Trust) -> Result<Client> {
     });
     connected
         .await
-        .map_err(|_| anyhow!("no connection within {} s", CONNECT.as_secs()))?
+        .map_err(|_| anyhow!("no connection within {} s", limit.as_secs()))?
 }
 
 async fn select(client: &Client, lane: &str) -> Result<Vec<u64>> {
