@@ -142,7 +142,7 @@ pub enum Act {
     /// Runs a stopped member with another command, in the foreground, until it is interrupted.
     Instead(Vec<Text>),
     /// Forwards a port of it to the operator's own machine, until the command is interrupted. On
-    /// local Docker, the port is there already.
+    /// `local`, the port is there already.
     Visit(PortName),
 }
 

@@ -306,7 +306,7 @@ impl fmt::Display for HostDir {
 pub struct Health {
     /// The command and its arguments.
     pub command: Vec<Text>,
-    /// Time between two runs; in Docker at least ten seconds.
+    /// Time between two runs; on `local` and `hosts` at least ten seconds.
     pub interval: Duration,
     /// Longest time of one run.
     pub timeout: Duration,
