@@ -17,16 +17,16 @@ MACHINES=${MACHINES:-tls}
 scenarios=(old_release upgrade new_certificates no_write_lost)
 cluster=stores
 
-# certify_as_released HOST: gives its members certificates that have their addresses only as IP entries.
+# certify_as_released HOST: gives its members certificates without host names, and with addresses only as IP entries.
 certify_as_released() {
     local ca=$work/generated/stores/provided/tls.d/hosts/current/ca chain names
     cp -a "$work/generated/stores/hosts/$1/provided" "$work/released/stores/hosts/$1/"
     for chain in "$work/released/stores/hosts/$1"/provided/tls.d/*/tls.crt; do
-        names=$(openssl x509 -in "$chain" -noout -ext subjectAltName | grep -oE '(DNS|IP Address):[^,]+' | grep -v '^DNS:[0-9.]*$' | sed 's/ Address//')
+        names=$(openssl x509 -in "$chain" -noout -ext subjectAltName | grep -oE '(DNS|IP Address):[^,]+' | grep -vE '^DNS:(10\.|node-)' | sed 's/ Address//')
         printf '%s\n' "subjectAltName = $(paste -sd , <<<"$names")" 'keyUsage = critical, digitalSignature' \
             'extendedKeyUsage = serverAuth, clientAuth' 'basicConstraints = critical, CA:FALSE' >"$work/extensions"
-        openssl x509 -in "$chain" -CA "$ca.crt" -CAkey "$ca.key" -days 90 -clrext -extfile "$work/extensions" -out "$work/signed.crt" 2>/dev/null
-        cat "$work/signed.crt" >"$chain"
+        openssl req -new -key "${chain%.crt}.key" -subj "/CN=member $(basename "${chain%/*}")" |
+            openssl x509 -req -CA "$ca.crt" -CAkey "$ca.key" -days 365 -extfile "$work/extensions" >"$chain"
     done
 }
 
