@@ -49,7 +49,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "77b092f808d8ac10"
+      lurus.config: "71cd18ba33acfb82"
   redis-2:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -98,7 +98,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "8841a3359a5bc6f9"
+      lurus.config: "efc6bee459fa7498"
   redis-3:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -147,7 +147,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "1b9da1f48f6d2386"
+      lurus.config: "036b4039bbd4803b"
   redis-4:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -196,7 +196,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "f10efea184b0116b"
+      lurus.config: "f3fb92a5b49ae69e"
   redis-5:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -245,7 +245,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "b6b3916cc61b7d34"
+      lurus.config: "e13c0744b6a9aaed"
   redis-6:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -294,7 +294,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "baca769408f7e0d4"
+      lurus.config: "ce328871b8647ccb"
   redis-exporter-1:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

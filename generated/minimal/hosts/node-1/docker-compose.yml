@@ -1048,7 +1048,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "034463418df002e5"
+      lurus.config: "b75c32c9ec469ecf"
   redis-5:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -1092,7 +1092,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "4600d59be2f467f6"
+      lurus.config: "6a258e6a1055f3b9"
   redis-exporter-1:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

@@ -1309,7 +1309,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "e0f17c01dc3472ad"
+      lurus.config: "1fd49c10f6931f5c"
   redis-6:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -1353,7 +1353,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "7d511d036d1a8863"
+      lurus.config: "7c65be310aa043ec"
   redis-exporter-2:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

@@ -1157,7 +1157,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "18f0d20323b37184"
+      lurus.config: "8b32fdbdbc16e381"
   redis-4:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -1201,7 +1201,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "bc814e01a6a42328"
+      lurus.config: "1ce02a7f2d66ec26"
   redis-exporter-3:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

@@ -454,8 +454,8 @@ data:
         done
       done
     }
-    server=
-    trap 'hand_over || true; kill "$server"' TERM INT
+    server= signalled=
+    trap 'signalled=yes; hand_over || true; kill "$server"' TERM INT
     redis-server /etc/redis/redis.conf - <<EOF &
     requirepass "${REDIS_PASSWORD:?}"
     masterauth "${REDIS_PASSWORD:?}"
@@ -464,9 +464,9 @@ data:
     server=$!
     code=0
     wait "$server" || code=$?
-    # A signal ends a wait, and not the server.
-    while kill -0 "$server" 2>/dev/null; do
-      code=0
+    # A signal interrupts `wait`, which then has not reported the server's exit status.
+    while [ -n "$signalled" ]; do
+      signalled= code=0
       wait "$server" || code=$?
     done
     exit "$code"
@@ -682,7 +682,7 @@ spec:
         app.kubernetes.io/part-of: redis-cluster
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "1369e6f5a2a803af"
+        lurus/config: "3302c3b832b18aba"
     spec:
       serviceAccountName: redis
       automountServiceAccountToken: false

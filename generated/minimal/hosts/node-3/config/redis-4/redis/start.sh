@@ -37,8 +37,8 @@ hand_over() {
     done
   done
 }
-server=
-trap 'hand_over || true; kill "$server"' TERM INT
+server= signalled=
+trap 'signalled=yes; hand_over || true; kill "$server"' TERM INT
 redis-server /etc/redis/redis.conf - <<EOF &
 requirepass "${REDIS_PASSWORD:?}"
 masterauth "${REDIS_PASSWORD:?}"
@@ -47,9 +47,9 @@ EOF
 server=$!
 code=0
 wait "$server" || code=$?
-# A signal ends a wait, and not the server.
-while kill -0 "$server" 2>/dev/null; do
-  code=0
+# A signal interrupts `wait`, which then has not reported the server's exit status.
+while [ -n "$signalled" ]; do
+  signalled= code=0
   wait "$server" || code=$?
 done
 exit "$code"
