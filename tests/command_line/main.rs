@@ -4,6 +4,7 @@ mod base;
 mod daily;
 mod danger;
 mod place;
+mod sealed;
 mod secrets;
 mod status;
 mod writing;

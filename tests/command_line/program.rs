@@ -10,7 +10,24 @@ use xtask::Spec;
 const NODES: [HostRef; 3] = [hosts::NODE_1, hosts::NODE_2, hosts::NODE_3];
 
 fn clusters() -> Vec<Cluster> {
-    vec![stores(), cache()]
+    match std::env::var("TEAM") {
+        Ok(name) => vec![team(&name)],
+        Err(_) => vec![stores(), cache()],
+    }
+}
+
+/// `shop`, or the same under a new name, with one secret of each kind.
+fn team(name: &str) -> Cluster {
+    let mut cluster = empty(name).development().encryption(Encryption::Required);
+    if name != "shop" {
+        cluster = cluster.formerly("shop");
+    }
+    cluster.add(Redis::new("cache").on([hosts::NODE_1]));
+    cluster.secret("mail-token");
+    let key = cluster.key("data-key", Key::any().never_rotated());
+    let web = Service::new("web", released::inventory::images::GATEWAY).on([hosts::NODE_1]);
+    cluster.add(web.env("KEY", key).env("TOKEN", secret!("mail-token")));
+    cluster
 }
 
 /// The stores whose data the tests put in danger, on every target.

@@ -268,7 +268,7 @@ fn rollout(plan: &Plan) -> Vec<String> {
 }
 
 /// The first ones, and the number of the others.
-fn few<T: AsRef<str>>(all: &[T]) -> String {
+pub(crate) fn few<T: AsRef<str>>(all: &[T]) -> String {
     const NAMED: usize = 5;
     let named: Vec<&str> = all.iter().take(NAMED).map(AsRef::as_ref).collect();
     let named = named.join(", ");

@@ -17,6 +17,7 @@ mod outage;
 mod passes;
 mod preflight;
 mod problems;
+mod secrets;
 mod steps;
 mod survey;
 
@@ -135,7 +136,7 @@ impl Rollout<'_> {
                     "the cluster is not fully started yet: fix the cause and run the command again"
                 }
                 false => {
-                    "the steps before it are done, and later members run as before\nto resume, fix the cause and run the command again; to roll back, roll out the commit that ran before with `--anyway`, unless `diff` has said `no way back`"
+                    "the steps before it are done, and later members run as before\nto resume, fix the cause and run the command again; to roll back, revert the change of spec/, run `gen`, and roll out with `--anyway`, unless `diff` has said `no way back`"
                 }
             },
         };

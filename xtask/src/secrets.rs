@@ -1,6 +1,6 @@
 //! The secrets that a cluster declares: in git-ignored files where Compose finds them, and their rotation while the cluster runs.
 //!
-//! A cluster has two stores, one for each [`Scope`]; only `rotate` and `fetch` change a value in them. Each Compose project has a copy
+//! A cluster has two stores, one for each [`Scope`]; only `rotate`, `fetch`, `set` and [`sealed`] change a value in them. Each Compose project has a copy
 //! next to it, with the secrets that it uses. Values are never printed.
 //!
 //! Third-party secrets, such as the password of a mail server, are entered by people and never generated.
@@ -17,8 +17,11 @@ mod keep;
 pub(crate) mod provided;
 mod rotate;
 mod scope;
+mod scratch;
+pub(crate) mod sealed;
 mod separate;
 pub(crate) mod served;
+mod set;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -37,12 +40,15 @@ use self::keep::{Edited, update};
 pub(crate) use self::rotate::rotate;
 use crate::description::{self, Warnings};
 use crate::outcome::{Failure, Verdict};
+use crate::sync::Lock;
 use crate::target::On;
 use crate::terminal::{ERROR, GOOD, WARNING, eprint, print};
 use crate::workspace::Workspace;
 
 pub(crate) use self::keep::{keep, must_be_deployed};
 pub(crate) use self::scope::Scope;
+pub(crate) use self::scratch::Scratch;
+pub(crate) use self::set::set;
 
 /// Creates the secrets that a cluster lacks, and copies them to where its members read them.
 pub(crate) fn create(
@@ -69,6 +75,10 @@ pub(crate) fn create(
             }
         };
         if scopes.contains(&Scope::Deployed) {
+            sealed::open(workspace, compiled)?;
+            if guard::is_ci() && sealed::is_sealed(workspace, compiled) {
+                guard::must_be_complete(workspace, compiled)?;
+            }
             guard::must_not_run(workspace, compiled, unreachable, &hosts::ask(compiled))?;
         }
         for &scope in &scopes {
@@ -83,6 +93,9 @@ pub(crate) fn create(
                 text += &format!("  copied to {}\n", workspace.shown(copy));
             }
             print(&text)?;
+            if scope == Scope::Deployed {
+                share(workspace, compiled)?;
+            }
             match kept.missing(workspace) {
                 // A deployment does not depend on the values for `local`.
                 Some(missing) if scope == Scope::Local && scopes.len() > 1 => {
@@ -114,13 +127,24 @@ pub(crate) fn fetch(
     unreachable: Unreachable,
 ) -> Result<Verdict, Failure> {
     for compiled in &compiled(workspace, cluster)?.compiled {
+        sealed::open(workspace, compiled)?;
         fetch::fetch(workspace, compiled, unreachable, &hosts::ask(compiled))?;
+        share(workspace, compiled)?;
     }
     Ok(Verdict::Fine)
 }
 
+/// Seals what a command has changed, and asks for a commit.
+pub(crate) fn share(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
+    sealed::save(workspace, compiled, &Lock::exclusive(&workspace.generated)?)?;
+    sealed::remind(workspace, compiled)
+}
+
 /// The cluster of this name. Which secrets it has, and who reads them, follows from its description.
-fn compiled(workspace: &Workspace, cluster: &str) -> Result<description::Description, Failure> {
+pub(crate) fn compiled(
+    workspace: &Workspace,
+    cluster: &str,
+) -> Result<description::Description, Failure> {
     let description = description::compiled(workspace, Some(cluster), Warnings::Hidden);
     description.inspect_err(|failure| {
         if *failure == Failure::Refused {

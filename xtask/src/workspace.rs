@@ -24,6 +24,8 @@ pub(crate) struct Workspace {
     pub(crate) generated: Utf8PathBuf,
     /// The tools that are built into this program.
     pub(crate) tools: &'static [Tool],
+    /// Whether it is a temporary copy, in which nothing that is written lasts.
+    pub(crate) is_scratch: bool,
 }
 
 /// The file that every repository of clusters has.
@@ -63,6 +65,7 @@ impl Workspace {
             root: root.to_owned(),
             generated,
             tools: &[],
+            is_scratch: false,
         })
     }
 
@@ -72,6 +75,11 @@ impl Workspace {
             generated,
             ..self.clone()
         }
+    }
+
+    /// The folder with the sealed secrets of all clusters.
+    pub(crate) fn secrets(&self) -> Utf8PathBuf {
+        self.generated.with_file_name("secrets")
     }
 
     /// A path for messages: relative to the root of the repository if it is inside.

@@ -11,7 +11,8 @@ use lurus_spec::report::{Code, Diagnostic};
 
 use crate::description::{clusters, found, judge, rules, summary};
 use crate::outcome::{Failure, Verdict};
-use crate::terminal::{GOOD, count, eprint, print};
+use crate::secrets::sealed;
+use crate::terminal::{ERROR, GOOD, count, eprint, print};
 use crate::tool::{Metadata, no_cargo};
 use crate::workspace::Workspace;
 
@@ -61,13 +62,20 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     if arguments.accepted {
         found.extend(compiled.iter().flat_map(|one| accepted(one)));
     }
+    let mut of_secrets = Vec::new();
+    for one in &compiled {
+        of_secrets.extend(sealed::lint(workspace, one)?);
+    }
+    for why in &of_secrets {
+        eprint(&format!("{ERROR}error:{ERROR:#} {why}\n"));
+    }
     match arguments.message_format {
         Format::Human => {
             workspace.draw(&found);
             for (cluster, report, _) in &judged {
                 eprint(&summary(cluster, report).unwrap_or_default());
             }
-            if found.is_empty() {
+            if found.is_empty() && of_secrets.is_empty() {
                 let checked = count(clusters.len(), "cluster");
                 print(&format!("{GOOD}fine:{GOOD:#} {checked}, no findings\n"))?;
             }
@@ -94,7 +102,9 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         }
     }
     let is_refused = judged.iter().any(|(_, report, _)| report.has_errors());
-    Ok(Verdict::fine_if(is_sound && !is_refused))
+    Ok(Verdict::fine_if(
+        is_sound && !is_refused && of_secrets.is_empty(),
+    ))
 }
 
 /// The warnings that a cluster accepts, each with the reason and the line that gives it.

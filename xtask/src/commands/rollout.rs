@@ -30,7 +30,7 @@ Before anything changes, every host is asked what it runs, and the steps name wh
 that is not Lurus's. Then comes a rolling restart, primary last: the component's own check, or a
 service's readiness check, has to pass before the next member is replaced.
 
-At the first failure it stops and title where. The same command resumes from facts.")]
+At the first failure it stops and says where. The same command resumes from there.")]
 pub(crate) struct Arguments {
     /// The cluster's name
     cluster: String,
@@ -113,8 +113,9 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         if arguments.unlock {
             rollout.unlock(*on)?;
         } else {
-            rollout.prepare_secrets(*on)?;
-            rollout.run(&options, &|between| between.plans[target].clone())?;
+            rollout.with_secrets(&options, |rollout| {
+                rollout.run(&options, &|between| between.plans[target].clone())
+            })?;
         }
     }
     Ok(Verdict::Fine)

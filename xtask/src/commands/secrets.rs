@@ -1,6 +1,7 @@
-//! `secrets`: creates, fetches and rotates the secrets of a cluster.
+//! `secrets`: creates, shares, fetches and rotates the secrets of a cluster.
 
 mod arguments;
+mod team;
 
 pub(crate) use self::arguments::Arguments;
 use self::arguments::Request;
@@ -13,6 +14,11 @@ use crate::target::On;
 use crate::workspace::Workspace;
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
+    if let Some(verb) = arguments.team()
+        && let Some(cluster) = &verb.parts().1.cluster
+    {
+        return verb.run(workspace, cluster);
+    }
     let Request {
         words,
         allow_danger,
@@ -38,7 +44,8 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     match &words[..] {
         // A cluster may have any name.
         [cluster] => {
-            let is_verb = matches!(cluster.as_str(), "rotate" | "fetch");
+            let is_verb = matches!(cluster.as_str(), "rotate" | "fetch")
+                || team::Verb::WORDS.contains(&cluster.as_str());
             if is_verb && clusters(workspace, Some(cluster)).is_err() {
                 return Err(Failure::Usage(format!(
                     "name the cluster: `cargo xtask secrets {cluster} CLUSTER`"

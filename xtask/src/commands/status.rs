@@ -8,7 +8,7 @@ use lurus_spec::Compiled;
 use crate::description::{self, Warnings};
 use crate::drift::{self, Finding, Kind, text};
 use crate::outcome::{Failure, Verdict};
-use crate::secrets;
+use crate::secrets::{self, Scope, Scratch};
 use crate::target::On;
 use crate::terminal::{GOOD, count, print};
 use crate::workspace::Workspace;
@@ -99,6 +99,9 @@ fn compared(
             continue;
         };
         arguments.on.announce(compiled.name.as_str());
+        let scope = Scope::of(arguments.on.name());
+        let (clone, scratch) = (workspace, Scratch::opened(workspace, compiled, scope)?);
+        let workspace = scratch.as_ref().map_or(clone, |copy| &copy.workspace);
         let (members, found) = drift::find(workspace, compiled, plan, arguments.on)?;
         let mut findings = unfinished(workspace, compiled, arguments.on)?;
         findings.extend(found);
@@ -108,6 +111,15 @@ fn compared(
             says,
             types: vec![command],
         }));
+        for finding in findings.iter_mut().filter(|_| workspace.is_scratch) {
+            let (copy, own) = (workspace.generated.as_str(), clone.generated.as_str());
+            // A fix that reads secrets needs them in the clone, where they may be out of date.
+            if finding.types.iter().any(|line| line.contains(copy)) {
+                let lines = finding.types.iter().map(|line| line.replace(copy, own));
+                let decrypt = format!("cargo xtask secrets {}", compiled.name);
+                finding.types = [decrypt].into_iter().chain(lines).collect();
+            }
+        }
         compared.push((compiled.name.to_string(), members, findings));
     }
     if compared.is_empty() {
@@ -122,8 +134,7 @@ fn compared(
 
 /// The changes of secrets that were interrupted. Whoever copies files instead gives the new values to everybody at once.
 fn unfinished(workspace: &Workspace, compiled: &Compiled, on: On) -> Result<Vec<Finding>, Failure> {
-    let begun =
-        secrets::unfinished(workspace, compiled, secrets::Scope::of(on.name()))?.into_iter();
+    let begun = secrets::unfinished(workspace, compiled, Scope::of(on.name()))?.into_iter();
     let findings = begun.map(|(name, command)| Finding {
         kind: Kind::Unfinished,
         says: format!("the rotation of {name} is unfinished; resume it before anything else"),

@@ -59,7 +59,7 @@ impl Folder {
         let values = conflicts(&self.secrets, answers, "secrets");
         if !values.is_empty() {
             let says = format!(
-                "{host} has other values than this clone: {}; if you changed them here, run `cargo xtask secrets rotate {cluster} NAME --on hosts` for each; otherwise copy those of the hosts",
+                "{host} has other values than this clone: {}; if you changed them here, run `cargo xtask secrets rotate {cluster} NAME --on hosts` for each; otherwise run `git pull`, or, if they are not sealed, copy those of the hosts",
                 few(&values)
             );
             found(says, vec![fetch.clone()]);
@@ -67,11 +67,13 @@ impl Folder {
         let mut files = conflicts(&self.files, answers, "files");
         files.retain(|path| is_certificate(path));
         if files.iter().any(|path| path.ends_with("/ca.crt")) {
-            let says = format!("{host} trusts another CA than this clone has");
+            let says = format!(
+                "{host} trusts another CA than this clone has; run `git pull`, or, if the secrets are not sealed, copy those of the hosts"
+            );
             found(says, vec![fetch]);
         } else if !files.is_empty() {
             let says = format!(
-                "{host} has other certificates than this clone: {}; if they were renewed on another machine, run `{fetch}`; if here, run `cargo xtask rollout {cluster}`",
+                "{host} has other certificates than this clone: {}; if they were renewed on another machine, run `git pull`, or `{fetch}` if they are not sealed; if here, run `cargo xtask rollout {cluster}`",
                 few(&files)
             );
             found(says, Vec::new());

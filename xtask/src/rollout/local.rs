@@ -21,7 +21,7 @@ use crate::engine::{LocalProject, containers, last_health, last_lines};
 use crate::neighbours;
 use crate::outcome::{Failure, Verdict};
 use crate::rollout::encryption::{self, Pass};
-use crate::secrets::{self, Absent, Scope};
+use crate::secrets::{self, Absent, Scope, Scratch};
 use crate::target::On;
 use crate::terminal::{ERROR, GOOD, count, eprint, print};
 use crate::workspace::Workspace;
@@ -66,7 +66,15 @@ pub(crate) fn up(
     let project = LocalProject::open(workspace, cluster)?;
     let mut values = BTreeMap::new();
     for compiled in &description.compiled {
-        let kept = secrets::keep(workspace, compiled, Scope::Local, Absent::Named)?;
+        let keep = |at: &Workspace| secrets::keep(at, compiled, Scope::Local, Absent::Named);
+        if options.only_shows {
+            // Compose compares absolute paths, so the plan itself cannot be made in the copy.
+            let scratch = Scratch::of(workspace, compiled)?;
+            keep(&scratch.workspace)?;
+            scratch.must_equal(workspace, compiled, Local.name())?;
+            continue;
+        }
+        let kept = keep(workspace)?;
         if let Some(missing) = kept.missing(workspace) {
             return Err(Failure::Machine(format!(
                 "{missing}; if you only want to try the cluster, enter any text"

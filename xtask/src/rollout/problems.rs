@@ -84,7 +84,7 @@ pub(super) fn problems(
     let others = others(facts, secrets);
     if !others.is_empty() {
         problems.push(format!(
-            "{host} has other values of {}: if they were changed here, `cargo xtask secrets rotate {folder} --on hosts` changes them there; else `cargo xtask secrets fetch {folder}` gets those of the hosts",
+            "{host} has other values of {}: if they were changed here, `cargo xtask secrets rotate {folder} --on hosts` changes them there; else run `git pull`; if they are not sealed, `cargo xtask secrets fetch {folder}` gets those of the hosts",
             others.join(", "),
             folder = plan.folder
         ));

@@ -1,9 +1,9 @@
-//! Keeps what `secrets fetch` replaces, in a numbered folder that git ignores and that only its owner can enter.
+//! Keeps the secrets that a command replaces, in a numbered folder that git ignores and that only its owner can enter.
 
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 
-use super::file::{parent, put, read};
+use super::file::{parent, put, put_bytes, read};
 use super::provided::{FOLDER, make_private};
 use crate::outcome::Failure;
 
@@ -35,7 +35,7 @@ impl Backup {
 
     /// Keeps a copy of a file.
     pub(super) fn copy(&self, path: &Utf8Path) -> Result<(), Failure> {
-        put(&self.place(path)?, &fs::read_to_string(path)?).map(drop)
+        put_bytes(&self.place(path)?, &fs::read(path)?).map(drop)
     }
 
     /// Moves a folder into the backup.

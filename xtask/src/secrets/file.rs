@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use camino::Utf8Path;
 use fs_err as fs;
 use fs_err::os::unix::fs::OpenOptionsExt as _;
+use walkdir::WalkDir;
 
 use crate::outcome::Failure;
 
@@ -27,8 +28,13 @@ pub(super) fn read(path: &Utf8Path) -> Result<Option<String>, Failure> {
 
 /// Writes a text to a file that only its owner can read, in one step; returns whether the text changed. A link stays a link.
 pub(super) fn put(path: &Utf8Path, text: &str) -> Result<bool, Failure> {
+    put_bytes(path, text.as_bytes())
+}
+
+/// The same for any content.
+pub(super) fn put_bytes(path: &Utf8Path, bytes: &[u8]) -> Result<bool, Failure> {
     let path = &path.canonicalize_utf8().unwrap_or_else(|_| path.to_owned());
-    if read(path)?.as_deref() == Some(text) {
+    if path.exists() && fs::read(path)? == bytes {
         if fs::metadata(path)?.permissions().mode() & 0o777 != 0o600 {
             fs::set_permissions(path, std::fs::Permissions::from_mode(0o600))?;
         }
@@ -46,7 +52,7 @@ pub(super) fn put(path: &Utf8Path, text: &str) -> Result<bool, Failure> {
             .write(true)
             .mode(0o600)
             .open(&new)?;
-        file.write_all(text.as_bytes())?;
+        file.write_all(bytes)?;
         file.sync_all()?;
         fs::rename(&new, path)?;
         fs::File::open(parent(path))?.sync_all()
@@ -57,4 +63,32 @@ pub(super) fn put(path: &Utf8Path, text: &str) -> Result<bool, Failure> {
 
 pub(super) fn parent(path: &Utf8Path) -> &Utf8Path {
     path.parent().expect("a file is in a folder")
+}
+
+/// The paths of all files below a folder, from there; none if there is no such folder. A link counts as its target.
+pub(super) fn files_below(folder: &Utf8Path) -> Result<Vec<String>, Failure> {
+    let mut files = Vec::new();
+    for entry in WalkDir::new(folder).follow_links(true) {
+        match entry.map_err(io::Error::from) {
+            Ok(entry) if entry.file_type().is_file() => {
+                let inside = entry.path().strip_prefix(folder)?;
+                files.extend(inside.to_str().map(str::to_owned));
+            }
+            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error.into()),
+            Ok(_) | Err(_) => {}
+        }
+    }
+    Ok(files)
+}
+
+/// Deletes a file if it exists, and the folders that this leaves empty.
+pub(super) fn remove_with_folders(file: &Utf8Path) -> Result<(), Failure> {
+    if file.exists() {
+        fs::remove_file(file)?;
+    }
+    let mut folder = parent(file);
+    while fs::remove_dir(folder).is_ok() {
+        folder = parent(folder);
+    }
+    Ok(())
 }

@@ -1,4 +1,4 @@
-//! Keeps a clone from inventing secrets for a cluster that already runs on its hosts. Nothing here writes a file.
+//! Keeps a clone from inventing secrets that exist elsewhere, or that it would lose. Nothing here writes a file.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,8 +11,9 @@ use lurus_spec::targets::hosts::Hosts;
 
 use super::file::read;
 use super::hosts::{self, Ask, Unreachable};
-use super::{copies, fetch_command, store, tls};
-use crate::drift::{line_digests, sums};
+use super::keep::{declared, others, stepwise, target_of};
+use super::{Scope, copies, fetch_command, sealed, store, tls};
+use crate::drift::{few, line_digests, sums};
 use crate::outcome::Failure;
 use crate::remote::each;
 use crate::workspace::Workspace;
@@ -38,6 +39,67 @@ pub(crate) fn lacks(workspace: &Workspace, compiled: &Compiled) -> Result<Lacks,
         secrets: names.filter(|name| !values.contains_key(name)).collect(),
         ca: !holders(&Hosts, plan).is_empty() && !tls::has_ca(&folder(workspace, compiled))?,
     })
+}
+
+/// All secrets and certificates that this clone would generate for targets other than `local`.
+pub(crate) fn to_generate(
+    workspace: &Workspace,
+    compiled: &Compiled,
+) -> Result<Vec<String>, Failure> {
+    let values = values(workspace, compiled)?;
+    let mut secrets = declared(compiled, Scope::Deployed);
+    secrets.retain(|name, secret| secret.given.is_none() && !values.contains_key(name));
+    let certificates = tls::to_generate(workspace, compiled)?;
+    Ok(secrets.into_keys().chain(certificates).collect())
+}
+
+/// Whether this is a pipeline's job, whose files are gone when it ends.
+pub(crate) fn is_ci() -> bool {
+    std::env::var("CI").is_ok_and(|value| !["", "0", "false"].contains(&value.as_str()))
+}
+
+/// Fails with whom to ask if anything would have to be generated.
+pub(crate) fn must_be_complete(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
+    let (missing, cluster) = (to_generate(workspace, compiled)?, &compiled.name);
+    if missing.is_empty() {
+        return Ok(());
+    }
+    let way = match sealed::reader_names(workspace, compiled)? {
+        Some(readers) => format!(
+            "run `git pull`; if they are new, a reader ({readers}) runs `cargo xtask secrets {cluster}` on a workstation, and commits secrets/"
+        ),
+        None => format!(
+            "a CI job would have the only copy of new ones: ask whoever has the secrets to run `cargo xtask secrets seal {cluster}` and `cargo xtask secrets add-reader {cluster} pipeline PUBLIC_KEY`\nfor a throwaway cluster, first run `cargo xtask secrets {cluster}` in the job"
+        ),
+    };
+    Err(Failure::Machine(format!(
+        "nothing was generated, and {cluster} lacks {}\n{way}",
+        few(&missing)
+    )))
+}
+
+/// The secrets whose edited value a rollout would write into the hosts' copies, by the digest of each line that this replaces.
+pub(crate) fn edited(
+    workspace: &Workspace,
+    compiled: &Compiled,
+) -> Result<BTreeMap<String, String>, Failure> {
+    let (mut values, held) = (values(workspace, compiled)?, stepwise(compiled));
+    values.retain(|name, _| !held.contains(name));
+    let mut copies = others(
+        compiled,
+        Scope::Deployed,
+        &folder(workspace, compiled),
+        &values,
+    )?;
+    copies.retain(|(inside, _)| target_of(inside) == Hosts.name());
+    let (wanted, mut edited) = (copies::wanted(compiled), BTreeMap::new());
+    for (inside, others) in copies {
+        for (name, value) in others {
+            let lines = line_digests(&wanted[&inside].text(&[(name.clone(), value)].into()));
+            edited.extend(lines.into_values().map(|line| (line, name.clone())));
+        }
+    }
+    Ok(edited)
 }
 
 /// The folder with the secrets. After a rename that came with another person's commit, it has the old name.
@@ -72,8 +134,10 @@ pub(super) fn must_not_run(
         return Ok(());
     };
     let (lacks, values) = (lacks(workspace, compiled)?, values(workspace, compiled)?);
-    let has_none = values.is_empty() && !lacks.secrets.is_empty();
-    if !has_none && !lacks.ca {
+    let generated = plan.secrets.iter().filter(|secret| secret.given.is_none());
+    let lacks_all = !lacks.secrets.is_empty() && lacks.secrets.len() == generated.count();
+    let has_none = lacks_all && values.is_empty();
+    if !lacks_all && !lacks.ca {
         return Ok(());
     }
     let (hosts, wanted) = (hosts::names(plan), copies::wanted(compiled));

@@ -16,7 +16,7 @@ use super::file::{parent, put, read};
 use super::separate::{separate, still_shared};
 use super::store::{Found, complete, ended, header, olds, parse, unmarked};
 use super::value::{judge, warn_of_quotes};
-use super::{Absent, Scope, copies, fetch_command, provided, stepwise_change, tls};
+use super::{Absent, Scope, copies, fetch_command, provided, sealed, stepwise_change, tls};
 use crate::outcome::Failure;
 use crate::sync::Lock;
 use crate::terminal::{WARNING, count, eprint};
@@ -29,6 +29,8 @@ pub(crate) struct Kept {
     /// Secrets whose value is not entered yet: the variable, and where to get the value.
     missing: BTreeMap<String, String>,
     pub(super) store: Utf8PathBuf,
+    /// The command that takes a value, if the store is sealed.
+    set: Option<String>,
     /// How many of the values are new.
     pub(super) made: usize,
     /// Copies that had to be written.
@@ -47,10 +49,16 @@ impl Kept {
             .iter()
             .map(|(name, from)| format!("\n  {name:width$}  {from}"))
             .collect();
+        let enter = match &self.set {
+            Some(set) => format!("pipe each value into `{set} NAME`"),
+            None => format!(
+                "write each value into {} after `NAME=`, unchanged and without quotes",
+                workspace.shown(store)
+            ),
+        };
         Some(format!(
-            "{} missing, which Lurus cannot generate:{lines}\nwrite each value into {} after `NAME=`, unchanged and without quotes, and run the command again",
+            "{} missing, which Lurus cannot generate:{lines}\n{enter}, and run the command again",
             count(missing.len(), "third-party secret"),
-            workspace.shown(store)
         ))
     }
 }
@@ -201,6 +209,8 @@ pub(super) fn update(
         values,
         missing,
         store: path,
+        set: (scope == Scope::Deployed && sealed::is_sealed(workspace, compiled))
+            .then(|| format!("cargo xtask secrets set {}", compiled.name)),
         made: made.len(),
         copies,
     })
@@ -403,7 +413,7 @@ fn refuse(
 }
 
 /// The secrets that data keeps, or that have steps of their own for a change, by the name of their variable.
-fn stepwise(compiled: &Compiled) -> BTreeSet<String> {
+pub(super) fn stepwise(compiled: &Compiled) -> BTreeSet<String> {
     let plans = || compiled.plans.values();
     let in_data = plans().flat_map(|plan| &plan.secrets);
     let in_data = in_data.filter(|secret| secret.in_data);

@@ -80,6 +80,20 @@ pub(crate) fn provide(
     Ok(written)
 }
 
+/// Updates the hosts' copies without checking the certificates: an expired one must not stop `status`.
+pub(super) fn distribute(compiled: &Compiled, folder: &Utf8Path) -> Result<(), Failure> {
+    for (name, (content, mut places)) in wanted(compiled) {
+        let store = folder.join(FOLDER).join(name);
+        places.remove(Local.name());
+        for place in places.iter().filter(|_| given(&store, content)) {
+            let private = folder.join(place).join(FOLDER);
+            make_private(&private, &private.join(name))?;
+            copy_files(&store, &private.join(name), content)?;
+        }
+    }
+    Ok(())
+}
+
 /// Whether servers can use the certificate in the store. Prints what its owner should know.
 fn is_fit(workspace: &Workspace, store: &Utf8Path, content: &Content) -> Result<bool, Failure> {
     let shown = workspace.shown(store);

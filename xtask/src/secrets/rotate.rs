@@ -25,13 +25,14 @@ use fs_err as fs;
 use self::change::{Change, changes};
 use self::cluster::RunningCluster;
 use self::steps::Task;
+pub(super) use self::steps::obstacle;
 use super::file::{parent, put, read};
 use super::keep::{copy, declared, in_urls, others, target_of};
 use super::separate::separate;
 use super::store::{Old, begun, ended, olds, parse};
 use super::tls::Phase;
 use super::value::judge;
-use super::{Scope, fetch_command, stepwise_change};
+use super::{Scope, Scratch, fetch_command, guard, sealed, stepwise_change};
 use crate::deploy::runner::Shell;
 use crate::deploy::runtime;
 use crate::deploy::session::Consent;
@@ -67,7 +68,7 @@ pub(crate) fn rotate(
     let description = super::compiled(workspace, name)?;
     on.announce(name);
     description.must_be_fresh(workspace)?;
-    let root = workspace.runbook_root("rotate")?;
+    workspace.runbook_root("rotate")?;
     for compiled in &description.compiled {
         let Some(plan) = compiled.plans.get(on.name()) else {
             return Err(Failure::Usage(format!(
@@ -78,7 +79,23 @@ pub(crate) fn rotate(
         if on == On::Local {
             must_answer()?;
         }
-        let shell = Shell::new(root, plan);
+        let scope = Scope::of(on.name());
+        let scratch = match consent.plan {
+            Some(_) => Scratch::opened(workspace, compiled, scope)?,
+            None => None,
+        };
+        let workspace = scratch.as_ref().map_or(workspace, |copy| &copy.workspace);
+        let seals =
+            scope == Scope::Deployed && scratch.is_none() && sealed::is_sealed(workspace, compiled);
+        if seals {
+            if guard::is_ci() {
+                return Err(Failure::Machine(
+                    "nothing was changed, because a CI job would have the only copy of the new secrets: rotate on a workstation, and commit secrets/".to_owned(),
+                ));
+            }
+            sealed::open(workspace, compiled)?;
+        }
+        let shell = Shell::new(workspace.runbook_root("rotate")?, plan);
         let cluster = RunningCluster {
             compiled,
             plan,
@@ -89,13 +106,17 @@ pub(crate) fn rotate(
         };
         let confirm = |question: &str| consent.confirm(question);
         let rotation = Rotation { workspace, cluster };
-        match tls {
-            None => rotation.run(secrets, &confirm)?,
+        let rotated = match tls {
+            None => rotation.run(secrets, &confirm),
             Some(first) => {
                 let _lock = rotation.alone()?;
-                rotation.certificates(first, &confirm)?;
+                rotation.certificates(first, &confirm)
             }
-        }
+        };
+        // The team needs the state of an interrupted rotation too.
+        let reminded = seals.then(|| sealed::remind(workspace, compiled));
+        rotated?;
+        reminded.transpose()?;
     }
     Ok(Verdict::Fine)
 }
@@ -320,9 +341,17 @@ impl Rotation<'_> {
 
     /// Changes the text of the store.
     fn edit(&self, change: impl FnOnce(String) -> Result<String, Failure>) -> Result<(), Failure> {
-        let _lock = Lock::exclusive(&self.workspace.generated)?;
-        let text = change(self.text()?)?;
-        put(&self.store(), &text).map(drop)
+        self.write(|| put(&self.store(), &change(self.text()?)?).map(drop))
+    }
+
+    /// Changes files of the store or its copies. They are sealed before any member gets them.
+    fn write<T>(&self, change: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
+        let lock = Lock::exclusive(&self.workspace.generated)?;
+        let changed = change()?;
+        if self.scope() == Scope::Deployed {
+            sealed::save(self.workspace, self.cluster.compiled, &lock)?;
+        }
+        Ok(changed)
     }
 
     /// The values in the store.
@@ -383,13 +412,13 @@ impl Rotation<'_> {
         if !copied.insert(name.to_owned()) {
             return Ok(());
         }
-        let lock = Lock::exclusive(&self.workspace.generated)?;
-        let values = self.values(&self.text()?)?;
         let is_wanted = |folder: &str| self.is_here(folder);
         let is_held = |other: &str| other != name;
         let compiled = self.cluster.compiled;
-        copy(compiled, &self.folder(), &values, is_wanted, is_held)?;
-        drop(lock);
+        self.write(|| {
+            let values = self.values(&self.text()?)?;
+            copy(compiled, &self.folder(), &values, is_wanted, is_held)
+        })?;
         self.cluster.give().map_err(Failure::Machine)
     }
 

@@ -149,6 +149,31 @@ const OLD: [&str; 2] = ["# Old value, needed until `", "` has ended: "];
 /// The comment with the old value of a secret that data keeps: backups, for example, need the one that they were made with.
 const FORMER: &str = "# Former value; delete this line once no data needs it: ";
 
+/// How the comment with the progress of a rotation begins. Releases that do not know it skip it.
+pub(super) const MEMBERS: &str = "# Members that have the new value of ";
+
+/// The secret that a comment of a rotation is about.
+fn subject(line: &str) -> Option<&str> {
+    let [begin, middle] = OLD;
+    let old = || Some(line.strip_prefix(begin)?.split_once(middle)?.1);
+    let rest = line.strip_prefix(FORMER).or(line.strip_prefix(MEMBERS));
+    rest.or_else(old)?.split(['=', ' ']).next()
+}
+
+/// The comments that rotations have left about a secret.
+pub(super) fn comments_of(text: &str, name: &str) -> String {
+    changed(text, |line| (subject(line) != Some(name)).then(String::new))
+}
+
+/// The text with these lines in the place of a secret's value and of [its comments](comments_of).
+pub(super) fn with_lines(text: &str, name: &str, lines: &str) -> String {
+    let empty = format!("{name}=");
+    changed(&with_value(text, name, ""), |line| match line == empty {
+        true => Some(lines.to_owned()),
+        false => (subject(line) == Some(name)).then(String::new),
+    })
+}
+
 /// The old values of the secrets that are being changed.
 pub(super) fn olds(text: &str) -> BTreeMap<String, Old> {
     let lines = text.lines().filter_map(|line| {
@@ -260,6 +285,13 @@ pub(super) mod tests {
         assert_eq!(ended(&begun, "B", false), begun);
         let text = "# mine\nA=it's `new`\nAB=2\n";
         assert_eq!(ended(&begun, "A", false), text);
+        // Another clone gets all that it needs to resume, and loses it when the rotation has ended.
+        let begun = format!("{begun}{MEMBERS}A (0123abcd): pg-1\n");
+        let item = format!("A=it's `new`\n{}", comments_of(&begun, "A"));
+        let other = with_lines(text, "A", &item);
+        assert!(olds(&other) == olds(&begun) && other.contains("pg-1"));
+        assert_eq!(comments_of(&other, "AB"), "");
+        assert_eq!(with_lines(&other, "A", "A=it's `new`\n"), text);
         let kept = ended(&begun, "A", true);
         assert!(kept.contains("needs it: A=old=1 \n") && olds(&kept).is_empty());
     }

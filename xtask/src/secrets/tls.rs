@@ -15,6 +15,7 @@ use std::io;
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 use lurus_spec::Compiled;
+use lurus_spec::literal::Name;
 use lurus_spec::plan::{Content, Plan, Platform as _, Tls};
 use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::{TARGETS, Target};
@@ -27,6 +28,7 @@ use crate::outcome::Failure;
 use crate::terminal::{WARNING, eprint};
 use crate::workspace::Workspace;
 
+pub(super) use self::authority::NOTE;
 pub(super) use self::fetched::Fetched;
 pub(crate) use self::rotation::Phase;
 pub(super) use self::store::Store;
@@ -37,9 +39,8 @@ pub(super) fn provide_for(
     compiled: &Compiled,
     is_wanted: impl Fn(&str) -> bool,
 ) -> Result<BTreeSet<Utf8PathBuf>, Failure> {
-    let (mut written, mut wanted) = (BTreeSet::new(), BTreeSet::new());
+    let mut written = BTreeSet::new();
     for store in stores(workspace, compiled).filter(|store| is_wanted(store.target)) {
-        wanted.extend(store.holders.iter().map(|holder| store.copy_of(holder)));
         if !store.holders.is_empty() {
             written.extend(store.provide(now())?);
             if let Some(why) = store.laxity(now())? {
@@ -51,10 +52,72 @@ pub(super) fn provide_for(
             }
         }
     }
-    if !is_wanted(Hosts.name()) {
-        return Ok(written);
+    if is_wanted(Hosts.name()) {
+        prune(workspace, compiled)?;
     }
-    // The copies of the local engine stay: they never leave this machine, and members that are yet to be replaced still read them.
+    Ok(written)
+}
+
+/// Updates the copies on all targets except `local`, and creates nothing.
+pub(super) fn distribute(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
+    deployed(workspace, compiled).try_for_each(|store| store.distribute(now()))?;
+    prune(workspace, compiled)
+}
+
+/// The CAs and certificates that [`provide_for`] would create for these targets.
+pub(super) fn to_generate(
+    workspace: &Workspace,
+    compiled: &Compiled,
+) -> Result<Vec<String>, Failure> {
+    let all = deployed(workspace, compiled).map(|store| store.to_generate(now()));
+    Ok(all.collect::<Result<Vec<_>, _>>()?.concat())
+}
+
+/// The paths of their members' certificates, from the folder of the cluster.
+pub(super) fn certificate_files(workspace: &Workspace, compiled: &Compiled) -> Vec<String> {
+    let mut files = Vec::new();
+    for store in deployed(workspace, compiled) {
+        let folder = [FOLDER, Tls::FOLDER, store.target, store::CURRENT].join("/");
+        let servers = store.servers().into_iter();
+        files.extend(servers.map(|holder| format!("{folder}/{}/{}", holder.name, Content::CHAIN)));
+    }
+    files
+}
+
+/// Whether other clones need the file with this path below `tls.d`.
+pub(super) fn is_shared(path: &[&str]) -> bool {
+    let [target, inside @ ..] = path else {
+        return false;
+    };
+    let is_needed = match inside {
+        [CERTIFICATE | rotation::ROTATION]
+        | [store::CURRENT | store::NEXT, CERTIFICATE | authority::KEY] => true,
+        [
+            store::CURRENT | store::NEXT,
+            member,
+            Content::CHAIN | Content::KEY,
+        ] => member.parse::<Name>().is_ok(),
+        _ => false,
+    };
+    is_needed && Scope::Deployed.has(target) && TARGETS.iter().any(|one| one.name() == *target)
+}
+
+/// The stores that have members, except that of `local`.
+fn deployed<'a>(
+    workspace: &'a Workspace,
+    compiled: &'a Compiled,
+) -> impl Iterator<Item = Store<'a>> {
+    stores(workspace, compiled)
+        .filter(|store| Scope::Deployed.has(store.target) && !store.holders.is_empty())
+}
+
+/// Deletes the copies of members that hosts no longer have. Those of `local` stay: they never leave this machine, and members that are yet
+/// to be replaced still read them.
+fn prune(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
+    let mut wanted = BTreeSet::new();
+    for store in deployed(workspace, compiled) {
+        wanted.extend(store.holders.iter().map(|holder| store.copy_of(holder)));
+    }
     let hosts = workspace.generated.join(compiled.name.as_str());
     for host in entries(&hosts.join(Hosts.name()))? {
         for copy in entries(&host.join(FOLDER).join(Tls::FOLDER))? {
@@ -63,7 +126,7 @@ pub(super) fn provide_for(
             }
         }
     }
-    Ok(written)
+    Ok(())
 }
 
 /// Whether the folder of a cluster has a CA for its hosts, or a part of one. Otherwise [`provide_for`] would make a new one.

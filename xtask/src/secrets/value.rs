@@ -3,8 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use camino::Utf8Path;
+use lurus_spec::literal::Name;
 use lurus_spec::model::KeyForm;
 use lurus_spec::plan::Secret;
+use lurus_spec::report::nearest;
 
 use super::copies;
 use super::form::{generate, has_form};
@@ -21,6 +23,23 @@ const MADE: usize = 43;
 /// A new value for a secret of this form; of letters and digits if it has none.
 pub(super) fn random(form: Option<KeyForm>) -> Result<String, Failure> {
     generate(form.unwrap_or(KeyForm::Alphanumeric(MADE)))
+}
+
+/// The variable of a secret that is named by it, or by its own name.
+pub(super) fn variable(
+    cluster: &Name,
+    variables: &[String],
+    name: &str,
+) -> Result<String, Failure> {
+    let wanted = name.to_uppercase().replace('-', "_");
+    if variables.contains(&wanted) {
+        return Ok(wanted);
+    }
+    let near = nearest(&wanted, variables.iter().map(String::as_str));
+    let hint = near.map_or_else(String::new, |near| format!("; did you mean `{near}`?"));
+    Err(Failure::Usage(format!(
+        "{cluster} has no secret `{name}`{hint}"
+    )))
 }
 
 /// Refuses values that cannot be used. A secret that others issue may be any text of one line. A generated value, or a value

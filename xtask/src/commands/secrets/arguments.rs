@@ -5,9 +5,10 @@
 
 use clap::{Args, Subcommand};
 
+use super::team;
 use crate::target::On;
 
-/// Create a cluster's missing secrets, fetch them from its hosts, or rotate them
+/// Create a cluster's missing secrets, share them with a team, fetch them from its hosts, or rotate them
 #[derive(Args)]
 #[command(
     args_conflicts_with_subcommands = true,
@@ -17,6 +18,7 @@ use crate::target::On;
 Examples:
   cargo xtask secrets shop               create the missing secrets and certificates
   cargo xtask secrets shop --on local    only those for the local Docker
+  cargo xtask secrets seal shop          encrypt them into secrets/shop, to be committed
   cargo xtask secrets fetch shop         copy production's secrets from the hosts
   cargo xtask secrets rotate --help      how to change passwords, certificates and the CA
 
@@ -80,6 +82,8 @@ pub(super) struct Request {
 enum Verb {
     Rotate(Rotate),
     Fetch(Fetch),
+    #[command(flatten)]
+    Team(team::Verb),
 }
 
 /// Change passwords, certificates or the CA of a running cluster
@@ -161,6 +165,13 @@ struct Fetch {
 }
 
 impl Arguments {
+    pub(super) fn team(&self) -> Option<&team::Verb> {
+        match self.verb.as_ref()? {
+            Verb::Team(verb) => Some(verb),
+            Verb::Rotate(_) | Verb::Fetch(_) => None,
+        }
+    }
+
     pub(super) fn request(&self) -> Request {
         let words = |verb: &str, cluster: &Option<String>, names: &[String]| -> Vec<String> {
             let rest = cluster.iter().chain(names).cloned();
@@ -178,6 +189,14 @@ impl Arguments {
                 yes: rotate.yes,
                 plan: rotate.plan,
             },
+            Some(Verb::Team(verb)) => {
+                let (verb, of) = verb.parts();
+                Request {
+                    words: words(verb, &of.cluster, &[]),
+                    allow_danger: of.allow_danger,
+                    ..Request::default()
+                }
+            }
             Some(Verb::Fetch(fetch)) => Request {
                 words: words("fetch", &fetch.cluster, &[]),
                 allow_danger: fetch.allow_danger,
@@ -220,7 +239,7 @@ mod tests {
             request("fetch shop --on hosts"),
             request("--on hosts fetch shop")
         );
-        for cluster in ["shop", "rotate", "fetch", "help"] {
+        for cluster in ["shop", "rotate", "fetch", "help", "seal", "set"] {
             let own = request(&format!("{cluster} --allow-danger"));
             assert!(own.allow_danger && own.words == [cluster]);
         }

@@ -23,7 +23,6 @@ use crate::deploy::runner::Secrets;
 use crate::deploy::stage::{Stage, Step};
 use crate::outcome::Failure;
 use crate::remote::each;
-use crate::sync::Lock;
 use crate::target::On;
 use crate::terminal::{GOOD, HEADING, WARNING, WIDTH, eprint, print, wrap};
 
@@ -120,7 +119,7 @@ impl Rotation<'_> {
         let members = store.holders.iter().flat_map(|holder| holder.members);
         self.cluster.lock(members).during(|| {
             if !run.has_begun {
-                let prepared = run.locked(|| store.prepare(first, now()));
+                let prepared = self.write(|| store.prepare(first, now()));
                 prepared.map_err(|failure| failure.then("no member was changed"))?;
             }
             eprint(&format!("if this is interrupted, `{go_on}` resumes it\n"));
@@ -131,7 +130,7 @@ impl Rotation<'_> {
                     .map_err(|failure| failure.then(&next))?;
             }
             eprint(&progress.pauses.text());
-            run.locked(|| store.finish())
+            self.write(|| store.finish())
         })?;
         let until = store.first_end(now())?.map(|(_, ends)| Time::minute(ends));
         let until = until.unwrap_or_default();
@@ -268,7 +267,7 @@ impl<'a> Run<'a> {
         let (store, cluster) = (self.store, &self.rotation.cluster);
         let noted = store.progress()?.filter(|(begun, _)| *begun == phase);
         let mut done = noted.map(|(_, done)| done).unwrap_or_default();
-        self.locked(|| {
+        self.rotation.write(|| {
             store
                 .record(phase, &done)
                 .and_then(|()| store.provide(now()))
@@ -285,7 +284,7 @@ impl<'a> Run<'a> {
             turns.iter().partition(|turn| turn.reload.is_some());
         let mut note = |members: &[Name]| {
             done.extend(members.iter().map(Name::to_string));
-            self.locked(|| store.record(phase, &done))
+            self.rotation.write(|| store.record(phase, &done))
         };
         for own in reloads.chunk_by(|one, other| component(one) == component(other)) {
             self.reload(phase, progress, own)?;
@@ -336,7 +335,7 @@ impl<'a> Run<'a> {
             {
                 done.remove(turn.member.name.as_str());
             }
-            self.locked(|| store.record(phase, &done))?;
+            self.rotation.write(|| store.record(phase, &done))?;
         }
         verified
     }
@@ -469,12 +468,6 @@ impl<'a> Run<'a> {
             &Stage::of(steps),
             Secrets::default(),
         )
-    }
-
-    /// Changes the store while `gen` leaves its folder alone.
-    fn locked<T>(&self, change: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
-        let _lock = Lock::exclusive(&self.rotation.workspace.generated)?;
-        change()
     }
 }
 

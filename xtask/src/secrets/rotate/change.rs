@@ -6,10 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use camino::Utf8Path;
 use lurus_spec::plan::{Kind, Plan, Secret};
-use lurus_spec::report::nearest;
 
 use super::super::store::Old;
-use super::super::value::random;
+use super::super::value::{random, variable};
 use super::steps::{Phase, Task, explained, obstacle, stages};
 use crate::outcome::Failure;
 use crate::terminal::{HEADING, WARNING, WIDTH, eprint, wrap};
@@ -36,7 +35,11 @@ pub(super) fn changes<'p>(
     begun: &BTreeMap<String, Old>,
     written: &BTreeMap<String, String>,
 ) -> Result<Vec<Change<'p>>, Failure> {
-    let named = names.iter().map(|name| known(plan, name));
+    let secrets = plan.secrets.iter();
+    let variables: Vec<String> = secrets.map(|one| one.name.env_name().to_string()).collect();
+    let named = names
+        .iter()
+        .map(|name| variable(&plan.folder, &variables, name));
     let named: BTreeSet<String> = named.collect::<Result<_, Failure>>()?;
     let is_all = named.is_empty() && begun.is_empty();
     let mut changes = Vec::new();
@@ -95,23 +98,6 @@ pub(super) fn changes<'p>(
         });
     }
     Ok(changes)
-}
-
-/// The variable of a secret that is named by it, or by its own name.
-fn known(plan: &Plan, name: &str) -> Result<String, Failure> {
-    let secrets = plan.secrets.iter();
-    let variables = secrets.map(|secret| secret.name.env_name().to_string());
-    let variables: Vec<String> = variables.collect();
-    let wanted = name.to_uppercase().replace('-', "_");
-    if variables.contains(&wanted) {
-        return Ok(wanted);
-    }
-    let near = nearest(&wanted, variables.iter().map(String::as_str));
-    let hint = near.map_or_else(String::new, |near| format!("; did you mean `{near}`?"));
-    let cluster = &plan.folder;
-    Err(Failure::Usage(format!(
-        "{cluster} has no secret `{name}`{hint}"
-    )))
 }
 
 impl<'p> Change<'p> {

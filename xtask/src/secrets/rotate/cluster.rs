@@ -115,7 +115,7 @@ impl RunningCluster<'_> {
         let answer = (self.ask)(&Hosts::state(self.plan, host, &[])).unwrap_or_default();
         let sums = answers(&answer).get("files").copied().and_then(Result::ok);
         (!self.has_files(folder, host, sums.unwrap_or_default())).then(|| format!(
-            "{host} does not have the current files and secrets of this clone; if the clone lacks its secrets, run `{}`",
+            "{host} does not have the current files and secrets of this clone; if a colleague has changed them, run `git pull`, or `{}` if they are not sealed",
             fetch_command(&self.plan.folder)
         ))
     }

@@ -6,12 +6,11 @@ use std::collections::BTreeSet;
 
 use lurus_spec::file_tree::digest;
 
-/// How the comment about a secret begins. Releases that do not know it skip it.
-const BEGIN: &str = "# Members that have the new value of ";
+use super::super::store::MEMBERS;
 
 /// The comment of a secret with this value, up to the members.
 fn begin(name: &str, value: &str) -> String {
-    format!("{BEGIN}{name} ({}): ", &digest(value.as_bytes())[..8])
+    format!("{MEMBERS}{name} ({}): ", &digest(value.as_bytes())[..8])
 }
 
 /// The members that have this value of a secret.
@@ -40,7 +39,7 @@ pub(super) fn only(text: &str, name: &str, value: &str) -> String {
 
 /// The text without the comment about a secret.
 pub(super) fn without(text: &str, name: &str) -> String {
-    let own = format!("{BEGIN}{name} ");
+    let own = format!("{MEMBERS}{name} ");
     let others = text.lines().filter(|line| !line.starts_with(&own));
     others.map(|line| format!("{line}\n")).collect()
 }

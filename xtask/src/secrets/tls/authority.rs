@@ -19,7 +19,7 @@ pub(super) const CERTIFICATE: &str = "ca.crt";
 /// Its key.
 pub(super) const KEY: &str = "ca.key";
 /// What is known of a certificate that was examined, so that `openssl` need not run for every member in every command.
-const NOTE: &str = "examined.txt";
+pub(crate) const NOTE: &str = "examined.txt";
 
 /// How the name of an authority that Lurus makes begins.
 const NAME: &str = "cluster authority ";

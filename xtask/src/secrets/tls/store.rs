@@ -22,7 +22,7 @@ use super::super::certificate::{DAY, SOON, Time};
 use super::super::file::{parent, read};
 use super::super::provided::{FOLDER, make_private, put_readable};
 use super::super::stepwise_change;
-use super::authority::{Authority, CERTIFICATE, KEY, too_early};
+use super::authority::{Authority, CERTIFICATE, KEY, Signed, too_early};
 use super::rotation::{AUTHORITY, CERTIFICATES, Phase, option};
 use super::{entries, fill};
 use crate::outcome::Failure;
@@ -67,31 +67,83 @@ impl<'a> Store<'a> {
 
     /// Creates what is missing, and updates the copies; returns the folders in which something changed.
     pub(crate) fn provide(&self, now: i64) -> Result<BTreeSet<Utf8PathBuf>, Failure> {
-        let phase = self.progress()?.map(|(phase, _)| phase);
-        let (shown, trusted) = match phase {
+        let shown = self.authority(self.roles()?.0, self.progress()?.is_none(), now)?;
+        self.complete(&shown, false, now)?;
+        self.copy(&shown, now)
+    }
+
+    /// Updates the copies of the members that have a certificate, and creates nothing.
+    pub(super) fn distribute(&self, now: i64) -> Result<(), Failure> {
+        match self.in_use(now)? {
+            Some(shown) if self.folder.join(CERTIFICATE).exists() => {
+                self.copy(&shown, now).map(drop)
+            }
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    /// What [`provide`](Self::provide) would create.
+    pub(super) fn to_generate(&self, now: i64) -> Result<Vec<String>, Failure> {
+        if entries(&self.folder.join(self.roles()?.0))?.is_empty() {
+            return Ok(vec![format!("the CA for {}", self.target)]);
+        }
+        let Some(authority) = self.in_use(now)?.filter(|authority| authority.signs) else {
+            return Ok(Vec::new());
+        };
+        let mut due = Vec::new();
+        for holder in self.servers() {
+            if let Ok(own) = authority.examined(holder.name.as_str(), now)?
+                && !own.is_some_and(|own| fits(&own, holder, &authority))
+            {
+                due.push(format!("the certificate of {}", holder.name));
+            }
+        }
+        Ok(due)
+    }
+
+    /// The CA whose certificates members show, if it can be read.
+    fn in_use(&self, now: i64) -> Result<Option<Authority>, Failure> {
+        let folder = self.folder.join(self.roles()?.0);
+        match folder.join(CERTIFICATE).exists() {
+            true => Ok(Authority::read(&folder, now)?.ok()),
+            false => Ok(None),
+        }
+    }
+
+    /// The folder of the CA whose certificates members show, and that of another one which they trust.
+    fn roles(&self) -> Result<(&'static str, Option<&'static str>), Failure> {
+        Ok(match self.progress()?.map(|(phase, _)| phase) {
             None | Some(Phase::Renew) => (CURRENT, None),
             Some(Phase::TrustBoth) => (CURRENT, Some(NEXT)),
             Some(Phase::Switch) => (NEXT, Some(CURRENT)),
             // It may have been interrupted while it ended.
             Some(Phase::TrustNext) if !self.folder.join(NEXT).exists() => (CURRENT, None),
             Some(Phase::TrustNext) => (NEXT, None),
-        };
-        let shown = self.authority(shown, phase.is_none(), now)?;
-        self.complete(&shown, false, now)?;
+        })
+    }
+
+    fn copy(&self, shown: &Authority, now: i64) -> Result<BTreeSet<Utf8PathBuf>, Failure> {
+        let (_, trusted) = self.roles()?;
         let other = trusted.map(|name| self.authority(name, false, now));
         let roots = other.transpose()?.into_iter().map(|other| other.roots);
         let roots: BTreeSet<String> = roots.chain([shown.roots.clone()]).collect();
         let roots: String = roots.into_iter().collect();
         put_readable(&self.folder.join(CERTIFICATE), roots.as_bytes())?;
         let mut written = BTreeSet::new();
+        let is_told = self.holders.iter().any(Holder::tells);
+        let ends = is_told.then(|| self.ends(shown, now)).transpose()?;
         for holder in &self.holders {
             let mut files = vec![(CERTIFICATE, roots.clone())];
             if holder.tls.serves.is_some() {
+                let own = shown.folder.join(holder.name.as_str());
+                if !own.join(Content::CHAIN).exists() || !own.join(Content::KEY).exists() {
+                    continue;
+                }
                 files.extend(shown.files(holder.name.as_str())?);
             }
-            if holder.tells() {
+            if let Some(ends) = ends.filter(|_| holder.tells()) {
                 let series = Content::EXPIRY;
-                let ends = self.ends(&shown, now)?.map(|(of, ends)| {
+                let ends = ends.map(|(of, ends)| {
                     format!(
                         "{series}{{certificate=\"{}/{of}\",of=\"{of}\"}} {ends}\n",
                         Tls::FOLDER
@@ -149,11 +201,7 @@ impl<'a> Store<'a> {
             let names = Vec::from_iter(holder.names.iter().map(String::as_str)).join(", ");
             let why = match (signed?, authority.signs) {
                 (Err(why), _) => Some(why),
-                (Ok(Some(own)), true)
-                    if !renews
-                        && own.names == holder.names
-                        && (own.has_addresses_as_names || authority.is_constrained) =>
-                {
+                (Ok(Some(own)), true) if !renews && fits(&own, holder, authority) => {
                     too_early(own.valid, now)
                 }
                 (Ok(_), true) => {
@@ -350,7 +398,7 @@ impl<'a> Store<'a> {
         )
     }
 
-    fn servers(&self) -> Vec<&Holder<'a>> {
+    pub(super) fn servers(&self) -> Vec<&Holder<'a>> {
         let all = self.holders.iter();
         all.filter(|holder| holder.tls.serves.is_some()).collect()
     }
@@ -358,6 +406,11 @@ impl<'a> Store<'a> {
     pub(super) fn refusal(&self, path: &Utf8Path, why: &str) -> Failure {
         Failure::Machine(format!("{}: {why}", self.workspace.shown(path)))
     }
+}
+
+/// Whether a certificate has the names that Lurus would give it now.
+fn fits(own: &Signed, holder: &Holder<'_>, authority: &Authority) -> bool {
+    own.names == holder.names && (own.has_addresses_as_names || authority.is_constrained)
 }
 
 /// `expires on 2027-01-05`

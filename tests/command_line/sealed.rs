@@ -1,0 +1,308 @@
+//! Secrets in the repository, with the real `age` and real git. `tests/rollout/team.sh` has the same on running hosts.
+
+mod refusals;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::PathBuf;
+use std::process::Command;
+
+use crate::place::{End, Place};
+
+const STORE: &str = "shop/.env";
+const COPY: &str = "shop/hosts/node-1/.env";
+/// A third-party secret with the characters that shells and Compose interpret.
+const TOKEN: &str = "it's \"$HOME\" 密码: #1\\";
+
+/// A clone, and the home folder of its owner. In its shell, `xtask` is the program, and no host answers.
+struct Laptop {
+    place: Place,
+    home: tempfile::TempDir,
+}
+
+impl Laptop {
+    fn empty() -> Self {
+        let (place, home) = (Place::empty(), tempfile::tempdir().unwrap());
+        let clone = Self { place, home };
+        clone.ok("printf '#!/bin/sh\\necho no route >&2; exit 255' >~/ssh; chmod +x ~/ssh");
+        clone
+    }
+
+    fn with_key() -> Self {
+        let clone = Self::empty();
+        clone.ok("mkdir ~/.ssh; ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519");
+        clone.ok(
+            "git config --global user.name test; git config --global user.email test@example.com",
+        );
+        clone
+    }
+
+    /// A repository that had plain secrets, and was converted.
+    fn first() -> Self {
+        let first = Self::with_key();
+        let ignored = include_str!("../../xtask/lurus/template/gitignore");
+        fs::write(first.path(".gitignore"), ignored).unwrap();
+        first.ok("git init -q; xtask gen");
+        first.run("xtask secrets shop --on hosts", 1);
+        first.ok(
+            "echo \"$TOKEN\" | xtask secrets set shop mail-token; xtask secrets shop --on hosts",
+        );
+        first
+            .ok("xtask secrets seal shop; commit")
+            .says("for first");
+        first
+    }
+
+    /// A clone of this one, whose owner is no reader.
+    fn stranger(&self) -> Self {
+        let other = Self::with_key();
+        other.ok(&format!("git clone -q {} .", self.path("").display()));
+        other
+    }
+
+    fn colleague(&self) -> Self {
+        let other = self.stranger();
+        let key = other.public_key();
+        self.ok(&format!(
+            "xtask secrets add-reader shop second '{key}'; commit"
+        ));
+        other
+            .ok("git pull -q; xtask secrets shop --on hosts")
+            .says(" 0 created");
+        other
+    }
+
+    fn public_key(&self) -> String {
+        let key = self.ok("cut -d ' ' -f 1,2 ~/.ssh/id_ed25519.pub").out;
+        key.trim().to_owned()
+    }
+
+    fn path(&self, path: &str) -> PathBuf {
+        self.place.root.path().join(path)
+    }
+
+    /// Runs a script, which ends with this code and prints no secret.
+    #[track_caller]
+    fn run(&self, script: &str, code: i32) -> End {
+        let functions = format!(
+            "PATH=~:$PATH; xtask() {{ '{}' --generated generated \"$@\"; }}; commit() {{ git add -A; git commit -qm change; }}",
+            env!("CARGO_BIN_EXE_commands")
+        );
+        let mut shell = Command::new("sh");
+        shell.args(["-ec", &format!("{functions}\n{script}")]);
+        for inherited in [
+            "CI",
+            "CLICOLOR_FORCE",
+            "XDG_CONFIG_HOME",
+            "LURUS_KEY",
+            "LURUS_KEY_FILE",
+            "LURUS_KEY_COMMAND",
+        ] {
+            shell.env_remove(inherited);
+        }
+        shell.envs([("USER", "first"), ("TEAM", "shop"), ("TOKEN", TOKEN)]);
+        shell
+            .env("HOME", self.home.path())
+            .current_dir(self.path(""));
+        let end = End::of(&mut shell, code)
+            .hides("PRIVATE KEY")
+            .hides("AGE-SECRET-KEY");
+        let stored = self.place.path(STORE).exists();
+        let values = stored.then(|| self.place.values(STORE)).unwrap_or_default();
+        let values = values.values().filter(|value| !value.is_empty());
+        values.fold(end, |end, value| end.hides(value))
+    }
+
+    #[track_caller]
+    fn ok(&self, script: &str) -> End {
+        self.run(script, 0)
+    }
+
+    /// A script that fails, and leaves all files as they are.
+    #[track_caller]
+    fn refuses(&self, script: &str, code: i32) -> End {
+        let all = || [self.files("generated"), self.files("secrets")];
+        let (before, end) = (all(), self.run(script, code));
+        assert!(before == all(), "`{script}` has written files");
+        end
+    }
+
+    fn files(&self, folder: &str) -> BTreeMap<PathBuf, Vec<u8>> {
+        let folder = self.path(folder);
+        let entries = walkdir::WalkDir::new(&folder).into_iter().flatten();
+        let files = entries.filter_map(|entry| {
+            let inside = entry.path().strip_prefix(&folder).unwrap();
+            Some((inside.to_owned(), fs::read(entry.path()).ok()?))
+        });
+        files.collect()
+    }
+
+    fn token(&self) -> String {
+        self.place.values(STORE)["MAIL_TOKEN"].clone()
+    }
+
+    #[track_caller]
+    fn deploys_the_same_as(&self, other: &Self) {
+        let [own, others] = [self, other].map(|one| one.files("generated/shop/hosts"));
+        assert!(own.keys().any(|path| path.ends_with("tls.key")));
+        assert!(own == others, "hosts would get different files");
+        assert_eq!(self.place.values(STORE), other.place.values(STORE));
+    }
+}
+
+#[test]
+fn without_sealed_secrets_a_pipeline_generates_none_by_accident() {
+    let job = Laptop::empty();
+    job.ok("xtask gen");
+    job.refuses("CI=true xtask rollout shop --yes", 1)
+        .says("lacks CACHE_PASSWORD")
+        .says("`cargo xtask secrets seal shop`");
+}
+
+#[test]
+#[ignore = "needs age"]
+fn a_new_reader_gets_the_same_files_and_git_gets_no_value() {
+    let first = Laptop::first();
+    let second = first.colleague();
+    second.deploys_the_same_as(&first);
+    assert_eq!(second.token(), TOKEN);
+    assert_eq!(second.place.mode(STORE), 0o600);
+    assert_eq!(second.place.mode("shop/provided"), 0o700);
+    first.ok("git log --patch");
+    let changed = first.ok("git show --name-only --format=").out;
+    assert_eq!(changed.lines().count(), 3, "{changed}");
+    second.ok("xtask secrets seal shop; xtask check");
+    assert_eq!(second.ok("git status --porcelain").out, "");
+}
+
+#[test]
+#[ignore = "needs age"]
+fn a_key_comes_from_a_file_a_variable_or_a_command() {
+    let first = Laptop::first();
+    let job = first.stranger();
+    let key = job.ok("age-keygen -o ~/key; age-keygen -y ~/key").out;
+    first.ok(&format!(
+        "xtask secrets add-reader shop pipeline {key}commit"
+    ));
+    job.ok("git pull -q");
+    for source in [
+        "LURUS_KEY= LURUS_KEY_FILE=~/key",
+        "LURUS_KEY=$(sed 's/$/\\r/' ~/key)",
+        "LURUS_KEY_COMMAND='cat ~/key'",
+        &format!(
+            "LURUS_KEY=$(cat {}/.ssh/id_ed25519)",
+            first.home.path().display()
+        ),
+    ] {
+        job.ok(&format!(
+            "git clean -fdxq; CI=true {source} xtask secrets shop --on hosts"
+        ));
+        job.deploys_the_same_as(&first);
+    }
+}
+
+#[test]
+#[ignore = "needs age"]
+fn status_and_plans_write_nothing() {
+    let first = Laptop::first();
+    first.ok("git clean -fdxq");
+    first
+        .refuses("xtask status shop --on hosts", 2)
+        .says("no route");
+    first
+        .refuses("xtask rollout shop --plan", 1)
+        .says("no route");
+    first
+        .refuses("xtask secrets rotate shop --on hosts --plan", 1)
+        .says("no route");
+    first
+        .refuses("xtask rollout shop --plan plan.sh", 1)
+        .says("`cargo xtask secrets shop --on hosts`");
+}
+
+#[test]
+#[ignore = "needs age"]
+fn a_colleague_knows_which_value_is_deployed() {
+    let first = Laptop::first();
+    let second = first.colleague();
+    let deployed = first.place.read(COPY);
+    first
+        .ok("echo sixteen-characters | xtask secrets set shop CACHE_PASSWORD; commit")
+        .says("`cargo xtask secrets rotate shop CACHE_PASSWORD --on hosts`");
+    second.ok("git pull -q; git clean -fdxq; xtask secrets seal shop");
+    assert_eq!(second.place.read(COPY), deployed);
+    second.deploys_the_same_as(&first);
+
+    first.ok("xtask secrets shop --on hosts --allow-danger; commit");
+    second.ok("git pull -q; xtask secrets shop --on hosts");
+    assert!(second.place.read(COPY).contains("sixteen-characters"));
+    second.deploys_the_same_as(&first);
+}
+
+#[test]
+#[ignore = "needs age"]
+fn no_value_is_lost_to_a_deletion_a_reset_or_a_conflict() {
+    let first = Laptop::first();
+    let second = first.colleague();
+    second
+        .ok("rm generated/shop/.env; xtask secrets shop --on hosts")
+        .says("restored:");
+    second.deploys_the_same_as(&first);
+    second.ok("echo value-1 | xtask secrets set shop MAIL_TOKEN; git reset -q --hard");
+    second.ok("xtask secrets seal shop; grep -rq value-1 generated/shop/provided/backup.d");
+    assert_eq!(second.token(), TOKEN);
+
+    for (option, winner) in [("--theirs", "pushed--theirs"), ("--ours", "value-2")] {
+        first.ok(&format!(
+            "echo pushed{option} | xtask secrets set shop MAIL_TOKEN; commit"
+        ));
+        let edited = second
+            .place
+            .read(STORE)
+            .replacen(&second.token(), "value-2", 1);
+        second.place.write(STORE, &edited);
+        second.ok("git pull -q");
+        second
+            .refuses("xtask secrets shop", 1)
+            .says("have changed MAIL_TOKEN")
+            .says(option);
+        second.ok(&format!(
+            "xtask secrets seal shop {option}; grep -rq value-2 generated"
+        ));
+        second.ok("git clean -fdXq; xtask secrets seal shop");
+        assert_eq!(second.token(), winner);
+    }
+}
+
+#[test]
+#[ignore = "needs age"]
+fn a_removed_reader_opens_nothing_new() {
+    let first = Laptop::first();
+    let second = first.colleague();
+    second.ok("age -d -i ~/.ssh/id_ed25519 secrets/shop/cluster-key.age | grep ^AGE- >~/kept");
+    let opened = "find secrets -name '*.age' -exec age -d -i ~/kept -i ~/.ssh/id_ed25519 -o ~/out {} ';' -print";
+    second.ok(opened).says("secrets/shop/MAIL_TOKEN.age");
+    first
+        .ok("mkdir secrets/other; cp secrets/shop/readers secrets/other; xtask secrets remove-reader shop second; commit")
+        .says("cargo xtask secrets remove-reader other second\n")
+        .says("cargo xtask secrets rotate shop --on hosts\n")
+        .says("cargo xtask secrets rotate shop --ca --on hosts\n")
+        .says("`cargo xtask secrets set shop MAIL_TOKEN`")
+        .says("cannot rotate these:\n  DATA_KEY");
+    second.ok("git pull -q");
+    assert_eq!(second.ok(opened).out, "");
+    second
+        .refuses("xtask rollout shop", 1)
+        .says("ask a reader (first)");
+    first.ok("git clean -fdxq; xtask secrets shop --on hosts");
+    first.deploys_the_same_as(&second);
+}
+
+#[test]
+#[ignore = "needs age"]
+fn a_renamed_cluster_keeps_its_secrets() {
+    let first = Laptop::first();
+    let values = first.place.values(STORE);
+    first.ok("git clean -fdxq; TEAM=store; xtask gen; xtask secrets store --on hosts; xtask check");
+    assert_eq!(first.place.values("store/.env"), values);
+}

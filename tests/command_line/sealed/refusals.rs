@@ -1,0 +1,223 @@
+//! Bad keys, files and values: each is refused with what to type, and nothing is written.
+
+use super::Laptop;
+
+#[test]
+#[ignore = "needs age"]
+fn a_clone_without_a_key_compiles_and_is_told_whom_to_ask() {
+    let first = Laptop::first();
+    let other = first.stranger();
+    for command in [
+        "secrets shop",
+        "secrets fetch shop",
+        "secrets rotate shop --on hosts",
+        "rollout shop --yes",
+    ] {
+        other
+            .refuses(&format!("xtask {command}"), 1)
+            .says("ask a reader (first) to run `cargo xtask secrets add-reader shop");
+    }
+    other.ok("age-keygen -o ~/key; rm -r ~/.ssh");
+    for (source, says) in [
+        ("", "no key was found"),
+        (
+            "LURUS_KEY=$(tail -n 1 ~/key | cut -c 1-40)",
+            "is not a private",
+        ),
+        (
+            "LURUS_KEY_FILE=$(tail -n 1 ~/key)",
+            "not the path of a file",
+        ),
+        (
+            "LURUS_KEY_COMMAND=$(tail -n 1 ~/key)",
+            "set LURUS_KEY instead",
+        ),
+        ("LURUS_KEY_COMMAND='cat ~/key; false'", "sign in"),
+        ("LURUS_KEY_FILE=~/key PATH=~", "`sudo apt install age`"),
+    ] {
+        other
+            .refuses(&format!("{source} xtask secrets shop"), 1)
+            .says(says);
+    }
+    other.ok("printf '#!/bin/sh\\ntouch ~/called' >~/age; chmod +x ~/age; xtask gen; xtask check; xtask diff");
+    other
+        .place
+        .write("shop/local/secrets/.env", "MAIL_TOKEN=any\n");
+    other.ok("xtask secrets shop --on local; test ! -e ~/called");
+    assert_eq!(other.ok("git status --porcelain").out, "");
+}
+
+#[test]
+#[ignore = "needs age"]
+fn a_key_with_a_passphrase_needs_a_terminal() {
+    let first = Laptop::first();
+    first.ok("git clean -fdxq; ssh-keygen -q -p -N passphrase -f ~/.ssh/id_ed25519");
+    let program = env!("CARGO_BIN_EXE_commands");
+    let detached = format!("setsid -w '{program}' --generated generated secrets shop");
+    first.refuses(&detached, 1).says("needs its passphrase");
+}
+
+#[test]
+#[ignore = "needs age"]
+fn only_a_reader_at_a_workstation_generates_what_is_missing() {
+    let first = Laptop::first();
+    first.ok(
+        "cd secrets/shop; git rm -qr DATA_KEY.age provided/tls.d/hosts/current/cache-1; commit",
+    );
+    first.ok("git clean -fdxq");
+    first
+        .run("xtask check", 1)
+        .says("lacks DATA_KEY, provided/");
+    for command in ["xtask rollout shop --yes", "CI=true xtask secrets shop"] {
+        first
+            .run(command, 1)
+            .says("lacks DATA_KEY, the certificate of cache-1")
+            .says("a reader (first)");
+    }
+    first
+        .refuses("CI=true xtask secrets rotate shop --on hosts --yes", 1)
+        .says("on a workstation");
+    first
+        .ok("xtask secrets shop --on hosts; xtask check")
+        .says(" 1 created")
+        .says("commit and push");
+    first
+        .refuses("xtask rollout shop --yes", 1)
+        .says("not committed");
+    first.ok("echo '*.age' >>.gitignore");
+    first
+        .refuses("xtask rollout shop --yes", 1)
+        .says("git ignores secrets/shop/DATA_KEY.age");
+}
+
+#[test]
+#[ignore = "needs age"]
+fn readers_change_only_on_purpose() {
+    let first = Laptop::first();
+    first.ok("ssh-keygen -q -t ecdsa -N '' -f ~/ecdsa");
+    for (arguments, code, says) in [
+        ("add-reader shop other ~/ecdsa.pub", 2, "unsupported key"),
+        ("add-reader shop other ~/ecdsa", 2, "this is a private key"),
+        (
+            "add-reader shop other age1typo",
+            1,
+            "cannot use the key of other",
+        ),
+        (
+            "add-reader shop other ~/.ssh/id_ed25519.pub",
+            2,
+            "the key of first",
+        ),
+        ("add-reader shop other", 2, "NAME PUBLIC_KEY"),
+        ("remove-reader shop other", 2, "it has: first"),
+        ("remove-reader shop first", 1, "no reader would be left"),
+    ] {
+        first
+            .refuses(&format!("xtask secrets {arguments}"), code)
+            .says(says);
+    }
+    first.ok("cat ~/ecdsa.pub >>secrets/shop/readers");
+    first
+        .refuses("xtask secrets seal shop --yes", 1)
+        .says("secrets/shop/readers:3: unsupported key");
+
+    let other = first.stranger();
+    let line = format!("{} other", other.public_key());
+    first.ok(&format!(
+        "git checkout -q secrets; echo {line} >>secrets/shop/readers"
+    ));
+    first.refuses("xtask check", 1).says("nobody has confirmed");
+    // The list inside the encrypted key decides.
+    first.ok(&format!("echo {line} >>secrets/shop/cluster-key.pub"));
+    for command in [
+        "secrets shop",
+        "rollout shop",
+        "secrets remove-reader shop first",
+    ] {
+        first
+            .refuses(&format!("xtask {command}"), 1)
+            .says(&format!("nobody has confirmed:\n  + {line}"));
+    }
+    first.refuses("xtask secrets seal shop", 2).says("`--yes`");
+    first.ok("xtask secrets seal shop --yes; commit");
+    other.ok("git pull -q; xtask secrets shop --on hosts");
+    first
+        .refuses("xtask secrets remove-reader shop first", 1)
+        .says("readers (other)");
+
+    first.ok("sed -i \"1s/.*/$(age-keygen | age-keygen -y)/\" secrets/shop/cluster-key.pub");
+    first
+        .refuses("xtask secrets shop", 1)
+        .says("does not belong");
+}
+
+#[test]
+#[ignore = "needs age"]
+fn all_damaged_files_are_named_at_once() {
+    let first = Laptop::first();
+    first.ok(
+        "sed -i 's/$/\\r/' $(find secrets -type f); xtask check; xtask secrets shop --on hosts",
+    );
+    first.ok("cd secrets/shop; cp MAIL_TOKEN.age DATA_KEY.age; truncate -s 400 CACHE_PASSWORD.age");
+    for command in ["secrets shop", "secrets seal shop"] {
+        first
+            .refuses(&format!("xtask {command}"), 1)
+            .says("DATA_KEY.age is a copy of MAIL_TOKEN of shop")
+            .says("CACHE_PASSWORD.age is truncated")
+            .says("`git checkout COMMIT -- secrets/shop/DATA_KEY.age`");
+    }
+    first
+        .refuses("xtask check", 1)
+        .says("are the same file")
+        .says("is truncated");
+    first.ok("truncate -s 100 secrets/shop/cluster-key.age");
+    first
+        .refuses("xtask secrets shop", 1)
+        .says("cluster-key.age is truncated");
+}
+
+#[test]
+#[ignore = "needs age"]
+fn a_branch_has_sealed_a_value_for_a_former_key() {
+    let first = Laptop::first();
+    first.colleague();
+    first.ok("git rm -q secrets/shop/MAIL_TOKEN.age; commit");
+    let other = first.stranger();
+    other
+        .run("xtask check", 1)
+        .says("`cargo xtask secrets set shop MAIL_TOKEN`");
+    other.ok("echo from-a-branch | xtask secrets set shop MAIL_TOKEN; commit");
+    first.ok("xtask secrets remove-reader shop second; commit");
+    first.ok(&format!(
+        "git pull -q --no-rebase --no-edit {}",
+        other.path("").display()
+    ));
+    first
+        .refuses("xtask rollout shop", 1)
+        .says("MAIL_TOKEN.age is sealed for a former key")
+        .says("`cargo xtask secrets seal shop`");
+    first
+        .ok("xtask secrets seal shop")
+        .says("rotate MAIL_TOKEN");
+    assert_eq!(first.token(), "from-a-branch");
+}
+
+#[test]
+fn a_value_is_one_line_from_standard_input() {
+    let clone = Laptop::empty();
+    clone.place.write(super::STORE, "");
+    for (input, name, code, says) in [
+        ("true", "MAIL_TOKEN", 1, "is empty"),
+        ("printf 'a\\nb'", "MAIL_TOKEN", 1, "several lines"),
+        ("printf '\\377'", "MAIL_TOKEN", 1, "not UTF-8"),
+        ("yes", "MAIL_TOKEN", 1, "64 KiB"),
+        ("echo hunter2", "CACHE_PASSWORD", 1, "fewer than 16"),
+        ("true", "MAIL_TOKEN=hunter2", 2, "from a pipe"),
+        ("echo hunter2", "MAIL_TOKN", 2, "did you mean `MAIL_TOKEN`"),
+    ] {
+        let script = format!("{input} | xtask secrets set shop {name}");
+        clone.refuses(&script, code).says(says).hides("hunter2");
+    }
+    clone.ok("printf '\\357\\273\\277hunter2\\r\\n' | xtask secrets set shop MAIL_TOKEN");
+    assert_eq!(clone.token(), "hunter2");
+}

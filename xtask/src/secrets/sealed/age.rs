@@ -1,0 +1,112 @@
+//! Runs `age` and `age-keygen`. Keys and values only pass through pipes, never through a command line or a temporary file.
+
+use std::io::{self, Write as _};
+use std::process::{Command, Stdio};
+use std::thread;
+
+use camino::Utf8Path;
+
+use super::identity::Identity;
+use crate::outcome::Failure;
+
+/// What a program printed, or the first line of its error.
+type Answer = Result<Vec<u8>, String>;
+
+/// Why a file does not open. The words of `age` are not kept, because they may quote the key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Locked {
+    /// It is encrypted to other keys.
+    OtherKey,
+    /// The identity is no private key that `age` can use.
+    BadIdentity,
+    /// The identity's passphrase is wrong, or could not be asked for.
+    Passphrase,
+    Damaged,
+}
+
+pub(super) fn must_be_installed() -> Result<(), Failure> {
+    run("age", &["--version"], b"").map(drop)
+}
+
+/// Encrypts to public keys. Unlike a recipients file, `--recipient` fails on a key that `age` does not support.
+pub(super) fn encrypt(recipients: &[&str], plain: &[u8]) -> Result<Answer, Failure> {
+    let mut arguments = vec!["--armor"];
+    arguments.extend(recipients.iter().flat_map(|key| ["--recipient", key]));
+    run("age", &arguments, plain)
+}
+
+pub(super) fn decrypt(
+    identity: &Identity,
+    file: &Utf8Path,
+) -> Result<Result<Vec<u8>, Locked>, Failure> {
+    let (source, input) = match identity {
+        Identity::File(path) => (path.as_str(), ""),
+        Identity::Text(text) => ("-", text.as_str()),
+    };
+    let arguments = ["--decrypt", "--identity", source, file.as_str()];
+    Ok(run("age", &arguments, input.as_bytes())?.map_err(|why| {
+        if why.starts_with("reading \"") {
+            Locked::BadIdentity
+        } else if why.contains("no identity matched") || why.contains("did not match") {
+            Locked::OtherKey
+        } else if why.contains("passphrase") || why.contains("password") {
+            Locked::Passphrase
+        } else {
+            Locked::Damaged
+        }
+    }))
+}
+
+/// A new private key.
+pub(super) fn generate() -> Result<String, Failure> {
+    let printed = run("age-keygen", &[], b"")?;
+    let printed = printed.map_err(|why| Failure::Machine(format!("age-keygen: {why}")))?;
+    let printed = String::from_utf8_lossy(&printed);
+    let key = printed.lines().find(|line| !line.starts_with('#'));
+    key.map(str::to_owned)
+        .ok_or_else(|| Failure::Machine("age-keygen printed no key".to_owned()))
+}
+
+/// The public half of a private age key; `None` if the text is none.
+pub(super) fn public(private: &str) -> Result<Option<String>, Failure> {
+    let printed = run("age-keygen", &["-y"], private.as_bytes())?.unwrap_or_default();
+    let printed = String::from_utf8_lossy(&printed);
+    Ok(printed.lines().next().map(str::to_owned))
+}
+
+/// Whether a file begins and ends as `age --armor` writes it, and has no conflict markers.
+pub(super) fn is_complete(file: &[u8]) -> bool {
+    let file = file.trim_ascii_end();
+    file.starts_with(b"-----BEGIN AGE ENCRYPTED FILE-----")
+        && file.ends_with(b"-----END AGE ENCRYPTED FILE-----")
+        && !file.contains(&b'<')
+}
+
+fn run(program: &str, arguments: &[&str], input: &[u8]) -> Result<Answer, Failure> {
+    let mut command = Command::new(program);
+    command.args(arguments).stdin(Stdio::piped());
+    command.stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = command.spawn().map_err(|error| {
+        Failure::Machine(match error.kind() == io::ErrorKind::NotFound {
+            true => format!(
+                "sealed secrets need `{program}`, which is not on the PATH: run `sudo apt install age` or `brew install age`"
+            ),
+            false => format!("cannot run `{program}`: {error}"),
+        })
+    })?;
+    let stdin = child.stdin.take();
+    let output = thread::scope(|scope| {
+        // If it stops reading, its error says why.
+        scope.spawn(|| stdin.map(|mut stdin| stdin.write_all(input)));
+        child.wait_with_output()
+    })?;
+    if output.status.success() {
+        return Ok(Ok(output.stdout));
+    }
+    let said = String::from_utf8_lossy(&output.stderr);
+    let why = said.lines().find_map(|line| line.split_once("error: "));
+    Ok(Err(why.map_or_else(
+        || output.status.to_string(),
+        |(_, why)| why.to_owned(),
+    )))
+}

@@ -1,0 +1,172 @@
+//! Reads and writes the committed files in `secrets/<cluster>/`.
+
+use std::collections::BTreeMap;
+use std::process::Command;
+
+use camino::{Utf8Path, Utf8PathBuf};
+use fs_err as fs;
+use lurus_spec::Compiled;
+
+use super::super::file::{files_below, parent, put, read, remove_with_folders};
+use super::age;
+use super::envelope::Envelope;
+use super::readers::{self, Readers};
+use super::working::is_item;
+use crate::commit::uncommitted;
+use crate::outcome::Failure;
+use crate::remote::each;
+use crate::workspace::Workspace;
+
+pub(super) const READERS: &str = "readers";
+/// The name of the cluster's key. No variable has a hyphen, so none collides with it where file names ignore case.
+pub(super) const KEY: &str = "cluster-key";
+pub(super) const PUBLIC: &str = "cluster-key.pub";
+
+/// Contents by the name of their item: the variable of a secret, or the path of a file from the cluster's generated folder.
+pub(super) type Items = BTreeMap<String, Vec<u8>>;
+
+pub(super) struct Folder<'a> {
+    pub(super) workspace: &'a Workspace,
+    pub(super) compiled: &'a Compiled,
+    pub(super) path: Utf8PathBuf,
+}
+
+impl<'a> Folder<'a> {
+    /// Like its volumes, the folder of a renamed cluster keeps the first name, unless somebody has moved it.
+    pub(super) fn of(workspace: &'a Workspace, compiled: &'a Compiled) -> Self {
+        let [moved, first] = [compiled.name.as_str(), compiled.known_as()].map(|name| Self {
+            workspace,
+            compiled,
+            path: workspace.secrets().join(name),
+        });
+        if moved.exists() { moved } else { first }
+    }
+
+    pub(super) fn exists(&self) -> bool {
+        self.file(KEY).exists() || self.path.join(PUBLIC).exists()
+    }
+
+    pub(super) fn shown(&self) -> &Utf8Path {
+        let root = parent(&self.workspace.generated);
+        self.path.strip_prefix(root).unwrap_or(&self.path)
+    }
+
+    /// The folder of the working copy.
+    pub(super) fn working(&self) -> Utf8PathBuf {
+        self.workspace.generated.join(self.compiled.name.as_str())
+    }
+
+    pub(super) fn file(&self, name: &str) -> Utf8PathBuf {
+        self.path.join(format!("{name}.age"))
+    }
+
+    /// `cargo xtask secrets VERB CLUSTER`
+    pub(super) fn command(&self, verb: &str) -> String {
+        format!("cargo xtask secrets {verb} {}", self.compiled.name)
+    }
+
+    /// The text of a file that is not encrypted; empty if there is none.
+    pub(super) fn text(&self, file: &str) -> Result<String, Failure> {
+        Ok(read(&self.path.join(file))?.unwrap_or_default())
+    }
+
+    /// The readers in a text of [`READERS`].
+    pub(super) fn parse_readers(&self, text: &str) -> Result<Readers, Failure> {
+        readers::parse(text).map_err(|problems| {
+            let file = self.shown().join(READERS);
+            let lines = problems.iter().map(|why| format!("\n  {file}:{why}"));
+            let lines: String = lines.collect();
+            Failure::Machine(format!("the list of readers cannot be used:{lines}"))
+        })
+    }
+
+    pub(super) fn readers(&self) -> Result<Readers, Failure> {
+        self.parse_readers(&self.text(READERS)?)
+    }
+
+    /// All items, still encrypted.
+    pub(super) fn read(&self) -> Result<Items, Failure> {
+        let files = files_below(&self.path)?;
+        let names = files.iter().filter_map(|file| file.strip_suffix(".age"));
+        let names = names.filter(|name| is_item(name));
+        names
+            .map(|name| Ok((name.to_owned(), fs::read(self.file(name))?)))
+            .collect()
+    }
+
+    /// Seals items, and returns their files.
+    pub(super) fn write(&self, recipient: &str, items: &Items) -> Result<Items, Failure> {
+        let encrypt =
+            |(name, content): &(&String, &Vec<u8>)| self.encrypt(&[recipient], name, content);
+        let mut written = Items::new();
+        for (name, sealed) in items.keys().zip(each(&Vec::from_iter(items), encrypt)) {
+            let (file, sealed) = (self.file(name), sealed?);
+            fs::create_dir_all(parent(&file))?;
+            put(&file, &sealed)?;
+            written.insert(name.clone(), sealed.into_bytes());
+        }
+        Ok(written)
+    }
+
+    pub(super) fn encrypt(
+        &self,
+        recipients: &[&str],
+        name: &str,
+        content: &[u8],
+    ) -> Result<String, Failure> {
+        let envelope = Envelope {
+            cluster: self.compiled.known_as(),
+            name,
+            content,
+        };
+        match age::encrypt(recipients, &envelope.bytes())? {
+            Ok(sealed) => Ok(String::from_utf8(sealed)?),
+            Err(why) => Err(Failure::Machine(format!("age cannot seal {name}: {why}"))),
+        }
+    }
+
+    /// The content of a decrypted file, or why it is not that of this item.
+    pub(super) fn content(&self, name: &str, plain: &[u8]) -> Result<Vec<u8>, String> {
+        let why = match Envelope::parse(plain) {
+            Some(own) if own.cluster == self.compiled.known_as() && own.name == name => {
+                return Ok(own.content.to_vec());
+            }
+            Some(other) => format!("is a copy of {} of {}", other.name, other.cluster),
+            None => "was not written by this version of Lurus".to_owned(),
+        };
+        Err(self.restore(name, &why))
+    }
+
+    pub(super) fn damaged(&self, name: &str) -> String {
+        self.restore(name, "is truncated or damaged")
+    }
+
+    /// A problem with a file, and how to get an earlier version.
+    pub(super) fn restore(&self, name: &str, why: &str) -> String {
+        let file = format!("{}/{name}.age", self.shown());
+        format!(
+            "{file} {why}: find a good version with `git log -- {file}`, and run `git checkout COMMIT -- {file}`"
+        )
+    }
+
+    pub(super) fn remove(&self, name: &str) -> Result<(), Failure> {
+        remove_with_folders(&self.file(name))
+    }
+
+    /// How many files wait for a commit. Fails if git ignores one, as a rule `secrets/` does: `git add` would skip it in silence.
+    pub(super) fn uncommitted(&self) -> Result<usize, Failure> {
+        let mut git = Command::new("git");
+        git.args(["ls-files", "--others", "--ignored", "--exclude-standard"]);
+        git.args(["--", "*.age", READERS, PUBLIC]);
+        let Ok(ignored) = git.current_dir(&self.path).output() else {
+            return Ok(0);
+        };
+        if let Some(file) = String::from_utf8_lossy(&ignored.stdout).lines().next() {
+            let file = self.shown().join(file);
+            return Err(Failure::Machine(format!(
+                "git ignores {file}, so nobody else would get it: delete the rule that `git check-ignore -v {file}` shows, and commit the folder"
+            )));
+        }
+        Ok(uncommitted(&self.path)?.len())
+    }
+}

@@ -1,0 +1,84 @@
+//! The private key of whoever runs the command: from a variable, a file or a command.
+
+use std::env;
+use std::process::{Command, Stdio};
+
+use camino::{Utf8Path, Utf8PathBuf};
+use fs_err as fs;
+
+use super::age;
+use super::readers::is_private;
+use crate::outcome::Failure;
+
+const KEY: &str = "LURUS_KEY";
+const FILE: &str = "LURUS_KEY_FILE";
+const COMMAND: &str = "LURUS_KEY_COMMAND";
+/// The files in the home folder that are tried if no variable is set.
+const DEFAULTS: [&str; 2] = [".ssh/id_ed25519", ".ssh/id_rsa"];
+
+/// How to name another key.
+pub(super) const CHOOSE: &str = "set LURUS_KEY_FILE to its path, LURUS_KEY to the key itself, or LURUS_KEY_COMMAND to a command that prints it";
+
+/// An SSH or age key. It is not `Debug`, so that it cannot reach a log.
+pub(super) enum Identity {
+    File(Utf8PathBuf),
+    Text(String),
+}
+
+/// The keys to try, each with where it comes from.
+pub(super) fn find() -> Result<Vec<(String, Identity)>, Failure> {
+    // A pipeline sets a secret that a job may not have to the empty string.
+    let variable = |name| env::var(name).ok().filter(|value| !value.trim().is_empty());
+    let text = |key: &str| Identity::Text(format!("{}\n", key.trim().replace('\r', "")));
+    if let Some(key) = variable(KEY) {
+        return Ok(vec![(KEY.to_owned(), text(&key))]);
+    }
+    if let Some(path) = variable(FILE) {
+        if is_private(&path) || !Utf8Path::new(&path).exists() {
+            return Err(Failure::Machine(format!(
+                "{FILE} is not the path of a file; for your key, {CHOOSE}"
+            )));
+        }
+        return Ok(vec![(path.clone(), Identity::File(path.into()))]);
+    }
+    if let Some(line) = variable(COMMAND) {
+        return Ok(vec![(COMMAND.to_owned(), text(&printed_by(&line)?))]);
+    }
+    let home = Utf8PathBuf::from(variable("HOME").unwrap_or_default());
+    let files = DEFAULTS.iter().filter(|file| home.join(file).exists());
+    let files = files.map(|file| (format!("~/{file}"), Identity::File(home.join(file))));
+    Ok(files.collect())
+}
+
+fn printed_by(line: &str) -> Result<String, Failure> {
+    // The shell would print it as a command that it cannot find.
+    if is_private(line) {
+        return Err(Failure::Machine(format!(
+            "{COMMAND} contains a private key: set {KEY} instead"
+        )));
+    }
+    let mut shell = Command::new("sh");
+    // A password manager may have to ask something.
+    shell.stdin(Stdio::inherit()).stderr(Stdio::inherit());
+    let output = shell.args(["-c", line]).output()?;
+    match output.status.success() {
+        true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
+        false => Err(Failure::Machine(format!(
+            "the command in {COMMAND} failed ({}): sign in to your password manager, and try again",
+            output.status
+        ))),
+    }
+}
+
+impl Identity {
+    /// Its public key, if that can be had without a passphrase.
+    pub(super) fn public(&self) -> Result<Option<String>, Failure> {
+        match self {
+            Self::Text(text) => age::public(text),
+            Self::File(path) => match fs::read_to_string(format!("{path}.pub")) {
+                Ok(beside) => Ok(Some(beside)),
+                Err(_) => age::public(&String::from_utf8_lossy(&fs::read(path)?)),
+            },
+        }
+    }
+}

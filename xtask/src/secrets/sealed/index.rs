@@ -1,0 +1,81 @@
+//! What a clone remembers of the last time that its working copy and the sealed files agreed: the base of a three-way merge.
+//!
+//! It has digests of values, so it is kept in `provided/`, which git ignores.
+
+use std::collections::BTreeMap;
+
+use camino::Utf8PathBuf;
+use lurus_spec::file_tree::digest;
+
+use super::super::file::{put, read};
+use super::super::provided::FOLDER;
+use super::folder::Folder;
+use super::working::create_folder;
+use crate::outcome::Failure;
+
+pub(crate) const INDEX: &str = "sealed.txt";
+
+#[derive(Default)]
+pub(super) struct Index {
+    /// The cluster's public key, as its private key has confirmed it.
+    pub(super) recipient: String,
+    /// The digest of the key's files at that time.
+    pub(super) key_files: String,
+    pub(super) items: BTreeMap<String, Digests>,
+}
+
+pub(super) struct Digests {
+    sealed: String,
+    content: String,
+}
+
+fn path(folder: &Folder<'_>) -> Utf8PathBuf {
+    folder.working().join(FOLDER).join(INDEX)
+}
+
+impl Index {
+    pub(super) fn read(folder: &Folder<'_>) -> Result<Self, Failure> {
+        let mut index = Self::default();
+        for line in read(&path(folder))?.unwrap_or_default().lines() {
+            match line.split(' ').collect::<Vec<_>>()[..] {
+                [recipient, files] => {
+                    (index.recipient, index.key_files) = (recipient.to_owned(), files.to_owned());
+                }
+                [name, sealed, content] => {
+                    let (sealed, content) = (sealed.to_owned(), content.to_owned());
+                    let digests = Digests { sealed, content };
+                    index.items.insert(name.to_owned(), digests);
+                }
+                _ => {}
+            }
+        }
+        Ok(index)
+    }
+
+    pub(super) fn write(&self, folder: &Folder<'_>) -> Result<(), Failure> {
+        let mut text = format!("{} {}\n", self.recipient, self.key_files);
+        for (name, Digests { sealed, content }) in &self.items {
+            text += &format!("{name} {sealed} {content}\n");
+        }
+        create_folder(folder, &path(folder))?;
+        put(&path(folder), &text).map(drop)
+    }
+
+    pub(super) fn record(&mut self, name: &str, sealed: &[u8], content: &[u8]) {
+        let (sealed, content) = (digest(sealed), digest(content));
+        let digests = Digests { sealed, content };
+        self.items.insert(name.to_owned(), digests);
+    }
+
+    /// Whether an item had this content.
+    pub(super) fn has(&self, name: &str, content: &[u8]) -> bool {
+        let own = self.items.get(name);
+        own.is_some_and(|own| own.content == digest(content))
+    }
+
+    /// Whether an item had this sealed file.
+    pub(super) fn has_file(&self, name: &str, sealed: &[u8]) -> bool {
+        let own = self.items.get(name);
+        own.is_some_and(|own| own.sealed == digest(sealed))
+    }
+}

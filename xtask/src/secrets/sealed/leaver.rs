@@ -1,0 +1,98 @@
+//! What is left to do after a reader was removed: earlier commits still open with their key.
+
+use std::collections::BTreeSet;
+
+use lurus_spec::plan::Platform as _;
+use lurus_spec::targets::k3s::K3s;
+use lurus_spec::targets::{TARGETS, holders};
+
+use super::super::file::{parent, read};
+use super::super::provided::FOLDER;
+use super::super::rotate::obstacle;
+use super::super::{Scope, stepwise_change};
+use super::folder::{Folder, READERS};
+use super::readers::{self, Readers};
+use crate::outcome::Failure;
+use crate::terminal::{GOOD, HEADING};
+
+pub(super) fn checklist(folder: &Folder<'_>, leavers: &Readers) -> Result<String, Failure> {
+    let (compiled, who) = (folder.compiled, readers::names(leavers));
+    let cluster = compiled.name.as_str();
+    let mut rotations = Vec::new();
+    let [mut issued, mut in_data, mut fixed] = [const { BTreeSet::new() }; 3];
+    for target in TARGETS {
+        let on = target.name();
+        let Some(plan) = compiled.plans.get(on).filter(|_| Scope::Deployed.has(on)) else {
+            continue;
+        };
+        rotations.push(stepwise_change(cluster, &[], on));
+        if !holders(*target, plan).is_empty() {
+            rotations.push(stepwise_change(cluster, &["--ca"], on));
+        }
+        for secret in &plan.secrets {
+            let name = secret.name.env_name();
+            if let Some(why) = obstacle(plan, secret) {
+                fixed.insert(format!("{name}: {why}"));
+            } else if let Some(from) = &secret.given {
+                let set = folder.command("set");
+                issued.insert(format!("{name} ({from}): `{set} {name}`"));
+            } else if secret.in_data {
+                in_data.insert(format!("{name} ({})", secret.owner));
+            }
+        }
+        for provided in plan.workloads.iter().flat_map(|group| &group.provided) {
+            let name = &provided.name;
+            issued.insert(format!(
+                "the certificate in generated/{cluster}/{FOLDER}/{name}, with a new key: `cargo xtask secrets {cluster}`, and a rollout"
+            ));
+        }
+        if on == K3s.name() {
+            fixed.insert(
+                "the join token and admin credentials of K3S: see `k3s token rotate` and `k3s certificate rotate-ca`".to_owned(),
+            );
+        }
+    }
+    let mut access =
+        vec!["delete their SSH keys on the hosts, and their access to the repository".to_owned()];
+    access.extend(elsewhere(folder, leavers)?);
+    let sections = [
+        ("Take away their access", access),
+        ("Rotate, on each target where the cluster runs", rotations),
+        (
+            "Revoke and replace what others have issued",
+            Vec::from_iter(issued),
+        ),
+        (
+            "Copies of data from before the rotation still accept the old value; see the component's runbook",
+            Vec::from_iter(in_data),
+        ),
+        ("Lurus cannot rotate these", Vec::from_iter(fixed)),
+    ];
+    let mut text = format!(
+        "{GOOD}removed:{GOOD:#} {who} cannot open what is sealed for {cluster} from now on, but can still read today's values in earlier commits\n"
+    );
+    for (title, lines) in sections.iter().filter(|(_, lines)| !lines.is_empty()) {
+        text += &format!("{HEADING}{title}:{HEADING:#}\n");
+        text.extend(lines.iter().map(|line| format!("  {line}\n")));
+    }
+    Ok(text)
+}
+
+/// The other clusters of the repository that these keys still open.
+fn elsewhere(folder: &Folder<'_>, leavers: &Readers) -> Result<BTreeSet<String>, Failure> {
+    let mut lines = BTreeSet::new();
+    for entry in parent(&folder.path).read_dir_utf8()? {
+        let entry = entry?;
+        let text = read(&entry.path().join(READERS)).ok().flatten();
+        for reader in readers::parse(&text.unwrap_or_default()).unwrap_or_default() {
+            if leavers.iter().any(|leaver| leaver.key == reader.key) {
+                lines.insert(format!(
+                    "cargo xtask secrets remove-reader {} {}",
+                    entry.file_name(),
+                    reader.name
+                ));
+            }
+        }
+    }
+    Ok(lines)
+}

@@ -1,0 +1,128 @@
+//! The text of `readers`: on each line, a public key and the name of its owner.
+//!
+//! No problem quotes a line, because somebody may have pasted a private key there.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Reader {
+    /// One name may have several keys.
+    pub(super) name: String,
+    pub(super) key: String,
+}
+
+pub(super) type Readers = BTreeSet<Reader>;
+
+impl fmt::Display for Reader {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.key, self.name)
+    }
+}
+
+pub(super) fn is_private(text: &str) -> bool {
+    let marks = ["PRIVATE KEY", "AGE-SECRET-KEY-", "AGE-PLUGIN-"];
+    marks.iter().any(|mark| text.contains(mark))
+}
+
+/// The public key at the start of a line, and the words after it.
+pub(super) fn split(line: &str) -> Result<(String, String), &'static str> {
+    if is_private(line) {
+        return Err(
+            "this is a private key: use its public half, from the .pub file or `age-keygen -y FILE`; if it was pushed, replace the key",
+        );
+    }
+    let line = line.trim_start_matches('\u{FEFF}');
+    let words: Vec<&str> = line.split_whitespace().collect();
+    let length = match words[..] {
+        ["ssh-ed25519" | "ssh-rsa", data, ..] if data.starts_with("AAAA") => 2,
+        // `age` does not mix post-quantum keys with others.
+        [key, ..] if key.starts_with("age1") && !key.starts_with("age1pq1") => 1,
+        _ => {
+            return Err(
+                "unsupported key: use an ssh-ed25519, ssh-rsa or classic age1 public key; `ssh-keygen -t ed25519` or `age-keygen -o FILE` creates one",
+            );
+        }
+    };
+    Ok((words[..length].join(" "), words[length..].join(" ")))
+}
+
+/// The readers, or every problem after its line number.
+pub(super) fn parse(text: &str) -> Result<Readers, Vec<String>> {
+    let (mut readers, mut problems) = (Readers::new(), Vec::new());
+    for (number, line) in (1..).zip(text.trim_start_matches('\u{FEFF}').lines()) {
+        if line.trim().is_empty() || line.trim_start().starts_with('#') {
+            continue;
+        }
+        let problem = match split(line) {
+            Err(why) => why.to_owned(),
+            Ok((_, name)) if name.is_empty() => "write its owner's name after the key".to_owned(),
+            // Removing one of two names would leave its owner a reader.
+            Ok((key, name)) => match readers.iter().find(|other| other.key == key) {
+                Some(other) => format!("{} has the same key: delete one line", other.name),
+                None => {
+                    readers.insert(Reader { name, key });
+                    continue;
+                }
+            },
+        };
+        problems.push(format!("{number}: {problem}"));
+    }
+    match problems.is_empty() {
+        true => Ok(readers),
+        false => Err(problems),
+    }
+}
+
+/// The text without the keys of this name.
+pub(super) fn without(text: &str, name: &str) -> String {
+    let is_other = |line: &&str| !split(line).is_ok_and(|(_, own)| own == name);
+    text.split_inclusive('\n').filter(is_other).collect()
+}
+
+/// `ann, ci`
+pub(super) fn names<'r>(readers: impl IntoIterator<Item = &'r Reader>) -> String {
+    let names: BTreeSet<&str> = readers.into_iter().map(|one| one.name.as_str()).collect();
+    Vec::from_iter(names).join(", ")
+}
+
+/// A line for each reader that comes or goes.
+pub(super) fn changes(before: &Readers, after: &Readers) -> String {
+    let added = after.difference(before).map(|one| format!("  + {one}\n"));
+    let removed = before.difference(after).map(|one| format!("  - {one}\n"));
+    added.chain(removed).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_from_windows_is_read_and_keeps_its_comments() {
+        let text = "\u{FEFF}age1x ci\r\n\r\n # ops\r\nssh-ed25519\tAAAAx  On Call \r\nage1y ci";
+        assert_eq!(names(&parse(text).unwrap()), "On Call, ci");
+        assert_eq!(
+            without(text, "ci"),
+            "\r\n # ops\r\nssh-ed25519\tAAAAx  On Call \r\n"
+        );
+    }
+
+    #[test]
+    fn every_bad_line_is_named_and_none_is_quoted() {
+        let text = "age1x a\necdsa-sha2-nistp256 AAAAx b\nage1pq1x c\nAGE-SECRET-KEY-1XYZ d\nage1y\nage1x e\nsk-ssh-ed25519@openssh.com AAAAx f";
+        let problems = parse(text).unwrap_err();
+        let begins = [
+            "2: unsupported",
+            "3: unsupported",
+            "4: this is a private key",
+            "5: write its owner's name",
+            "6: a has the same key",
+            "7: unsupported",
+        ];
+        assert_eq!(problems.len(), begins.len());
+        for (problem, begin) in problems.iter().zip(begins) {
+            assert!(problem.starts_with(begin), "{problem}");
+            assert!(!problem.contains("XYZ"));
+        }
+    }
+}

@@ -1,0 +1,253 @@
+//! `secrets seal`, `add-reader` and `remove-reader`: the only commands that change who can read a cluster's secrets.
+
+use std::env;
+
+use camino::Utf8Path;
+use fs_err as fs;
+use lurus_spec::Compiled;
+
+use super::super::file::put;
+use super::super::guard;
+use super::folder::{Folder, Items, KEY, READERS};
+use super::identity::CHOOSE;
+use super::index::Index;
+use super::key::{ClusterKey, Keyring, Opened};
+use super::merge::{Conflicts, merge};
+use super::readers::{self, Reader, Readers};
+use super::{age, leaver, remind, save, working};
+use crate::deploy::session::{Consent, refuse};
+use crate::drift::few;
+use crate::outcome::Failure;
+use crate::remote::each;
+use crate::sync::Lock;
+use crate::terminal::{GOOD, WARNING, count, print};
+use crate::workspace::Workspace;
+
+/// Seals the working copy, for the first time or again, and confirms an edited list of readers. It generates no secret.
+pub(crate) fn seal(
+    workspace: &Workspace,
+    compiled: &Compiled,
+    conflicts: Conflicts,
+    consent: &Consent,
+) -> Result<(), Failure> {
+    age::must_be_installed()?;
+    let (folder, keyring) = (&Folder::of(workspace, compiled), &mut Keyring::default());
+    let lock = Lock::exclusive(&workspace.generated)?;
+    let (mut text, listed) = (folder.text(READERS)?, folder.readers()?);
+    let before = match folder.exists() {
+        true => Some(keyring.cluster_key(folder)?.clone()),
+        false if folder.read()?.is_empty() => None,
+        false => return Err(Failure::Machine(folder.restore(KEY, "is missing"))),
+    };
+    let confirmed = before.as_ref().map(|key| key.readers.clone());
+    let changes = readers::changes(&confirmed.unwrap_or_default(), &listed);
+    if !changes.is_empty() {
+        print(&format!("the readers of {}:\n{changes}", compiled.name))?;
+        consent.confirm("confirm these changes?")?;
+    }
+    if before.is_none() {
+        working::read(folder)?;
+        if listed.is_empty() {
+            text = first_list(folder, keyring)?;
+        }
+        // With the index of an earlier folder, all secrets would count as deleted by a colleague.
+        Index::default().write(folder)?;
+    }
+    change_readers(folder, keyring, before, &text)?;
+    merge(folder, &lock, keyring, conflicts)?;
+    save(workspace, compiled, &lock)?;
+    let mut said = format!(
+        "{GOOD}sealed:{GOOD:#} {} in {}, for {}\n",
+        count(folder.read()?.len(), "file"),
+        folder.shown(),
+        readers::names(&folder.readers()?)
+    );
+    let missing = guard::to_generate(workspace, compiled)?;
+    if !missing.is_empty() {
+        said += &format!(
+            "  still missing: {}; `cargo xtask secrets {}` creates and seals them\n",
+            few(&missing),
+            compiled.name
+        );
+    }
+    print(&said)?;
+    remind(workspace, compiled)
+}
+
+/// A list whose only reader is the user.
+fn first_list(folder: &Folder<'_>, keyring: &mut Keyring) -> Result<String, Failure> {
+    let own = keyring.identities()?.first();
+    let public = own.map(|(_, identity)| identity.public()).transpose()?;
+    let Some(public) = public.flatten() else {
+        return Err(Failure::Machine(format!(
+            "your public key was not found: create a key with `ssh-keygen -t ed25519`, or write a line `PUBLIC_KEY NAME` into {}/{READERS}\nfor a private key outside ~/.ssh, {CHOOSE}",
+            folder.shown()
+        )));
+    };
+    let (key, _) = readers::split(&public).map_err(|why| Failure::Machine(why.to_owned()))?;
+    let name = env::var("USER").unwrap_or_else(|_| "owner".to_owned());
+    Ok(format!(
+        "# Who can read the secrets of {}: a public key and a name on each line.\n{}\n",
+        folder.compiled.name,
+        Reader { name, key }
+    ))
+}
+
+/// `key` is a public key, or the path of a file with one on each line.
+pub(crate) fn add_reader(
+    workspace: &Workspace,
+    compiled: &Compiled,
+    name: &str,
+    key: &str,
+) -> Result<(), Failure> {
+    let is_word = |c: char| c.is_alphanumeric() || "@._-+".contains(c);
+    if name.is_empty() || !name.chars().all(is_word) || readers::is_private(name) {
+        return Err(Failure::Usage(
+            "the name comes before the key, and has only letters, digits and @ . _ - +".to_owned(),
+        ));
+    }
+    let (keys, what) = match Utf8Path::new(key).exists() {
+        true => (fs::read_to_string(key)?, key),
+        false => (key.to_owned(), "the last argument is not a file"),
+    };
+    let keys = keys.lines().map(str::trim);
+    let keys = keys.filter(|line| !line.is_empty() && !line.starts_with('#'));
+    let keys: Result<Vec<_>, _> = keys.map(readers::split).collect();
+    let keys = keys.map_err(|why| Failure::Usage(format!("{what}: {why}")))?;
+    if keys.is_empty() {
+        return Err(Failure::Usage(format!("{what}: there is no public key")));
+    }
+    edit(workspace, compiled, |mut text, listed| {
+        for (key, _) in keys {
+            match listed.iter().find(|other| other.key == key) {
+                Some(other) if other.name == name => {}
+                Some(Reader { name: other, .. }) => {
+                    return Err(Failure::Usage(format!(
+                        "this is the key of {other}: give {name} a key of their own"
+                    )));
+                }
+                None => text = format!("{}\n{key} {name}\n", text.trim_end()),
+            }
+        }
+        Ok(text)
+    })?;
+    print(&format!(
+        "{GOOD}added:{GOOD:#} {name} can read the secrets of {}\n",
+        compiled.name
+    ))?;
+    remind(workspace, compiled)
+}
+
+pub(crate) fn remove_reader(
+    workspace: &Workspace,
+    compiled: &Compiled,
+    name: &str,
+) -> Result<(), Failure> {
+    edit(workspace, compiled, |text, listed| {
+        match listed.iter().any(|reader| reader.name == name) {
+            true => Ok(readers::without(&text, name)),
+            false => Err(Failure::Usage(format!(
+                "{} has no reader `{name}`; it has: {}",
+                compiled.name,
+                readers::names(listed)
+            ))),
+        }
+    })?;
+    remind(workspace, compiled)
+}
+
+/// Changes a list of readers that has no unconfirmed edits.
+fn edit(
+    workspace: &Workspace,
+    compiled: &Compiled,
+    change: impl FnOnce(String, &Readers) -> Result<String, Failure>,
+) -> Result<(), Failure> {
+    let (folder, keyring) = (&Folder::of(workspace, compiled), &mut Keyring::default());
+    if !folder.exists() {
+        return Err(Failure::Machine(format!(
+            "the secrets of {} are not sealed: first run `{}`",
+            compiled.name,
+            folder.command("seal")
+        )));
+    }
+    let _lock = Lock::exclusive(&workspace.generated)?;
+    let before = keyring.cluster_key(folder)?.clone();
+    before.must_match(folder)?;
+    let text = change(folder.text(READERS)?, &before.readers)?;
+    change_readers(folder, keyring, Some(before), &text)
+}
+
+/// Makes this the confirmed list, with a new cluster key if somebody has left it, and seals every file for the current key.
+///
+/// The new key is written before the files, and contains the former one, so `seal` can finish an interrupted run.
+fn change_readers(
+    folder: &Folder<'_>,
+    keyring: &mut Keyring,
+    before: Option<ClusterKey>,
+    text: &str,
+) -> Result<(), Failure> {
+    let listed = folder.parse_readers(text)?;
+    must_be_usable(folder, &listed)?;
+    let confirmed = before.as_ref().map(|key| key.readers.clone());
+    let mut leavers = confirmed.clone().unwrap_or_default();
+    leavers.retain(|one| listed.iter().all(|other| other.key != one.key));
+    let key = match before {
+        Some(mut key) if leavers.is_empty() => {
+            key.readers = listed;
+            key
+        }
+        former => ClusterKey::generate(listed, former)?,
+    };
+
+    let names = Vec::from_iter(folder.read()?.into_keys());
+    let (mut outdated, mut problems) = (Items::new(), Vec::new());
+    for (name, opened) in names
+        .iter()
+        .zip(each(&names, |name| key.open(folder, name)))
+    {
+        match opened? {
+            Opened::Current(_) => {}
+            Opened::Former(content) => drop(outdated.insert(name.clone(), content)),
+            Opened::Refused(why) => problems.push(why),
+        }
+    }
+    refuse(problems)?;
+
+    if confirmed.as_ref() != Some(&key.readers) {
+        let encrypted = key.encrypted(folder)?;
+        keyring.replace(key.clone(), &encrypted)?;
+        fs::create_dir_all(&folder.path)?;
+        put(&folder.path.join(READERS), text)?;
+        put(&folder.file(KEY), &encrypted)?;
+    }
+    key.publish(folder)?;
+    folder.write(&key.recipient, &outdated)?;
+    if !leavers.is_empty() {
+        print(&leaver::checklist(folder, &leavers)?)?;
+    } else if !outdated.is_empty() {
+        print(&format!(
+            "{WARNING}rotate{WARNING:#} {}: a removed reader can open the earlier commits\n",
+            few(&Vec::from_iter(outdated.keys()))
+        ))?;
+    }
+    Ok(())
+}
+
+/// Asks `age` about each key: only it knows a wrong checksum, an RSA key that is too short, or a missing plugin.
+fn must_be_usable(folder: &Folder<'_>, listed: &Readers) -> Result<(), Failure> {
+    let mut problems = Vec::new();
+    if listed.is_empty() {
+        problems.push(format!(
+            "no reader would be left: first add another one with `{} NAME PUBLIC_KEY`",
+            folder.command("add-reader")
+        ));
+    }
+    for Reader { name, key } in listed {
+        if let Err(why) = age::encrypt(&[key], b"")? {
+            problems.push(format!(
+                "age cannot use the key of {name} ({why}): copy it again, or create one with `ssh-keygen -t ed25519`"
+            ));
+        }
+    }
+    refuse(problems)
+}

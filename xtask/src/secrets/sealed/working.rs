@@ -1,0 +1,195 @@
+//! The working copy as items, and back.
+//!
+//! The item of a secret has its lines of `.env`, including the state of a rotation, and the value of each target that still runs with
+//! another one. So any clone can resume what another has begun.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::fs::PermissionsExt as _;
+
+use camino::Utf8Path;
+use fs_err as fs;
+use lurus_spec::literal::{EnvName, Name};
+use lurus_spec::plan::{Content, Tls};
+
+use super::super::backup::Backup;
+use super::super::file::{self, files_below, parent, put, put_bytes, remove_with_folders};
+use super::super::keep::{copy, others, target_of};
+use super::super::provided::{self, FOLDER};
+use super::super::{Scope, store, tls};
+use super::folder::{Folder, Items};
+use crate::outcome::Failure;
+use crate::terminal::eprint;
+
+/// How the line begins that has the value of a target.
+const DEPLOYED: &str = "# Deployed on ";
+
+pub(super) fn is_secret(name: &str) -> bool {
+    name.parse::<EnvName>().is_ok()
+}
+
+/// Whether the team shares what has this name. What follows from other files, or comes from the hosts, stays in the clone.
+pub(super) fn is_item(name: &str) -> bool {
+    match name.split('/').collect::<Vec<_>>()[..] {
+        [FOLDER, Tls::FOLDER, ref inside @ ..] => tls::is_shared(inside),
+        [FOLDER, certificate, Content::CHAIN | Content::KEY] => certificate.parse::<Name>().is_ok(),
+        _ => is_secret(name),
+    }
+}
+
+/// The text of the store. One that `up` of 0.2.0 created has no values of production.
+fn store_text(folder: &Folder<'_>) -> Result<String, Failure> {
+    let path = Scope::Deployed.store(&folder.working());
+    let text = file::read(&path)?.filter(|text| !store::is_local(text));
+    let text = text.unwrap_or_else(|| store::header(&folder.compiled.name, Scope::Deployed));
+    match &store::parse(&text).1[..] {
+        [] => Ok(text),
+        problems => Err(Failure::Machine(format!(
+            "{} cannot be used:\n  {}",
+            folder.workspace.shown(&path),
+            problems.join("\n  ")
+        ))),
+    }
+}
+
+pub(super) fn read(folder: &Folder<'_>) -> Result<Items, Failure> {
+    let (root, text) = (folder.working(), store_text(folder)?);
+    let values = store::values(store::parse(&text).0);
+    let copies = others(folder.compiled, Scope::Deployed, &root, &values)?;
+    let mut items = Items::new();
+    for (name, value) in &values {
+        let mut lines = format!("{name}={value}\n{}", store::comments_of(&text, name));
+        let deployed = copies
+            .iter()
+            .filter_map(|(inside, others)| Some((target_of(inside), others.get(name)?)));
+        for (target, value) in BTreeMap::from_iter(deployed) {
+            lines += &format!("{DEPLOYED}{target}: {value}\n");
+        }
+        items.insert(name.clone(), lines.into_bytes());
+    }
+    for file in files_below(&root.join(FOLDER))? {
+        let name = format!("{FOLDER}/{file}");
+        if is_item(&name) {
+            items.insert(name.clone(), fs::read(root.join(name))?);
+        }
+    }
+    Ok(items)
+}
+
+/// Writes and removes items, and updates the copies of all targets. `before` is what [`read`] returned.
+pub(super) fn write(
+    folder: &Folder<'_>,
+    before: &Items,
+    taken: &Items,
+    removed: &BTreeSet<String>,
+) -> Result<(), Failure> {
+    let (workspace, compiled, root) = (folder.workspace, folder.compiled, folder.working());
+    let replaced = taken.keys().chain(removed);
+    back_up(folder, replaced.filter(|name| before.contains_key(*name)))?;
+
+    let mut text = store_text(folder)?;
+    for name in removed {
+        if is_secret(name) {
+            text = store::with_lines(&text, name, "");
+        } else {
+            remove_with_folders(&root.join(name).with_file_name(tls::NOTE))?;
+            remove_with_folders(&root.join(name))?;
+        }
+    }
+    let mut deployed: BTreeMap<&str, Vec<(String, String)>> = BTreeMap::new();
+    for (name, content) in taken {
+        if !is_secret(name) {
+            create_folder(folder, &root.join(name))?;
+            put_bytes(&root.join(name), content)?;
+            continue;
+        }
+        let mut lines = String::new();
+        for line in str::from_utf8(content)?.lines() {
+            let of_target = line.strip_prefix(DEPLOYED);
+            match of_target.and_then(|rest| rest.split_once(": ")) {
+                Some((target, value)) => {
+                    let own = deployed.entry(target).or_default();
+                    own.push((name.clone(), value.to_owned()));
+                }
+                None => lines += &format!("{line}\n"),
+            }
+        }
+        text = store::with_lines(&text, name, &lines);
+    }
+    if taken.keys().chain(removed).any(|name| is_secret(name)) {
+        fs::create_dir_all(&root)?;
+        put(&Scope::Deployed.store(&root), &text)?;
+    }
+
+    let is_deployed = |inside: &str| Scope::Deployed.has(inside);
+    for target in compiled.plans.keys().filter(|target| is_deployed(target)) {
+        let mut values = store::values(store::parse(&text).0);
+        values.extend(deployed.remove(&**target).unwrap_or_default());
+        let is_wanted = |inside: &str| target_of(inside) == *target;
+        let is_held = |name: &str| !taken.contains_key(name) && !removed.contains(name);
+        copy(compiled, &root, &values, is_wanted, is_held)?;
+    }
+    provided::distribute(compiled, &root)?;
+    tls::distribute(workspace, compiled)
+}
+
+/// Keeps what is about to be replaced: after a `git reset`, it may be the only copy of a rotated password.
+fn back_up<'n>(
+    folder: &Folder<'_>,
+    names: impl Iterator<Item = &'n String>,
+) -> Result<(), Failure> {
+    let root = folder.working();
+    let backup = Backup::of(&root);
+    let files = names.map(|name| match is_secret(name) {
+        true => Scope::Deployed.store(&root),
+        false => root.join(name),
+    });
+    for file in BTreeSet::from_iter(files) {
+        backup.copy(&file)?;
+    }
+    if let Some(kept) = backup.folder().filter(|_| !folder.workspace.is_scratch) {
+        eprint(&format!(
+            "{} has changed; this clone's earlier secrets are in {}\n",
+            folder.shown(),
+            folder.workspace.shown(kept)
+        ));
+    }
+    Ok(())
+}
+
+/// Creates the folder of a file below `provided/`, which only its owner can enter.
+pub(super) fn create_folder(folder: &Folder<'_>, file: &Utf8Path) -> Result<(), Failure> {
+    fs::create_dir_all(parent(file))?;
+    let private = std::fs::Permissions::from_mode(0o700);
+    Ok(fs::set_permissions(folder.working().join(FOLDER), private)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_what_the_team_needs_is_an_item() {
+        for shared in [
+            "PG_APP_PASSWORD",
+            "provided/web/tls.key",
+            "provided/tls.d/hosts/rotation.txt",
+            "provided/tls.d/hosts/next/ca.key",
+            "provided/tls.d/k3s/current/pg-1/tls.crt",
+        ] {
+            assert!(is_item(shared), "{shared}");
+        }
+        for own in [
+            "cluster-key",
+            "hosts/node-1/rollout.sh",
+            "provided/sealed.txt",
+            "provided/k3s.d/token",
+            "provided/backup.d/1/.env",
+            "provided/tls.d/local/current/ca.key",
+            "provided/tls.d/hosts/former/ca.key",
+            "provided/tls.d/hosts/current/pg-1/examined.txt",
+            "provided/tls.d/hosts/current/pg-1.new/tls.key",
+        ] {
+            assert!(!is_item(own), "{own}");
+        }
+    }
+}

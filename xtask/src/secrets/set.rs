@@ -1,0 +1,97 @@
+//! `secrets set`: takes the value of one secret from standard input, so that it is on no command line.
+
+use std::collections::BTreeSet;
+use std::io::{self, IsTerminal as _, Read as _};
+
+use fs_err as fs;
+use lurus_spec::Compiled;
+
+use super::file::put;
+use super::keep::{declared, in_urls, others, target_of};
+use super::store::{self, Found};
+use super::value::{judge, variable};
+use super::{Scope, sealed, stepwise_change};
+use crate::outcome::Failure;
+use crate::sync::Lock;
+use crate::terminal::{GOOD, print};
+use crate::workspace::Workspace;
+
+/// The size limit of a value. Linux passes no variable of twice this size to a program.
+const LONGEST: usize = 64 * 1024;
+
+pub(crate) fn set(workspace: &Workspace, compiled: &Compiled, name: &str) -> Result<(), Failure> {
+    let (cluster, scope) = (&compiled.name, Scope::Deployed);
+    let secrets = declared(compiled, scope);
+    if name.contains('=') || io::stdin().is_terminal() {
+        return Err(Failure::Usage(format!(
+            "the value comes from a pipe or a file, so that it is not shown: `cargo xtask secrets set {cluster} NAME < FILE`"
+        )));
+    }
+    let name = &variable(cluster, &Vec::from_iter(secrets.keys().cloned()), name)?;
+    let value = &input()?;
+    let found = Found::from([(name.clone(), (value.clone(), 1))]);
+    if let Some(why) = judge(&found, &secrets, &in_urls(compiled)).first() {
+        return Err(Failure::Machine(format!("standard input, {why}")));
+    }
+    let mut said = format!("{GOOD}set:{GOOD:#} {name} of {cluster}\n");
+    if !sealed::save_first(workspace, compiled, name, value)? {
+        sealed::open(workspace, compiled)?;
+        for target in replace(workspace, compiled, name, value)? {
+            let rotate = stepwise_change(cluster.as_str(), &[name], &target);
+            said += &format!("  if {cluster} runs on {target}, `{rotate}` deploys it\n");
+        }
+    }
+    print(&said)?;
+    sealed::remind(workspace, compiled)
+}
+
+fn input() -> Result<String, Failure> {
+    let mut bytes = Vec::new();
+    let limit = LONGEST as u64 + 1;
+    io::stdin().take(limit).read_to_end(&mut bytes)?;
+    let text = str::from_utf8(&bytes).map(|text| text.trim_start_matches('\u{FEFF}'));
+    let why = match text.map(|text| text.trim_end_matches(['\r', '\n'])) {
+        _ if bytes.len() > LONGEST => "is longer than 64 KiB",
+        Err(_) => "is not UTF-8: pipe it through `base64 -w 0`, or convert it",
+        Ok("") => "is empty: check the command that prints it",
+        Ok(text) if text.contains('\n') => "has several lines: pipe it through `base64 -w 0`",
+        Ok(text) => return Ok(text.to_owned()),
+    };
+    Err(Failure::Machine(format!(
+        "nothing was changed, because the value on standard input {why}"
+    )))
+}
+
+/// Writes the value into the store only, and returns the targets whose copies have another one: a rotation needs both.
+fn replace(
+    workspace: &Workspace,
+    compiled: &Compiled,
+    name: &str,
+    value: &str,
+) -> Result<BTreeSet<String>, Failure> {
+    let lock = Lock::exclusive(&workspace.generated)?;
+    let folder = workspace.generated.join(compiled.name.as_str());
+    let path = Scope::Deployed.store(&folder);
+    if !path.exists() {
+        return Err(Failure::Machine(format!(
+            "there is no {}: first run `cargo xtask secrets {}`",
+            workspace.shown(&path),
+            compiled.name
+        )));
+    }
+    let text = fs::read_to_string(&path)?;
+    if let Some(old) = store::olds(&text).get(name) {
+        return Err(Failure::Machine(format!(
+            "the rotation of {name} is unfinished: run `{}` to resume",
+            old.command
+        )));
+    }
+    put(&path, &store::with_value(&text, name, value))?;
+    sealed::save(workspace, compiled, &lock)?;
+    let values = [(name.to_owned(), value.to_owned())].into();
+    let copies = others(compiled, Scope::Deployed, &folder, &values)?.into_iter();
+    let behind = copies.filter(|(_, others)| !others.is_empty());
+    Ok(behind
+        .map(|(inside, _)| target_of(&inside).to_owned())
+        .collect())
+}
