@@ -2,6 +2,9 @@
 # What all tests of `rollout` share: a git repository in the folder `work`, and the program that fills it.
 # shellcheck disable=SC2154
 
+# These tests play workstations, where Lurus may generate secrets.
+unset CI
+
 fail() { echo "FAILED: $*" >&2; exit 1; }
 pinned() { sed -n "s/^$1 = \"\(.*\)\"/\1/p" xtask/lurus/template/spec/images.toml; }
 
