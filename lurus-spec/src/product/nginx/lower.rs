@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 
 use crate::component::{EndpointRef, Lowering, is_since};
-use crate::literal::{AbsPath, Duration, Size};
+use crate::literal::{AbsPath, Cidr, Duration, Size};
 use crate::model::Certificate;
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Content, Cost, Health, KernelSetting, Provided,
@@ -70,6 +70,8 @@ pub(super) struct Public {
 pub(super) struct Upstream {
     pub(super) name: String,
     pub(super) sticky: bool,
+    /// The shared memory for the state of its servers, in KiB.
+    pub(super) zone: usize,
     pub(super) servers: Vec<Server>,
 }
 
@@ -305,6 +307,7 @@ fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
             .map(move |(name, sticky)| Upstream {
                 name,
                 sticky,
+                zone: zone(servers.len()),
                 servers: servers.clone(),
             })
     });
@@ -344,14 +347,25 @@ fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
             .hsts
             .as_ref()
             .map_or_else(String::new, |set| set.value.as_secs().to_string()),
-        scrapers: lowering
-            .sources(name, STATUS)
-            .iter()
-            .map(ToString::to_string)
-            .collect(),
+        scrapers: scrapers(nginx, lowering),
         upstreams: upstreams.collect(),
         hosts,
     }
+}
+
+/// The size of an upstream's zone in KiB. Nginx does not start unless all servers fit, and each takes more than 1 KiB.
+fn zone(servers: usize) -> usize {
+    (32 + 2 * servers).next_power_of_two()
+}
+
+/// The addresses that may read the statistics. Every instance lists the exporters of all, so a long list is joined into ranges.
+fn scrapers(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<String> {
+    const LONG: usize = 16;
+    let mut sources = lowering.sources(&nginx.meta.name.value, STATUS);
+    if sources.len() > LONG {
+        sources = Cidr::aggregated(sources);
+    }
+    sources.iter().map(ToString::to_string).collect()
 }
 
 fn public(nginx: &Nginx, lowering: &Lowering<'_>) -> Public {
