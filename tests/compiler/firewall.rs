@@ -105,11 +105,13 @@ fn five_hosts_are_time_servers_and_the_others_ask_them() {
         };
         let filter = TreePath::new(&format!("{host}{etc}nftables.conf")).unwrap();
         let filter = &tree.get(&filter).unwrap().text;
-        let clock = &file.text;
+        let sources = format!("{host}{etc}chrony/sources.d/60-lurus-recommended.sources");
+        let clock = file.text.clone() + &tree.get(&TreePath::new(&sources).unwrap()).unwrap().text;
         let lines = |word: &str| clock.lines().filter(|line| line.starts_with(word)).count();
         let let_in = filter.contains("udp dport { 123 } accept");
         match (lines("peer "), lines("allow "), lines("server "), let_in) {
-            (4, 16, 0, true) => servers += 1,
+            // One `allow` for each network of the host.
+            (4, 1..=3, 0, true) => servers += 1,
             (0, 0, 5, false) => clients += 1,
             found => panic!("{host}: {found:?}"),
         }

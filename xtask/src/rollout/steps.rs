@@ -238,13 +238,14 @@ impl<'p> Builder<'p, '_> {
     fn systems(&mut self, hosts: &[String], filter: bool) {
         let mut fresh = Stage::default();
         for host in hosts {
-            let lines = match filter {
+            let mut lines = match filter {
                 true => vec![
                     Hosts::roll(self.plan, host, "set-up"),
                     Hosts::confirm(self.plan, host),
                 ],
                 false => vec![Hosts::roll(self.plan, host, "set-up old-filter")],
             };
+            lines.extend(Hosts::name_hosts(self.plan, host));
             let mut stage = Stage::alone(format!("set up the system of {host}"), lines);
             let notes = self.known.notes.get(host).into_iter().flatten();
             stage.notes = notes.map(|note| format!("{host}: {note}")).collect();

@@ -1,9 +1,8 @@
-//! The system settings that every host gets: Docker, time, host names and kernel.
+//! The system settings that every host gets: Docker, time and kernel.
 //!
 //! In: a plan and one of its hosts. Out: files for that host, and the settings that its kernel needs.
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 
 use crate::file_tree::{File, header};
 use crate::literal::{Cidr, HostName, Ip};
@@ -16,7 +15,7 @@ use crate::yaml::{map, seq};
 /// The packages of the distribution that every host needs.
 pub(super) const PACKAGES: [&str; 3] = ["chrony", "curl", "nftables"];
 /// The path of Docker's settings, below the root.
-pub(super) const DOCKER_SETTINGS: &str = "etc/docker/daemon.json";
+const DOCKER_SETTINGS: &str = "etc/docker/daemon.json";
 /// How many seconds Docker waits at boot for the clock to be set.
 const CLOCK_WAIT: u32 = 15;
 /// The units that start at boot, in the order in which they are reloaded. The packet filter is last, so that what it lets in
@@ -126,7 +125,7 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 3] {
 }
 
 /// The settings of the engine. JSON has no comments, and the engine refuses keys that it does not know, so there is no header.
-fn engine(plan: &Plan) -> String {
+pub(super) fn engine(plan: &Plan) -> String {
     let pool = pool(plan).expect("a checked plan leaves a network to the engines");
     let logs = map([("max-size", LOG_SIZE), ("max-file", LOG_FILES)]);
     let pool = map([("base", pool.to_string())]).with("size", 24_u32);
@@ -153,24 +152,4 @@ fn unit(plan: &Plan) -> String {
          LimitNOFILE={MOST_OPEN_FILES}\n",
         header(&plan.cluster)
     )
-}
-
-/// The names of all hosts, for `/etc/hosts`.
-pub(super) fn names(plan: &Plan) -> String {
-    let mut out = String::new();
-    for host in used(plan) {
-        let Some(host) = plan.inventory.host_named(host) else {
-            continue;
-        };
-        let networks = plan.inventory.networks().iter();
-        let addresses = networks.filter_map(|network| host.address_on(&network.name));
-        for (number, address) in addresses.enumerate() {
-            let name = format!("{}-{}", host.name, address.network);
-            let _ = match number {
-                0 => writeln!(out, "{} {} {name}", address.ip, host.name),
-                _ => writeln!(out, "{} {name}", address.ip),
-            };
-        }
-    }
-    out
 }

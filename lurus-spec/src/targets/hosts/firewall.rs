@@ -20,7 +20,7 @@ pub(super) struct Firewall<'a> {
     admitted: BTreeMap<(&'a Name, &'a PortName), Sources>,
     /// The ports of each group that are open at the public addresses of its hosts.
     public: BTreeMap<&'a Name, BTreeSet<&'a PortName>>,
-    time_servers: TimeServers<'a>,
+    time_servers: &'a TimeServers<'a>,
     /// The interface of the network inside each host.
     interface: String,
 }
@@ -34,7 +34,7 @@ struct Lane<'a> {
 }
 
 impl<'a> Firewall<'a> {
-    pub(super) fn of(plan: &'a Plan) -> Self {
+    pub(super) fn of(plan: &'a Plan, time_servers: &'a TimeServers<'a>) -> Self {
         let workloads: BTreeMap<&Name, &Workload> = plan
             .workloads
             .iter()
@@ -87,7 +87,7 @@ impl<'a> Firewall<'a> {
             plan,
             admitted: admitted.collect(),
             public: public.collect(),
-            time_servers: TimeServers::of(plan),
+            time_servers,
             interface: inside::interface(plan),
         }
     }

@@ -4,25 +4,24 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use crate::literal::HostName;
 use crate::plan::Plan;
 use crate::targets::hosts::Hosts;
+use crate::targets::hosts::machine::Machine;
 use crate::targets::shell;
 
 /// A member whose image needs logins, for `rollout/images.sh.hbs`.
-#[derive(Debug, Default, Serialize)]
+#[derive(Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub(super) struct Private {
     pub(super) member: String,
     /// The arguments of each call of `log_in`.
     pub(super) logins: Vec<String>,
 }
 
-pub(super) fn private(plan: &Plan, host: &HostName) -> Vec<Private> {
+pub(super) fn private(plan: &Plan, machine: &Machine<'_>) -> Vec<Private> {
     if plan.logins.is_empty() {
         return Vec::new();
     }
-    let own = plan.members().filter(|(_, member)| member.host == *host);
-    let all = own.map(|(workload, member)| {
+    let all = machine.members.iter().map(|(workload, member)| {
         let logins = plan.logins_of(workload).into_iter().map(|login| {
             let variable = login.password.env_name().to_string();
             shell::line([login.registry.as_str(), login.user.as_str(), &variable])

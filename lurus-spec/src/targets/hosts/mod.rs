@@ -11,8 +11,10 @@ mod firewall;
 mod images;
 mod inside;
 mod layout;
+mod machine;
 mod migration;
 mod moving;
+mod names;
 mod readiness;
 mod render;
 mod rollout;
@@ -23,7 +25,7 @@ mod task;
 mod time_servers;
 
 use std::cell::LazyCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::component::Rule;
 use crate::file_tree::FileTree;
@@ -176,7 +178,7 @@ impl Target for Hosts {
     }
 
     fn access(&self, plan: &Plan, member: &Member, access: Access<'_>) -> Option<String> {
-        let index = Index::of(plan);
+        let index = LazyCell::new(|| Index::of(plan));
         let fill = |symbol: &Symbol| render::fill(&index, member, symbol);
         let docker = format!("sudo {}", access.docker(plan, member, &fill));
         let (line, terminal) = match access {
@@ -191,7 +193,7 @@ impl Target for Hosts {
     }
 
     fn asks(&self, plan: &Plan, member: &Member, words: &[Text]) -> Option<String> {
-        let index = Index::of(plan);
+        let index = LazyCell::new(|| Index::of(plan));
         let fill = |symbol: &Symbol| render::fill(&index, member, symbol);
         let words = words.iter().map(|word| word.resolve(|symbol| fill(symbol)));
         // Without compose, which costs a host several times as much.
@@ -213,14 +215,15 @@ impl Target for Hosts {
                 let (hosts, line) = (hosts.join(" "), as_root("$host", words));
                 return Some(vec![format!("for host in {hosts}; do {line}; done")]);
             }
-            let mut hosts: Vec<(&HostName, Vec<&Member>)> = Vec::new();
-            for member in members {
-                let known = hosts.iter().position(|(host, _)| **host == member.host);
-                let mut of_host = known.map_or_else(Vec::new, |known| hosts.remove(known).1);
+            let mut hosts: BTreeMap<&HostName, (usize, Vec<&Member>)> = BTreeMap::new();
+            for (turn, member) in members.into_iter().enumerate() {
+                let (last, of_host) = hosts.entry(&member.host).or_default();
+                *last = turn;
                 of_host.push(member);
-                hosts.push((&member.host, of_host));
             }
-            let lines = hosts.into_iter().map(|(host, members)| {
+            let mut hosts = Vec::from_iter(hosts);
+            hosts.sort_by_key(|(_, (last, _))| *last);
+            let lines = hosts.into_iter().map(|(host, (_, members))| {
                 let line = compose::at_once(plan, Sudo::Yes, &file, &members, act)?;
                 Some(shell::remote(host.as_str(), &line, shell::Terminal::None))
             });

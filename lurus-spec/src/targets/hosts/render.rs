@@ -1,6 +1,6 @@
 //! One compose project for each host.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use crate::file_tree::{File, FileTree, TreePath};
 use crate::literal::{HostName, Name};
@@ -8,53 +8,54 @@ use crate::plan::{Cost, Index, Member, Plan, Symbol, Text, Workload};
 use crate::targets::clients::{CLIENTS, clients};
 use crate::targets::compose::{Delivery, Deployed, Services, write};
 use crate::targets::hosts::firewall::Firewall;
-use crate::targets::hosts::{
-    baseline, differences, inside, readiness, rollout, ssh_config, system,
-};
+use crate::targets::hosts::machine::machines;
+use crate::targets::hosts::time_servers::TimeServers;
+use crate::targets::hosts::{differences, inside, names, readiness, rollout, ssh_config, system};
 use crate::targets::referred::port;
 use crate::yaml::{Node, map, seq};
 
 pub(super) fn render(plan: &Plan) -> FileTree {
-    let mut hosts: BTreeMap<&HostName, Vec<(&Workload, &Member)>> = BTreeMap::new();
-    for workload in &plan.workloads {
-        for member in &workload.members {
-            let members = hosts.entry(&member.host).or_default();
-            members.push((workload, member));
-        }
-    }
+    let machines = machines(plan);
     let index = Index::of(plan);
-    let firewall = Firewall::of(plan);
+    let time_servers = TimeServers::of(plan, &machines);
+    let firewall = Firewall::of(plan, &time_servers);
     let fill = |member: &Member, symbol: &Symbol| fill(&index, member, symbol);
     let mut services = Services::new();
     let mut scripts = differences::scripts(plan, &index);
-    let names = baseline::names(plan);
+    let names = names::lines(plan, &machines);
+    let mut rollouts = rollout::Scripts::new(plan, &names);
+    let mut system_of = system::trees(plan, &time_servers, &fill);
     let mut tree = FileTree::default();
-    for (host, mut system) in system::trees(plan, &fill) {
+    for (&host, machine) in &machines {
+        let members = &machine.members;
+        let mut system = system_of(host, machine);
         let mut files = FileTree::default();
-        if let Some(members) = hosts.get(host) {
+        if !members.is_empty() {
             files = host_tree(plan, &fill, host, members, &mut services);
             let reload = Cost::Reload("nft -f /etc/nftables.conf".to_owned());
-            let machine = plan.inventory.host_named(host);
-            let machine = machine.expect("a checked member is on a host of the inventory");
-            let rules = File::text(firewall.render(machine, members));
+            let described = plan.inventory.host_named(host);
+            let described = described.expect("a checked member is on a host of the inventory");
+            let rules = File::text(firewall.render(described, members));
             let rules = rules.read_by("the host's firewall", reload);
             system.put("etc/nftables.conf", rules);
         }
         if let Some(script) = scripts.remove(host) {
             files.put(differences::SCRIPT, File::text(script));
         }
-        let members = hosts.get(host);
-        if let Some(script) = members.and_then(|members| readiness::script(plan, members)) {
+        if let Some(script) = readiness::script(plan, members) {
             files.put(readiness::SCRIPT, script);
         }
-        files.put(
-            rollout::SCRIPT,
-            rollout::script(plan, host, &names, &system),
-        );
+        files.put(rollout::SCRIPT, rollouts.of(host, machine, &system));
         mount(&mut files, "system", system);
         mount(&mut tree, host.as_str(), files);
     }
-    tree.put(system::INVENTORY, system::inventory(plan));
+    tree.put(
+        system::INVENTORY,
+        system::inventory(plan, &machines, &names),
+    );
+    if names::are_shared(plan) {
+        tree.put(names::FILE, names::file(plan, &names));
+    }
     if let Some(config) = ssh_config::file(plan) {
         tree.put(ssh_config::NAME, config);
     }

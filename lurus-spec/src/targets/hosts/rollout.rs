@@ -2,13 +2,16 @@
 //!
 //! In: a plan and a host. Out: the script, and the commands that call it. The order of the commands is not known here.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 
-use crate::file_tree::{File, FileTree, header};
+use crate::file_tree::{File, FileTree, digest, header};
 use crate::literal::HostName;
 use crate::plan::{Member, Plan, Workload, told_by_tasks};
 use crate::targets::compose::{Container, ServiceKind};
-use crate::targets::hosts::{Hosts, baseline, images, state, system, task};
+use crate::targets::hosts::machine::Machine;
+use crate::targets::hosts::{Hosts, baseline, images, names, state, task};
 use crate::targets::{packet_filter, shell};
 use crate::template;
 
@@ -31,42 +34,61 @@ pub(super) const UNPACK: &str = "tar --no-same-owner --exclude=._* -xpf -";
 /// The image that runs and two earlier ones, so that a rollback needs no registry.
 const KEPT_IMAGES: usize = 3;
 
+/// Stands for the name of the host in a rendered template. No shell script contains this character.
+const HOST: &str = "\0";
+
 /// Values for the templates in `rollout/`.
-#[derive(Debug, Default, Serialize)]
-struct Script {
-    header: String,
-    cluster: String,
-    project: String,
-    host: String,
-    folder: String,
-    state: String,
-    find_folder: String,
+#[derive(Debug, Serialize)]
+struct Script<'a> {
+    #[serde(flatten)]
+    common: &'a Common,
+    #[serde(flatten)]
+    own: &'a Own,
+}
+
+/// The values that depend on what a host runs.
+#[derive(Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+struct Own {
     packages: String,
     units: String,
     /// The paths of the system files.
     system: String,
+    /// Empty if the host has none.
+    timers: String,
+    /// What the host's members need of its CPU.
+    cpu: Vec<Cpu>,
+    /// Its members whose images need a login.
+    private: Vec<images::Private>,
+}
+
+/// The values that all hosts share.
+#[derive(Debug, Default, Serialize)]
+struct Common {
+    header: String,
+    cluster: String,
+    project: String,
+    host: &'static str,
+    folder: String,
+    state: String,
+    find_folder: String,
     /// The digest of Docker's settings.
     daemon: String,
     firewall_unit: String,
     /// What prints the firewall that its input describes, and the one that is loaded.
     described: String,
     loaded: String,
-    /// What starts timers, and the timers of the host; empty if it has none.
+    /// What starts timers.
     start: String,
-    timers: String,
     /// The folder with the results of tasks.
     told: String,
-    /// The names of all hosts, as in `/etc/hosts`.
+    /// The names of all hosts, as in `/etc/hosts`; empty if they are in a shared file.
     names: String,
     /// The columns in which Docker lists how members are, and whose a container is.
     states: &'static str,
     containers: &'static str,
     /// Matches a line of `states` about a member that is ready.
     ready: String,
-    /// What the host's members need of its CPU.
-    cpu: Vec<Cpu>,
-    /// Its members whose images need a login, and the operator's file with the passwords.
-    private: Vec<images::Private>,
+    /// The operator's file with the passwords.
     store: String,
     /// The format in which Docker prints the ID of an image.
     id: &'static str,
@@ -74,7 +96,7 @@ struct Script {
     kept: usize,
 }
 
-#[derive(Debug, Default, Serialize)]
+#[derive(Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 struct Cpu {
     flags: String,
     /// The member's name, and what to do if the CPU lacks a flag: each as one word of a shell.
@@ -88,10 +110,11 @@ pub(super) fn ready_pattern() -> String {
     format!("[^:]+:{ready}")
 }
 
-fn cpu(plan: &Plan, host: &HostName) -> Vec<Cpu> {
-    let needs = plan.workloads.iter().filter_map(|workload| {
+fn cpu(machine: &Machine<'_>) -> Vec<Cpu> {
+    let workloads = machine.members.chunk_by(|a, b| a.0.name == b.0.name);
+    let needs = workloads.filter_map(|members| {
+        let (workload, member) = members.first()?;
         let cpu = workload.cpu.as_ref()?;
-        let member = workload.members.iter().find(|it| it.host == *host)?;
         Some(Cpu {
             flags: shell::line(cpu.flags),
             member: shell::line([member.name.as_str()]),
@@ -101,48 +124,78 @@ fn cpu(plan: &Plan, host: &HostName) -> Vec<Cpu> {
     needs.collect()
 }
 
-/// The script of a host. Nothing that runs reads it. `names` are those of all hosts, as in `/etc/hosts`.
-pub(super) fn script(plan: &Plan, host: &HostName, names: &str, files: &FileTree) -> File {
+/// The scripts of a cluster's hosts. The template is long, so it is rendered once for all hosts that differ only in their names.
+pub(super) struct Scripts<'p> {
+    plan: &'p Plan,
+    common: Common,
+    /// The text before, between and after the places of the name.
+    rendered: BTreeMap<Own, Vec<String>>,
+}
+
+impl<'p> Scripts<'p> {
+    /// `names` are those of all hosts, as in `/etc/hosts`.
+    pub(super) fn new(plan: &'p Plan, names: &str) -> Self {
+        Self {
+            plan,
+            common: common(plan, names),
+            rendered: BTreeMap::new(),
+        }
+    }
+
+    /// The script of a host with these system files. Nothing that runs reads it.
+    pub(super) fn of(&mut self, host: &HostName, machine: &Machine<'_>, system: &FileTree) -> File {
+        let (plan, common) = (self.plan, &self.common);
+        let paths = system
+            .iter()
+            .flat_map(|(path, _)| [" ", "/", path.as_str()]);
+        let own = Own {
+            packages: Vec::from_iter(machine.packages()).join(" "),
+            units: machine.units(plan).join(" "),
+            system: paths.skip(1).collect(),
+            timers: Vec::from_iter(task::timers(plan, machine)).join(" "),
+            cpu: cpu(machine),
+            private: images::private(plan, machine),
+        };
+        let parts = self.rendered.entry(own).or_insert_with_key(|own| {
+            let text = template::render(SCRIPT, TEMPLATE, &Script { common, own });
+            text.split(HOST).map(str::to_owned).collect()
+        });
+        File::text(parts.join(host.as_str()))
+    }
+}
+
+fn common(plan: &Plan, names: &str) -> Common {
     let project = plan.identity().project();
-    let (packages, units) = (system::packages(plan, host), system::units(plan, host));
-    let timers = task::timers(plan, host).into_iter().collect::<Vec<_>>();
-    let paths: Vec<String> = files.iter().map(|(path, _)| format!("/{path}")).collect();
-    let mut all = files.iter();
-    let daemon = all.find(|(path, _)| path.as_str() == baseline::DOCKER_SETTINGS);
     let [described, loaded] = state::packet_filters(plan);
     let find_folder = Hosts::find_folder(plan);
-    let script = Script {
+    Common {
         header: header(&plan.cluster),
         cluster: plan.cluster.to_string(),
         start: format!("/etc/{project}/{}", task::START),
         project,
-        host: host.to_string(),
+        host: HOST,
         folder: Hosts::folder(plan),
         state: Hosts::state_folder(plan),
         find_folder: find_folder
             .lines()
             .flat_map(|line| ["    ", line, "\n"])
             .collect(),
-        packages: packages.into_iter().collect::<Vec<_>>().join(" "),
-        units: units.join(" "),
-        system: paths.join(" "),
-        daemon: daemon.map(|(_, file)| file.digest()).unwrap_or_default(),
+        daemon: digest(baseline::engine(plan).as_bytes()),
         firewall_unit: packet_filter::unit_path(plan.identity()),
         described,
         loaded,
-        timers: timers.join(" "),
         told: told_by_tasks(plan.identity()).to_string(),
-        names: names.to_owned(),
-        cpu: cpu(plan, host),
-        private: images::private(plan, host),
+        names: match names::are_shared(plan) {
+            true => String::new(),
+            false => names.to_owned(),
+        },
         store: format!("generated/{}/.env", plan.folder),
         id: "{{.Id}}",
         kept: KEPT_IMAGES,
         states: Container::STATES,
         ready: ready_pattern(),
         containers: r#"{{.Names}} {{.Label "com.docker.compose.project"}}"#,
-    };
-    File::text(template::render(SCRIPT, TEMPLATE, &script))
+    }
 }
 
 impl Hosts {
@@ -217,15 +270,16 @@ mod tests {
 
     #[test]
     fn the_script_has_what_its_template_reads() {
-        let script = Script {
+        let own = &Own {
             cpu: vec![Cpu::default()],
             private: vec![images::Private {
                 logins: vec![String::new()],
                 ..images::Private::default()
             }],
-            ..Script::default()
+            ..Own::default()
         };
-        let mistakes = template::check_against(TEMPLATE, &script);
+        let common = &Common::default();
+        let mistakes = template::check_against(TEMPLATE, &Script { common, own });
         assert!(mistakes.is_empty(), "{mistakes:#?}");
     }
 }

@@ -8,53 +8,45 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::file_tree::{File, FileTree, Impact, header};
 use crate::literal::HostName;
 use crate::plan::{KernelSetting, Member, Plan, Symbol, Workload};
+use crate::targets::hosts::machine::{Machine, Machines};
 use crate::targets::hosts::time_servers::TimeServers;
-use crate::targets::hosts::{Hosts, baseline, differences, inside, rollout, task};
+use crate::targets::hosts::{Hosts, baseline, differences, inside, names, rollout, task};
 use crate::targets::{BookStep, copied};
 use crate::yaml::{Node, document, map, seq};
 
-/// The files of each host's system, by host.
-pub(super) fn trees<'p>(
-    plan: &'p Plan,
+/// The function that gives the files of a host's system, once for each host.
+pub(super) fn trees(
+    plan: &Plan,
+    time_servers: &TimeServers<'_>,
     fill: &dyn Fn(&Member, &Symbol) -> String,
-) -> BTreeMap<&'p HostName, FileTree> {
-    let mut trees: BTreeMap<&HostName, FileTree> = BTreeMap::new();
-    for service in &plan.host_services {
-        let member = &service.member;
-        for file in &service.files {
-            let body = file.body.resolve(|symbol| fill(member, symbol));
-            let text = format!("# {}\n{body}", header(&plan.cluster));
-            let written = File::text(text).read_by(member.name.as_str(), file.cost.clone());
-            let tree = trees.entry(&member.host).or_default();
-            tree.put(&file.path.as_str()[1..], written);
-        }
-    }
+) -> impl FnMut(&HostName, &Machine<'_>) -> FileTree {
     let project = plan.identity().project();
     let in_common = baseline::files(plan);
-    let time_servers = TimeServers::of(plan);
-    let clock = format!("etc/chrony/conf.d/60-{project}.conf");
     let kernel = format!("etc/sysctl.d/60-{project}.conf");
     let mut wanted = wanted(plan);
     let usual = settings(plan, BTreeMap::new());
-    let (telling, tells) = (differences::hosts(plan), differences::files(plan));
-    let checks = super::readiness::files(plan);
-    for host in baseline::used(plan) {
-        let tree = trees.entry(host).or_default();
-        for (path, file) in in_common.iter().cloned().chain(task::files(plan, host)) {
-            tree.put(path, file);
-        }
-        if telling.contains(host) {
-            for (path, file) in tells.iter().chain(&checks).cloned() {
-                tree.put(path, file);
+    let (tells, checks) = (differences::files(plan), super::readiness::files(plan));
+    move |host, machine| {
+        let mut tree = FileTree::default();
+        for service in &machine.services {
+            let member = &service.member;
+            for file in &service.files {
+                let body = file.body.resolve(|symbol| fill(member, symbol));
+                let text = format!("# {}\n{body}", header(&plan.cluster));
+                let written = File::text(text).read_by(member.name.as_str(), file.cost.clone());
+                tree.put(&file.path.as_str()[1..], written);
             }
         }
-        let restart = copied("systemctl restart chrony");
-        let time = File::text(time_servers.settings(host)).read_by("the host's clock", restart);
-        tree.put(clock.as_str(), time);
+        let metrics = tells.iter().chain(&checks).filter(|_| machine.is_monitored);
+        let files = in_common.iter().chain(metrics).cloned();
+        let files = files.chain(task::files(plan, machine));
+        for (path, file) in files.chain(time_servers.files(host)) {
+            tree.put(path, file);
+        }
         let own = wanted.remove(host).map(|wanted| settings(plan, wanted));
         tree.put(kernel.as_str(), own.unwrap_or_else(|| usual.clone()));
+        tree
     }
-    trees
 }
 
 /// Settings of a kernel, with the members that need each.
@@ -88,43 +80,17 @@ pub(super) fn start(plan: &Plan) -> Option<BookStep> {
         return None;
     }
     let script = format!("{}/{}", Hosts::folder(plan), rollout::SCRIPT);
+    let names = names::arguments(plan).map_or_else(String::new, |arguments| {
+        format!("  ssh \"$host\" sudo sh {script} {arguments} || break\n")
+    });
     Some(BookStep::new(
         "Set up the systems of the hosts before anything runs on them: packages, Docker if there is none, the firewall, host names, kernel settings and timers. This can be repeated. The firewall lets in SSH on the described port; it is rolled back after a minute unless the second command, which opens a new connection, confirms it:",
         "在启动服务之前，先配置各主机的系统：软件包、Docker 引擎（如果没有）、防火墙、主机名、内核参数和定时器。可以重复执行。防火墙会放行所描述端口上的 SSH；如果第二条命令没有通过新的连接加以确认，新规则会在一分钟后自动撤销：",
         format!(
-            "for host in {}; do\n  ssh \"$host\" sudo sh {script} set-up && ssh -oControlPath=none \"$host\" sudo sh {script} reached || break\ndone",
+            "for host in {}; do\n  ssh \"$host\" sudo sh {script} set-up && ssh -oControlPath=none \"$host\" sudo sh {script} reached || break\n{names}done",
             hosts.join(" ")
         ),
     ))
-}
-
-/// The packages of the distribution that a host needs.
-pub(super) fn packages<'p>(plan: &'p Plan, host: &HostName) -> BTreeSet<&'p str> {
-    let services = plan.host_services.iter();
-    let own = services.filter(|service| &service.member.host == host);
-    let own = own.flat_map(|service| service.packages.iter().copied());
-    let mut workloads = plan.workloads.iter();
-    let has_certificates = workloads.any(|workload| {
-        let mut members = workload.members.iter();
-        (!workload.provided.is_empty() || workload.tls.is_some())
-            && members.any(|member| &member.host == host)
-    });
-    // It reads when they expire.
-    let reads = has_certificates.then_some("openssl");
-    let packages = baseline::PACKAGES.into_iter().chain(own);
-    packages.chain(reads).collect()
-}
-
-/// The units that start when a host boots, in the order in which they are reloaded.
-pub(super) fn units(plan: &Plan, host: &HostName) -> Vec<String> {
-    let services = plan.host_services.iter();
-    let own = services.filter(|service| &service.member.host == host);
-    let own: BTreeSet<&str> = own.map(|service| service.unit).collect();
-    let tells = differences::hosts(plan).contains(host);
-    let tells = tells.then(|| [differences::timer(plan), super::readiness::timer(plan)]);
-    let tells = tells.into_iter().flatten();
-    let units = baseline::UNITS.into_iter().chain(own);
-    units.map(str::to_owned).chain(tells).collect()
 }
 
 /// The name of the file with all hosts.
@@ -136,9 +102,9 @@ fn variables(plan: &Plan) -> [String; 4] {
 }
 
 /// All hosts, as Ansible reads them: how they are reached, and what their systems need.
-pub(super) fn inventory(plan: &Plan) -> File {
+pub(super) fn inventory(plan: &Plan, machines: &Machines<'_>, names: &str) -> File {
     let [in_packages, in_units, in_timers, in_names] = variables(plan);
-    let hosts = baseline::used(plan).into_iter().map(|host| {
+    let hosts = machines.iter().map(|(host, machine)| {
         let site = &plan.inventory;
         let host_named = site.host_named(host);
         let mut networks = site.networks().iter();
@@ -152,12 +118,12 @@ pub(super) fn inventory(plan: &Plan) -> File {
             .with_some("ansible_host", ssh_address.or(address))
             .with_some("ansible_user", user.map(|set| set.value.to_string()))
             .with_some("ansible_port", port.map(|set| set.value.get()))
-            .with(in_packages.clone(), seq(packages(plan, host)))
-            .with(in_units.clone(), seq(units(plan, host)))
-            .with_filled(in_timers.clone(), seq(task::timers(plan, host)));
+            .with(in_packages.clone(), seq(machine.packages()))
+            .with(in_units.clone(), seq(machine.units(plan)))
+            .with_filled(in_timers.clone(), seq(task::timers(plan, machine)));
         (host.to_string(), vars)
     });
-    let all = map([("hosts", map(hosts))]).with("vars", map([(in_names, baseline::names(plan))]));
+    let all = map([("hosts", map(hosts))]).with("vars", map([(in_names, names)]));
     let text = document(&header(&plan.cluster), &map([("all", all)]));
     File::text(text)
 }

@@ -7,11 +7,11 @@
 use std::collections::BTreeSet;
 
 use crate::file_tree::{File, header};
-use crate::literal::HostName;
 use crate::plan::{
     Act, Choice, Cost, EXIT_STATUS, Kind, Member, Plan, Runs, Schedule, Workload, told_by_tasks,
 };
 use crate::targets::hosts::Hosts;
+use crate::targets::hosts::machine::Machine;
 use crate::targets::{copied, shell};
 use crate::words::Words;
 
@@ -40,8 +40,21 @@ fn tasks(plan: &Plan) -> impl Iterator<Item = Task<'_>> {
     })
 }
 
-pub(super) fn timers(plan: &Plan, host: &HostName) -> BTreeSet<String> {
-    let own = tasks(plan).filter(|task| &task.member.host == host);
+fn tasks_on<'a>(plan: &'a Plan, machine: &'a Machine<'_>) -> impl Iterator<Item = Task<'a>> {
+    let members = machine.members.iter();
+    members.filter_map(move |&(workload, member)| match &workload.kind {
+        Kind::Scheduled(runs) => Some(Task {
+            plan,
+            workload,
+            member,
+            runs,
+        }),
+        Kind::Service | Kind::Task { .. } => None,
+    })
+}
+
+pub(super) fn timers(plan: &Plan, machine: &Machine<'_>) -> BTreeSet<String> {
+    let own = tasks_on(plan, machine);
     own.map(|task| format!("{}.timer", task.unit())).collect()
 }
 
@@ -52,10 +65,8 @@ pub(super) fn timer_of(plan: &Plan, member: &Member) -> Option<String> {
 }
 
 /// The files for the scheduled tasks of a host, by their paths below the root.
-pub(super) fn files(plan: &Plan, host: &HostName) -> Vec<(String, File)> {
-    let own: Vec<Task<'_>> = tasks(plan)
-        .filter(|task| &task.member.host == host)
-        .collect();
+pub(super) fn files(plan: &Plan, machine: &Machine<'_>) -> Vec<(String, File)> {
+    let own: Vec<Task<'_>> = tasks_on(plan, machine).collect();
     if own.is_empty() {
         return Vec::new();
     }

@@ -3,19 +3,24 @@
 //! In: a plan. Out: the chrony settings of each host, and the hosts that may ask it for the time. The servers in the
 //! distribution's own file stay; these lines are added to them. Leases, elections and alerts compare the clocks of different
 //! hosts.
+//!
+//! A host that is added at the end of the inventory restarts no chrony: the others keep their roles, and only the list of sources, which
+//! chrony can reload, has the addresses of hosts.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use crate::file_tree::header;
+use crate::file_tree::{File, header};
 use crate::literal::{HostName, Ip, Port};
-use crate::plan::Plan;
-use crate::targets::hosts::baseline;
+use crate::model::Network;
+use crate::plan::{Cost, Plan};
+use crate::targets::copied;
+use crate::targets::hosts::machine::Machines;
 
 /// The port of NTP (RFC 5905).
 pub(super) const TIME: Port = Port::constant(123);
 
-/// How many hosts are time servers. The number is fixed so that the files grow with the number of hosts, not with its square.
+/// How many hosts, and how many zones, have a time server. The number is fixed so that the files grow with the number of hosts, not with its square.
 /// Four servers can tell which one of them is wrong, and a fifth may be unavailable (RFC 8633, section 3.2).
 const SERVERS: usize = 5;
 
@@ -28,21 +33,17 @@ pub(super) struct TimeServers<'a> {
 }
 
 impl<'a> TimeServers<'a> {
-    /// Chooses the time servers of a plan: hosts of different zones first.
-    pub(super) fn of(plan: &'a Plan) -> Self {
-        let used = baseline::used(plan);
-        let zone = |host: &HostName| plan.inventory.host_named(host)?.zone.as_ref();
+    /// Chooses the first hosts of the inventory, and the first host of each of its first zones.
+    pub(super) fn of(plan: &'a Plan, machines: &Machines<'a>) -> Self {
+        let used: BTreeSet<&HostName> = machines.keys().copied().collect();
+        let hosts = plan.inventory.hosts().iter();
+        let hosts = hosts.filter(|host| used.contains(&host.name));
         let mut zones = BTreeSet::new();
-        let firsts = used
-            .iter()
-            .filter(|host| zone(host).is_some_and(|zone| zones.insert(zone)));
-        let firsts: Vec<&HostName> = firsts.copied().take(SERVERS).collect();
-        let mut servers: BTreeSet<&HostName> = firsts.into_iter().collect();
-        for host in &used {
-            if servers.len() < SERVERS {
-                servers.insert(host);
-            }
-        }
+        let of_zones = hosts
+            .clone()
+            .filter(|host| host.zone.as_ref().is_some_and(|zone| zones.insert(zone)));
+        let servers = hosts.take(SERVERS).chain(of_zones.take(SERVERS));
+        let servers = servers.map(|host| &host.name).collect();
         Self {
             plan,
             used,
@@ -58,32 +59,51 @@ impl<'a> TimeServers<'a> {
         }
     }
 
-    /// The chrony settings of this host.
-    pub(super) fn settings(&self, host: &HostName) -> String {
-        let mut out = format!(
-            "# {}\n\
-             # Steps a wrong clock at boot; afterwards it is only slewed.\n\
-             makestep 1.0 3\n\
-             rtcsync\n",
-            header(&self.plan.cluster)
-        );
-        let servers = self.reached(&self.servers, host);
-        if !self.servers.contains(host) {
-            out += "# If no outside server is reachable, these hosts agree on a time, and this host follows them.\n";
-            for server in servers {
-                let _ = writeln!(out, "server {server} iburst");
-            }
+    /// The chrony files of this host, by their paths below the root.
+    pub(super) fn files(&self, host: &HostName) -> [(String, File); 2] {
+        let project = self.plan.identity().project();
+        let header = header(&self.plan.cluster);
+        let file = |kind: &str, text: String, cost| {
+            let file = File::text(format!("# {header}\n{text}"));
+            let path = format!("etc/chrony/{kind}.d/60-{project}.{kind}");
+            (path, file.read_by("the host's clock", cost))
+        };
+        let restart = copied("systemctl restart chrony");
+        let reload = Cost::Reload("chronyc reload sources".to_owned());
+        [
+            file("conf", self.settings(host), restart),
+            file("sources", self.sources(host), reload),
+        ]
+    }
+
+    fn settings(&self, host: &HostName) -> String {
+        let mut out = "# Steps a wrong clock at boot; afterwards it is only slewed.\nmakestep 1.0 3\nrtcsync\n".to_owned();
+        if self.callers(host).is_empty() {
             return out;
         }
-        let callers = self.callers(host);
-        if !callers.is_empty() {
-            out += "# If no outside server is reachable, the hosts agree on a time among themselves.\nlocal stratum 10 orphan\n";
+        out += "# If no outside server is reachable, the hosts agree on a time among themselves.\n\
+                local stratum 10 orphan\n\
+                # The firewall narrows this down to the hosts of the cluster.\n";
+        let own = self.plan.inventory.host_named(host);
+        let networks = self.plan.inventory.networks().iter();
+        let joined = networks
+            .filter(|network| own.is_some_and(|own| own.address_on(&network.name).is_some()));
+        for range in joined.flat_map(Network::ranges) {
+            let _ = writeln!(out, "allow {range}");
         }
-        for caller in callers {
-            if servers.contains(&caller) {
-                let _ = writeln!(out, "peer {caller}");
-            }
-            let _ = writeln!(out, "allow {caller}");
+        out
+    }
+
+    fn sources(&self, host: &HostName) -> String {
+        let mut out =
+            "# The time servers of the cluster, for when no outside server is reachable.\n"
+                .to_owned();
+        let is_server = self.servers.contains(host);
+        for server in self.reached(&self.servers, host) {
+            let _ = match is_server {
+                true => writeln!(out, "peer {server}"),
+                false => writeln!(out, "server {server} iburst"),
+            };
         }
         out
     }
