@@ -30,33 +30,71 @@ fn main() {
         let cluster = agents(hosts as usize);
         let files = known(&compiled(&cluster));
         let (plain, compiler) = medians(|| printed(&files), || compiled(&cluster));
-        let ratio = compiler.as_secs_f64() / plain.as_secs_f64();
-        println!("{hosts} hosts: {compiler:.1?}, a plain program {plain:.1?}");
-        println!("  {ratio:.2} times as long (bound for 1,000 hosts: {BOUND})");
-        let each = [compiler, plain].map(|time| time.as_secs_f64() / f64::from(hosts));
-        if let Some([compiler, plain]) = before.replace(each) {
-            let (step, of_plain) = (each[0] / compiler, each[1] / plain);
+        let each = [compiler, plain].map(|times| times.map(|time| time / hosts));
+        let tenth = before.replace(each);
+        println!(
+            "{hosts} hosts; peak memory of both programs: {}",
+            peak_memory().as_deref().unwrap_or("unknown")
+        );
+        for (clock, name) in ["elapsed", "CPU"].into_iter().enumerate() {
+            let (compiler, plain) = (compiler[clock], plain[clock]);
+            if plain.is_zero() {
+                continue;
+            }
+            let ratio = compiler.div_duration_f64(plain);
             println!(
-                "  a host takes {step:.2} times as long as with a tenth of the hosts, \
-                 in the plain program {of_plain:.2} times"
+                "  {name}: {compiler:.1?}, {:.1?} per host; a plain program {plain:.1?}",
+                compiler / hosts
             );
+            println!("    {ratio:.2} times as long (bound for 1,000 hosts: {BOUND})");
+            if let Some(tenth) = tenth.filter(|[_, plain]| !plain[clock].is_zero()) {
+                let [step, of_plain] =
+                    [0, 1].map(|who| each[who][clock].div_duration_f64(tenth[who][clock]));
+                println!(
+                    "    a host takes {step:.2} times as long as with a tenth of the hosts, \
+                     in the plain program {of_plain:.2} times"
+                );
+            }
         }
     }
 }
 
+/// Elapsed time and CPU time.
+type Times = [Duration; 2];
+
 /// The median times of two programs that take turns, so that a busy machine slows both. What they made is freed in that time.
-fn medians<A, B>(one: impl Fn() -> A, other: impl Fn() -> B) -> (Duration, Duration) {
-    let (mut ones, mut others): (Vec<_>, Vec<_>) =
-        (0..RUNS).map(|_| (time(&one), time(&other))).unzip();
-    ones.sort_unstable();
-    others.sort_unstable();
-    (ones[RUNS / 2], others[RUNS / 2])
+fn medians<A, B>(one: impl Fn() -> A, other: impl Fn() -> B) -> (Times, Times) {
+    let (ones, others): (Vec<_>, Vec<_>) = (0..RUNS).map(|_| (time(&one), time(&other))).unzip();
+    let median = |mut runs: Vec<Times>| {
+        [0, 1].map(|clock| {
+            runs.sort_unstable_by_key(|times| times[clock]);
+            runs[RUNS / 2][clock]
+        })
+    };
+    (median(ones), median(others))
 }
 
-fn time<T>(program: impl Fn() -> T) -> Duration {
-    let start = Instant::now();
+fn time<T>(program: impl Fn() -> T) -> Times {
+    let (cpu, start) = (cpu_time(), Instant::now());
     drop(black_box(program()));
-    start.elapsed()
+    [start.elapsed(), cpu_time() - cpu]
+}
+
+/// How long this thread has run; zero except on Linux.
+fn cpu_time() -> Duration {
+    // The scheduler updates the number only when it is called.
+    std::thread::yield_now();
+    let text = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
+    let nanoseconds = text.split(' ').next().and_then(|word| word.parse().ok());
+    Duration::from_nanos(nanoseconds.unwrap_or(0))
+}
+
+fn peak_memory() -> Option<String> {
+    let status = std::fs::read_to_string("/proc/self/status").ok()?;
+    let peak = status
+        .lines()
+        .find_map(|line| line.strip_prefix("VmHWM:"))?;
+    Some(peak.trim().to_owned())
 }
 
 fn compiled(cluster: &Cluster) -> FileTree {

@@ -201,8 +201,10 @@ pub(super) fn alike<'a>(acts: &[(&'a Member, &'a Act)]) -> Option<(&'a Act, Vec<
 }
 
 fn is_scheduled(plan: &Plan, member: &Member) -> bool {
-    let workload = plan.member(&member.name).map(|(workload, _)| workload);
-    workload.is_some_and(|workload| matches!(workload.kind, Kind::Scheduled(_)))
+    let workloads = plan.workloads.iter();
+    let scheduled = workloads.filter(|workload| matches!(workload.kind, Kind::Scheduled(_)));
+    let mut members = scheduled.flat_map(|workload| &workload.members);
+    members.any(|one| one.name == member.name)
 }
 
 fn inside<'a>(head: &[&'a str], words: &'a [String]) -> Vec<&'a str> {

@@ -54,6 +54,8 @@ pub(super) fn addresses(plan: &Plan) -> Addresses {
     let mut out = Addresses::default();
     let mut taken: BTreeSet<(Name, Ip)> = BTreeSet::new();
     let mut used: BTreeSet<Port> = BTreeSet::new();
+    // For each port of a member, the number at which the last search has stopped.
+    let mut next: BTreeMap<Port, Option<Port>> = BTreeMap::new();
     for workload in &plan.workloads {
         for member in &workload.members {
             if workload.stable_address {
@@ -77,8 +79,10 @@ pub(super) fn addresses(plan: &Plan) -> Addresses {
                 .iter()
                 .filter(|port| workload.published.contains(&port.name))
             {
-                let free = std::iter::successors(Some(port.port), |port| port.offset(STEP).ok())
+                let next = next.entry(port.port).or_insert(Some(port.port));
+                let free = std::iter::successors(*next, |port| port.offset(STEP).ok())
                     .find(|port| used.insert(*port));
+                *next = free;
                 let key = (member.name.clone(), port.name.clone());
                 match free {
                     Some(port) => {

@@ -1,5 +1,7 @@
 //! Checks `pg_hba` in the plan: which connections it admits, and which it refuses.
 
+use std::collections::BTreeMap;
+
 use crate::component::{Check, Rule};
 use crate::literal::Cidr;
 use crate::plan::{Body, Member, Plan, Workload};
@@ -138,11 +140,14 @@ fn mistakes(plan: &Plan, workload: &Workload, texts: &[&str]) -> Vec<String> {
         .filter(|flow| flow.to == workload.name && flow.port == SQL && flow.from != workload.name)
         .filter_map(|flow| plan.workload(&flow.from))
         .flat_map(|client| &client.members);
+    lines.retain(|line| !matches!(line.role, "postgres" | "replicator" | "rewind"));
+    // A large cluster has a line for each of its many clients.
+    let by_source: BTreeMap<&str, &Line<'_>> =
+        lines.iter().map(|line| (line.source, line)).collect();
     for client in clients {
-        let of_clients = |line: &Line<'_>| {
-            !matches!(line.role, "postgres" | "replicator" | "rewind") && from(client, line)
-        };
-        if !lines.iter().any(of_clients) {
+        let own = by_source.get(format!("{}/32", client.address).as_str());
+        let mut lines = own.copied().into_iter().chain(&lines);
+        if !lines.any(|line| from(client, line)) {
             mistakes.push(format!("refuses connections from `{}`", client.name));
         }
     }
