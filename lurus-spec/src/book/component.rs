@@ -208,7 +208,11 @@ fn runs(phrases: &Phrases, part: &Part<'_>, workload: &Workload) -> Markdown {
     }
     // A task has an image of its component.
     if workload.kind == Kind::Service {
-        says.push(Markdown::code(&workload.image));
+        says.push(match workload.connections {
+            // The tag of an application changes with each release.
+            Some(_) => Markdown::code(workload.image.repository()),
+            None => Markdown::code(&workload.image),
+        });
     }
     let says = Markdown::joined(says, phrases.semicolon);
     Markdown::written(format!("{}{}{says}", Markdown::text(what), phrases.colon))
