@@ -120,6 +120,9 @@ impl Record {
             keys,
             operators,
             targets,
+            without_targets,
+            without_connection_files,
+            connection_files,
             omitted,
             kept,
             monitors,
@@ -144,6 +147,8 @@ impl Record {
         record.say_all("without_tls", without_tls);
         record.say_all("operators", operators);
         record.say_all("target", targets);
+        record.say_all("without_target", without_targets);
+        record.say_all("connection_files", connection_files);
         record.say_all("registry_login", logins);
         record.say_all("recovers", recovers);
         let mut say = |option: &str, value: String, origin: &Origin| {
@@ -170,6 +175,9 @@ impl Record {
         }
         for accepted in accepted {
             say("accept", accepted.to_string(), &accepted.origin);
+        }
+        if let Some(origin) = without_connection_files {
+            say("without_connection_files", true.to_string(), origin);
         }
         if *development {
             say("development", true.to_string(), &name.origin);

@@ -19,6 +19,7 @@ mod migration;
 mod printed;
 mod programs;
 mod refused;
+pub(crate) mod scale;
 mod stacks;
 mod upgrade;
 mod values;

@@ -4,9 +4,10 @@ use super::site::{NODES, empty};
 use lurus_spec::model::Described as _;
 use lurus_spec::prelude::*;
 
-/// A target that does not exist, asked for and left out on, and one on which nobody finds metrics.
+/// A target that does not exist, asked for and left out on, and one on which nobody finds metrics. Production is left out.
 pub(crate) fn l0111() -> Cluster {
     let mut cluster = empty().target("k8s").monitors("local", "monitoring");
+    cluster = cluster.without_target("hosts");
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     cluster.omit(&etcd, "swarm");
     cluster.omit(TargetFeature::Hosts, "swarm");

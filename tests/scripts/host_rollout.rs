@@ -7,6 +7,7 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 use lurus_spec::prelude::*;
+use lurus_spec::targets::hosts::Hosts;
 use tempfile::TempDir;
 
 use crate::compiled::{compiled, read};
@@ -43,7 +44,7 @@ struct Home(TempDir);
 impl Home {
     /// `engine` is the body of the double of `docker`.
     fn new(engine: &str) -> Self {
-        let programs = "dpkg-query dpkg apt-cache apt-get systemctl systemd-tmpfiles getent ufw nft iptables unshare ss sysctl flock setsid";
+        let programs = "dpkg-query dpkg apt-cache apt-get systemctl systemd-tmpfiles getent ufw nft iptables unshare ss sysctl flock setsid chronyc";
         let mut programs: Vec<_> = programs.split(' ').map(|name| (name, SYSTEM)).collect();
         let engine = format!("#!/bin/sh\n{engine}\n");
         programs.push(("docker", &engine));
@@ -398,4 +399,45 @@ fn an_image_that_cannot_be_had_ends_the_rollout() {
     };
     assert!(Home::new(&engine("true")).does(&["images", "web-1"]));
     assert!(!Home::new(&engine("exit 1")).does(&["images", "web-1"]));
+}
+
+/// A cluster with a service on each of so many hosts.
+fn on_hosts(hosts: u16) -> Cluster {
+    let (inventory, hosts) = crate::compiler::scale::site(hosts);
+    let mut cluster = Cluster::new("test", inventory).network(NetworkRef::new("lan"));
+    cluster.add(Service::new("web", ImageRef::new("web")).on(hosts));
+    cluster
+}
+
+#[test]
+fn chrony_learns_of_a_new_time_server_without_a_restart() {
+    let home = Home::new(DOCKER);
+    home.receives_of(&on_hosts(3));
+    home.says("set-up");
+    home.told();
+    home.receives_of(&on_hosts(4));
+    home.says("set-up");
+    let told = home.told();
+    assert!(told.contains("chronyc reload sources"), "{told}");
+    assert!(!told.contains("restart"), "{told}");
+    assert!(home.text("etc/hosts").unwrap().contains(" node-4 "));
+}
+
+#[test]
+fn the_hosts_of_a_large_cluster_get_their_names_from_one_file() {
+    let (home, cluster) = (Home::new(DOCKER), on_hosts(51));
+    home.receives_of(&cluster);
+    let (compiled, path) = (compiled(&cluster), "test/hosts/names.txt");
+    home.write(&format!("generated/{path}"), read(&compiled, path));
+    let line = Hosts::name_hosts(&compiled.plans["hosts"], "node-1").unwrap();
+    let line = line.strip_prefix("ssh node-1 sudo sh /").unwrap();
+    let mut shell = Command::new("sh");
+    shell.args(["-c", &format!("sh {line} && sh {line}")]);
+    assert!(shell.current_dir(home.path()).status().unwrap().success());
+    // Neither of these may remove them.
+    home.says("set-up");
+    assert!(!home.does(&["names"]));
+    let names = home.text("etc/hosts").unwrap();
+    assert!(names.starts_with("127.0.0.1 localhost\n# BEGIN test\n"));
+    assert_eq!(names.matches("-lan\n").count(), 51);
 }

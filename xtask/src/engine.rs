@@ -36,6 +36,13 @@ impl LocalProject {
         let folder = workspace.generated.join(cluster).join(Local.name());
         let file = folder.join("docker-compose.distributed.yml");
         if !file.exists() {
+            let described = (workspace.spec.clusters)();
+            let mut without = described.iter().filter(|one| !one.is_for(&Local));
+            if without.any(|one| one.name.value.as_str() == cluster) {
+                return Err(Failure::Usage(format!(
+                    "{cluster} is not described for local: name another cluster, or remove its `.without_target(\"local\")`"
+                )));
+            }
             return Err(Failure::Machine(format!(
                 "there is no {}: run `cargo xtask gen`",
                 workspace.shown(&file)

@@ -17,7 +17,7 @@ pub(super) const TARGETS_EXIST: Rule = Rule {
     explain: r#"`.target("k3s")` generates files for one more target, in addition to those that every cluster has. `.omit(&component,
 "k3s")` leaves a component out on that target. If the target does not exist, neither call has an effect.
 `.monitors("k3s", "monitoring")` needs a target whose platform knows where members run, so that a Prometheus outside the
-cluster can find them.
+cluster can find them. `.without_target(…)` leaves out only `local`.
 
 Write the name of a target as it appears as a folder of `generated/<cluster>/`."#,
     source: "the list of targets: `lurus-spec/src/targets/mod.rs`",
@@ -80,6 +80,16 @@ fn targets_exist(view: &View<'_>, report: &mut Report) {
                     .error(format!("target `{}` does not exist", target.value))
                     .primary(target.origin.clone(), "used here")
                     .help(format!("write one of {names}")),
+            );
+        }
+    }
+    for target in &cluster.without_targets {
+        if target_named(&target.value).is_none_or(|target| target.is_production()) {
+            report.push(
+                TARGETS_EXIST
+                    .error(format!("target `{}` cannot be left out", target.value))
+                    .primary(target.origin.clone(), "used here")
+                    .help("write `local`, or remove the call"),
             );
         }
     }

@@ -86,6 +86,7 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
         logins: logins.iter().map(|set| set.value.clone()).collect(),
         settings,
         client_access,
+        connection_files: checked.cluster.with_connection_files(),
         order,
         operations,
         comparisons,

@@ -1,6 +1,6 @@
 //! The complete description of one cluster, as its author wrote it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;
 
 use crate::component::{Component, Speaks, Value, name_of};
@@ -54,6 +54,12 @@ pub struct Cluster {
     pub operators: Vec<Setting<Cidr>>,
     /// Targets to generate in addition to the ones that every cluster has.
     pub targets: Vec<Setting<Name>>,
+    /// Targets that are not generated, although clusters have them by default.
+    pub without_targets: Vec<Setting<Name>>,
+    /// Where the description turns connection files off, if it does.
+    pub without_connection_files: Option<Origin>,
+    /// The services that have connection files in any case.
+    pub connection_files: Vec<Setting<Name>>,
     /// What is left out on a target: a component or a feature, and the target.
     pub omitted: Vec<(Omitted, Setting<Name>)>,
     /// Components that stay on a target whose platform provides the same service itself: the component, and the target.
@@ -97,6 +103,9 @@ impl Cluster {
             keys: BTreeMap::new(),
             operators: Vec::new(),
             targets: Vec::new(),
+            without_targets: Vec::new(),
+            without_connection_files: None,
+            connection_files: Vec::new(),
             omitted: Vec::new(),
             kept: Vec::new(),
             monitors: Vec::new(),
@@ -299,6 +308,46 @@ impl Cluster {
         self
     }
 
+    /// Leaves out the development target, for a cluster that is too large for one machine: `.without_target("local")`.
+    ///
+    /// Default: every cluster has it.
+    #[must_use]
+    #[track_caller]
+    pub fn without_target(mut self, target: impl Into<Input<Name>>) -> Self {
+        let target = self.checked("without_target", target);
+        self.without_targets.extend(target);
+        self
+    }
+
+    /// Writes `connections/SERVICE.env` and `.yml` only for the services that [`Cluster::connection_files`] names. No member reads
+    /// these files: they repeat a service's variables for programs outside the cluster.
+    ///
+    /// Default: every service has them, on each of its hosts.
+    #[must_use]
+    #[track_caller]
+    pub fn without_connection_files(mut self) -> Self {
+        self.without_connection_files = Some(Origin::caller());
+        self
+    }
+
+    /// Writes the connection files of one service in spite of [`Cluster::without_connection_files`]:
+    /// `cluster.connection_files(&web)`.
+    #[track_caller]
+    pub fn connection_files(&mut self, service: &impl ComponentRef) -> &mut Self {
+        let name = Setting::new(service.name().clone(), Origin::caller());
+        self.connection_files.push(name);
+        self
+    }
+
+    /// The components whose connection files are written.
+    pub(crate) fn with_connection_files(&self) -> BTreeSet<Name> {
+        let (asked, all) = (self.connection_files.iter(), self.components.iter());
+        match self.without_connection_files {
+            Some(_) => asked.map(|set| set.value.clone()).collect(),
+            None => all.map(|one| name_of(one.as_ref()).clone()).collect(),
+        }
+    }
+
     /// Lets a Prometheus outside the cluster discover and scrape its metrics on a target, as the Prometheus operator
     /// does on `k3s`. `.monitors("k3s", "monitoring")` writes a `PodMonitor` for each job and allows connections from
     /// the namespace `monitoring`. The Prometheus operator must be installed and must watch the namespaces of the
@@ -329,9 +378,10 @@ impl Cluster {
     }
 
     /// True when the cluster is generated for this target.
-    pub(crate) fn is_for(&self, target: &dyn Platform) -> bool {
-        let asked = || self.targets.iter();
-        target.is_for_all() || asked().any(|set| set.value.as_str() == target.name())
+    pub fn is_for(&self, target: &dyn Platform) -> bool {
+        let is_in =
+            |names: &[Setting<Name>]| names.iter().any(|set| set.value.as_str() == target.name());
+        (target.is_for_all() || is_in(&self.targets)) && !is_in(&self.without_targets)
     }
 
     /// Runs another image wherever this cluster would run the first one: `.image(images::WEB, images::WEB_STAGING)`. Both are

@@ -119,7 +119,8 @@ impl Inventory {
             .find(|network| network.name.as_str() == name)
     }
 
-    fn find_host(&self, name: &str) -> Option<&Host> {
+    /// The host whose name is this text.
+    pub fn find_host(&self, name: &str) -> Option<&Host> {
         let own = beginning(name);
         let found = self.hosts_by_name.binary_search_by(|(other, index)| {
             let whole = || self.hosts[*index].name.as_str().cmp(name);

@@ -191,6 +191,8 @@ pub struct Plan {
     pub unsupported: Vec<Unsupported>,
     /// How programs outside the cluster reach it, one entry per offered protocol of a component.
     pub client_access: Vec<ClientAccess>,
+    /// The components whose connections are also written as files, for programs outside the cluster.
+    pub connection_files: BTreeSet<Name>,
     /// Every component in start and change order: dependencies first.
     pub order: Vec<StartStep>,
     /// The operating procedures of each component, with the addresses of this plan.
@@ -287,8 +289,10 @@ impl Plan {
         let own = self.workloads.iter();
         let own = own.filter(|workload| &workload.component == component);
         let mut placed: Vec<(&HostName, Vec<&Member>)> = Vec::new();
+        let mut positions = BTreeMap::new();
         for member in own.flat_map(|workload| &workload.members) {
-            match placed.iter_mut().find(|(host, _)| **host == member.host) {
+            let position = *positions.entry(&member.host).or_insert(placed.len());
+            match placed.get_mut(position) {
                 Some((_, members)) => members.push(member),
                 None => placed.push((&member.host, vec![member])),
             }

@@ -13,9 +13,13 @@ use crate::yaml::document;
 
 impl Deployed<'_> {
     /// The files of the workload, as this member sees the cluster. Values that differ between members of one host are left out.
-    /// Empty if the workload is not an application.
+    /// Empty if the workload is not an application, or if the description does not want them.
     pub(super) fn connections(&self) -> Vec<(String, File)> {
-        let Some(connections) = &self.workload.connections else {
+        let is_wanted = self
+            .plan
+            .connection_files
+            .contains(&self.workload.component);
+        let (Some(connections), true) = (&self.workload.connections, is_wanted) else {
             return Vec::new();
         };
         let header = header(&self.plan.cluster);

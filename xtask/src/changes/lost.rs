@@ -16,6 +16,11 @@ pub(super) fn lost(
     diffs: &[&FileDiff],
     earlier: Option<&(Record, &Compiled)>,
 ) -> Vec<Line> {
+    // The description leaves out the development target. `--allow-danger` for that would also allow every danger to production.
+    let is_gone = earlier.is_some_and(|(_, now)| !now.plans.contains_key(target.name()));
+    if is_gone && !target.is_production() {
+        return Vec::new();
+    }
     let kept = |text: fn(&FileDiff) -> &Option<String>| {
         let mut all = Kept::default();
         for diff in diffs {

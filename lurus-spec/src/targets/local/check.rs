@@ -2,10 +2,12 @@
 //!
 //! In: a plan. Out: findings about addresses, published ports and names that the engine cannot provide.
 
+use std::collections::BTreeSet;
+
 use crate::component::{Check, Rule};
 use crate::literal::Name;
 use crate::plan::Plan;
-use crate::report::Report;
+use crate::report::{Diagnostic, Report};
 use crate::targets::local::WHOLE;
 use crate::targets::local::address::addresses;
 
@@ -20,34 +22,16 @@ from the upper half of its network. Docker gives the others addresses from the l
 same port, they get ports in steps of 100: 6379, 6479, 6579, up to 65535. Each stack has a file `docker-compose.<stack>.yml`, and
 `docker-compose.distributed.yml` includes them all.
 
-Give a network that is too small a shorter prefix, choose a lower port, or give the stack another name.",
+Give a network that is too small a shorter prefix, choose a lower port, or give the stack another name. A cluster with
+hundreds of hosts does not fit on one machine: write `.without_target(\"local\")` on it, and develop with a smaller cluster
+that has the same components, such as staging.",
 source: "the address pool of a Compose network (`ipam`, `ip_range`); the port numbers of TCP, RFC 9293",
 check: Check::Planned(room),
 };
 
 fn room(plan: &Plan, report: &mut Report) {
-    let addresses = addresses(plan);
-    let origin = |name: &Name| plan.member(name).map(|(_, member)| member.origin.clone());
-    for name in &addresses.without_address {
-        if let Some(origin) = origin(name) {
-            report.push(
-                NO_ROOM
-                    .error(format!("no fixed address is left for `{name}` on `local`"))
-                    .primary(origin, "needs an address that stays when it is recreated")
-                    .note("on `local`, fixed addresses come from the upper half of a network")
-                    .help("give the network a shorter prefix, such as `/23` instead of `/24`"),
-            );
-        }
-    }
-    for (name, port) in &addresses.without_port {
-        if let Some(origin) = origin(name) {
-            report.push(
-                NO_ROOM
-                    .error(format!("`{name}` cannot publish its port {port}"))
-                    .primary(origin, "has no free port up to 65535, in steps of 100")
-                    .help("choose a lower port"),
-            );
-        }
+    if let Some(finding) = overflow(plan) {
+        report.push(finding);
     }
     for workload in plan
         .workloads
@@ -62,4 +46,40 @@ fn room(plan: &Plan, report: &mut Report) {
             );
         }
     }
+}
+
+/// One finding for all members that get no address or no port: in a large cluster, there are thousands.
+fn overflow(plan: &Plan) -> Option<Diagnostic> {
+    let addresses = addresses(plan);
+    let (no_address, no_port) = (&addresses.without_address, &addresses.without_port);
+    let members = no_port.iter().map(|(name, _)| name).chain(no_address);
+    let lacking = members.collect::<BTreeSet<&Name>>().len();
+    let port = no_port.first().map(|(name, port)| {
+        let lacks = format!("no free number up to 65535 for its port {port}, in steps of 100");
+        (name, lacks, "choose a lower port")
+    });
+    let address = no_address.first().map(|name| {
+        let lacks = "no fixed address in the upper half of its network".to_owned();
+        (name, lacks, "give the network a shorter prefix")
+    });
+    let all = plan.members().count();
+    let mut finding = NO_ROOM.error(format!(
+        "the target `local` has no room for {lacking} of {all} members"
+    ));
+    let mut fixes = Vec::new();
+    for (name, lacks, fix) in port.into_iter().chain(address) {
+        let origin = plan.member(name)?.1.origin.clone();
+        let label = format!("`{name}` finds {lacks}");
+        finding = match fixes.is_empty() {
+            true => finding.primary(origin, label),
+            false => finding.secondary(origin, label),
+        };
+        fixes.push(fix);
+    }
+    let help = format!(
+        "write `.without_target(\"local\")` on a large cluster, or leave components out with `cluster.omit(&component, \"local\")`; in a small one, {}",
+        fixes.join(" and ")
+    );
+    let note = "`local` runs the members of all hosts on one machine";
+    (lacking > 0).then(|| finding.note(note).help(help))
 }

@@ -95,7 +95,12 @@ impl Postgres {
         if !self.pool.is_empty() {
             let title = format!("{component}: the DSN of applications points to the pool");
             let leads = self.given_to(&self.pool).map(drop);
-            let missing = || anyhow!("no connections/*.env has a DSN for {}", entry.database);
+            let missing = || {
+                anyhow!(
+                    "no connections/*.env has a DSN for {}: write `cluster.connection_files(&service)` for a service that uses it",
+                    entry.database
+                )
+            };
             steps.push((title, leads.ok_or_else(missing)));
             if let Some((given, member)) = self.given_to(&entry.write) {
                 let title = format!(

@@ -21,9 +21,9 @@ pub fn clusters() -> Vec<Cluster> {
 }
 
 /// Adds the programs to a cluster, on the given hosts. `cargo xtask options` lists all components.
-fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Cluster {
-    // The language of the runbook. Without this line, it is written in English and Chinese.
-    let cluster = cluster.book(Language::English);
+pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Cluster {
+    // Fewer files to review: no Chinese runbook, and no copies of the services' variables for outside programs.
+    let cluster = cluster.book(Language::English).without_connection_files();
     // PostgreSQL, etcd and Redis accept only TLS. `cargo xtask secrets` creates the certificates.
     let mut cluster = cluster.encryption(Encryption::Required);
 
@@ -54,7 +54,7 @@ fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Cluster 
     );
     cluster.add(
         Nginx::new("edge")
-            .on(on())
+            .on(on().take(3))
             .certificate(Certificate::new("web").covers(domain))
             .serves(VirtualHost::new(domain).route("/", web.http())),
     );
