@@ -31,7 +31,7 @@ fn what_is_not_fresh_is_named_and_mended() {
         .says("to update it:\n  cargo xtask gen\n");
     assert_eq!(place.read(CONFIG), "edited\n", "a check wrote something");
     place
-        .run("diff", 1)
+        .run("diff --full", 1)
         .says("-edited\n")
         .says("minimal/local\n");
     place
@@ -39,6 +39,24 @@ fn what_is_not_fresh_is_named_and_mended() {
         .says("  removed minimal/local/old.conf\n");
     assert_eq!(place.read(CONFIG), config);
     place.run("gen --check", 0);
+}
+
+#[test]
+fn diff_shows_as_much_as_fits_on_a_screen() {
+    let place = Place::fresh();
+    place.write(CONFIG, &(place.read(CONFIG) + "edited\n"));
+    place.run("diff", 1).says("-edited\n");
+
+    place.write(CONFIG, &"edited\n".repeat(50));
+    let summary = place.run("diff --summary", 1).out;
+    let hint = "1 changed file: `--full` shows every line\n";
+    assert_eq!(place.run("diff", 1).out, summary + hint);
+
+    let everything = Place::empty().run("diff", 1);
+    assert!(everything.out.lines().count() <= 41, "{}", everything.out);
+    everything
+        .says("minimal/hosts\n")
+        .says("`--summary` shows every step");
 }
 
 #[test]

@@ -28,19 +28,21 @@ use self::moved::moved;
 pub(crate) use self::objects::Objects;
 use self::resized::{Earlier, earlier};
 pub(crate) use self::rounds::Round;
-pub(crate) use self::story::{Action, Stale, Turn, order};
-use self::story::{Price, Reason, orders, prices, reasons};
+pub(crate) use self::story::{Action, Stale, Turn, fits, order};
+use self::story::{Price, Reason, orders, overview, prices, reasons};
 use crate::commit::Commit;
 use crate::description::Description;
+use crate::remote::few;
 use crate::sync::{Comparison, FileDiff};
 use crate::terminal::count;
-use crate::threads;
 
 /// Why files change, what that costs, and the order in which hosts are updated.
 pub(crate) struct Summary {
     reasons: Vec<Reason>,
     prices: Vec<Price>,
     orders: String,
+    /// The places in which nothing has run so far.
+    fresh: BTreeSet<String>,
 }
 
 impl Summary {
@@ -52,7 +54,13 @@ impl Summary {
     ) -> Self {
         let compose = compose_files(description, tree, comparison);
         let earlier = earlier(description, comparison);
+        let places = compose.keys().map(|path| folder(path.as_str()));
+        let fresh = places.filter(|place| {
+            let mut files = compose_at(place, &compose);
+            files.all(|read| read.as_ref().is_ok_and(|(before, _)| before.is_empty()))
+        });
         Self {
+            fresh: fresh.map(str::to_owned).collect(),
             reasons: reasons(description, comparison, &compose, renamed),
             prices: prices(&compose, &comparison.diffs, &earlier),
             orders: orders(description, &compose, comparison),
@@ -63,6 +71,11 @@ impl Summary {
         let reasons = self.reasons.iter().map(Reason::text);
         let prices = self.prices.iter().map(Price::text);
         reasons.chain(prices).collect::<String>() + &self.orders
+    }
+
+    /// The same, shortened to a screen.
+    pub(crate) fn overview(&self) -> String {
+        overview(self)
     }
 
     /// The same as a comment for a pull request.
@@ -116,8 +129,10 @@ pub(crate) fn compose_files(
     };
     let here = paths.into_iter();
     let here = here.filter(|path| places.contains(folder(path.as_str())));
-    // Reading the files takes as long as compiling a cluster, so each has its own thread.
-    let read = threads::each(here, |path| (path.clone(), read(path)));
+    let here: Vec<&TreePath> = here.collect();
+    // Reading the files takes as long as compiling a cluster.
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    let read = few(cores, &here, |path| ((*path).clone(), read(path)));
     let mut read: BTreeMap<TreePath, Compose> = read.into_iter().collect();
     for (path, read) in &mut read {
         if let (Ok((_, after)), Some(moved)) = (read, moved.remove(folder(path.as_str()))) {
@@ -197,11 +212,8 @@ fn lines_at<'c>(
             count(diffs.len(), "page"),
         )]);
     }
-    let here: Vec<_> = compose
-        .iter()
-        .filter(|(path, _)| folder(path.as_str()) == place)
-        .map(|(_, read)| read.as_ref())
-        .collect::<Result<_, _>>()?;
+    let here = compose_at(place, compose).map(Result::as_ref);
+    let here: Vec<_> = here.collect::<Result<_, _>>()?;
     let old = ProjectFiles::of(here.iter().map(|(old, _)| old));
     let mut new = ProjectFiles::of(here.iter().map(|(_, new)| new));
     let (mut files, mut of_objects) = (Vec::new(), Vec::new());
@@ -239,6 +251,17 @@ fn lines_at<'c>(
         lines.push(Line::new(Severity::Nothing, names.join(", ")));
     }
     Ok(lines)
+}
+
+/// The compose files in one folder.
+fn compose_at<'c>(
+    place: &str,
+    compose: &'c BTreeMap<TreePath, Compose>,
+) -> impl Iterator<Item = &'c Compose> {
+    let first = TreePath::new(&format!("{place}/docker-compose")).ok();
+    let from = first.into_iter().flat_map(|first| compose.range(first..));
+    let here = from.take_while(move |(path, _)| folder(path.as_str()) == place);
+    here.map(|(_, read)| read)
 }
 
 /// The folder from which a file's services are started: the nearest one that has compose files, or the folder of the target.

@@ -40,9 +40,27 @@ pub(super) struct Owned<'a> {
     pub(super) objects: Option<Objects>,
 }
 
+/// The component of each member and group.
+pub(super) type Components<'c> = BTreeMap<&'c str, BTreeSet<&'c Name>>;
+
+pub(super) fn components(compiled: &Compiled) -> Components<'_> {
+    let mut all = Components::new();
+    for plan in compiled.plans.values() {
+        let members = plan.members().map(|(of, one)| (&one.name, &of.component));
+        // A target that writes a group as one object uses the group's name.
+        let groups = plan.workloads.iter().map(|of| (&of.name, &of.component));
+        let of_hosts = plan.host_services.iter();
+        let of_hosts = of_hosts.map(|service| (&service.member.name, &service.component));
+        for (name, component) in members.chain(groups).chain(of_hosts) {
+            all.entry(name.as_str()).or_default().insert(component);
+        }
+    }
+    all
+}
+
 /// The components that own the changed parts of a file; empty if it does not belong to specific components.
 pub(super) fn owners(
-    compiled: &Compiled,
+    components: &Components<'_>,
     diff: &FileDiff,
     before: &ProjectFiles,
     after: &ProjectFiles,
@@ -56,20 +74,8 @@ pub(super) fn owners(
         // The folder of a deleted file names the member that read it.
         None => diff.path.as_str().split('/').collect(),
     };
-    let of_members = compiled.plans.values().flat_map(|plan| {
-        let of_workloads = plan.workloads.iter().flat_map(|workload| {
-            let names = workload.members.iter().map(|member| &member.name);
-            // A target that writes a group as one object uses the group's name.
-            let names = names.chain([&workload.name]);
-            names.map(move |name| (name, &workload.component))
-        });
-        let of_hosts = plan.host_services.iter();
-        of_workloads.chain(of_hosts.map(|service| (&service.member.name, &service.component)))
-    });
-    of_members
-        .filter(|(member, _)| members.contains(member.as_str()))
-        .map(|(_, component)| component.to_string())
-        .collect()
+    let known = members.iter().filter_map(|member| components.get(member));
+    known.flatten().map(ToString::to_string).collect()
 }
 
 /// The causes of the changed files of a cluster, single changes first.
@@ -233,9 +239,9 @@ fn counted(compiled: &Compiled, files: &[&Owned<'_>]) -> String {
             continue;
         }
         count.files += 1;
-        let hosts = plan.into_iter().flat_map(|plan| plan.inventory.hosts());
-        let mut hosts = hosts.map(|host| host.name.as_str());
-        let host = parts.next().filter(|part| hosts.any(|host| host == *part));
+        let is_host =
+            |part: &&str| plan.is_some_and(|plan| plan.inventory.find_host(part).is_some());
+        let host = parts.next().filter(is_host);
         count.hosts.extend(host);
     }
     let people = by_target.remove("").map(|count| ("book", count));

@@ -14,13 +14,13 @@ use lurus_spec::plan::Cost;
 use lurus_spec::record::{Change, NAME, Record, Subject};
 use lurus_spec::report::{Diagnostic, Origin};
 
-use super::cause::owners;
+use super::cause::{components, owners};
 use super::effect::{ProjectFiles, Severity};
 use super::key::costs;
 use super::objects::Objects;
 use super::renamed::Renamed;
 use super::resized::{Earlier, earlier};
-use super::{Compose, by_place, compose_files, folder, lines_at};
+use super::{Compose, by_place, compose_at, compose_files, lines_at};
 use crate::description::Description;
 use crate::sync::{Comparison, FileDiff};
 
@@ -120,6 +120,7 @@ impl Danger {
         earlier: &Earlier<'_>,
     ) -> Self {
         let mut found = Self::default();
+        let components = compiled.map(components);
         for (place, diffs) in by_place(compose, diffs.iter().copied()) {
             // A file that cannot be read was edited by hand; writing it again repairs it.
             let lines = lines_at(&place, compose, &diffs, earlier).unwrap_or_default();
@@ -132,16 +133,13 @@ impl Danger {
                 continue;
             }
             found.steps.extend(steps);
-            let here = compose
-                .iter()
-                .filter(|(path, _)| folder(path.as_str()) == place);
-            for (before, after) in here.filter_map(|(_, read)| read.as_ref().ok()) {
+            for (before, after) in compose_at(&place, compose).flatten() {
                 found.components.extend(before.endangered_components(after));
             }
             let none = ProjectFiles::default();
-            if let Some(compiled) = compiled {
+            if let Some(components) = &components {
                 let dangerous = diffs.iter().filter(|diff| is_dangerous(diff));
-                let owners = dangerous.flat_map(|diff| owners(compiled, diff, &none, &none));
+                let owners = dangerous.flat_map(|diff| owners(components, diff, &none, &none));
                 found.components.extend(owners);
             }
         }

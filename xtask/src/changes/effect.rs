@@ -157,6 +157,10 @@ impl ProjectFiles {
         components.map(str::to_owned).collect()
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.services.is_empty()
+    }
+
     /// The services that `other` does not have.
     pub(super) fn without(&self, other: &Self) -> Vec<&str> {
         let services = self.services.keys().map(String::as_str);
@@ -205,6 +209,11 @@ pub(super) fn effects(
     let mut steps: BTreeMap<(&str, Cost), BTreeSet<String>> = BTreeMap::new();
     let mut told: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
     let mut unread = BTreeSet::new();
+    let built = new
+        .services
+        .iter()
+        .filter(|(_, service)| !service.0["build"].is_null());
+    let built: Vec<&String> = built.map(|(name, _)| name).collect();
     for (path, diff) in files {
         let name = path.rsplit('/').next().unwrap_or(path).to_owned();
         let is_built = name == "Dockerfile" && diff.before.is_some() && diff.after.is_some();
@@ -213,7 +222,7 @@ pub(super) fn effects(
             continue;
         }
         let mut readers: BTreeMap<&str, Cost> = BTreeMap::new();
-        for service in new.services.keys() {
+        for service in &built {
             if new.builds_from(service, path) {
                 readers.insert(service, Cost::Recreate);
             }

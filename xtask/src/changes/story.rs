@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lurus_spec::file_tree::TreePath;
 use lurus_spec::record::{NAME, Record};
 
-use super::cause::{Cause, Owned, causes, owners};
+use super::cause::{Cause, Owned, causes, components, owners};
 use super::effect::{Line, ProjectFiles, Severity};
 use super::objects::Objects;
 use super::renamed::Renamed;
@@ -18,9 +18,12 @@ use crate::terminal::{ERROR, GOOD, HEADING, WARNING};
 
 mod filter;
 mod order;
+mod overview;
 
 pub(super) use self::order::orders;
 pub(crate) use self::order::{Action, Stale, Turn, order};
+pub(crate) use self::overview::fits;
+pub(super) use self::overview::overview;
 
 /// Why the files of a cluster change.
 pub(super) struct Reason {
@@ -70,12 +73,13 @@ pub(super) fn reasons(
             (None, _) => Why::Removed,
             (Some(_), None) => Why::Unknown,
             (Some(compiled), Some(before)) => {
+                let components = components(compiled);
                 let files = diffs.into_iter().map(|(path, diff)| {
                     let projects = compose.get(&diff.path).and_then(|read| read.as_ref().ok());
                     let (before, after) = projects.unwrap_or(&none);
                     Owned {
                         path,
-                        owners: owners(compiled, diff, before, after),
+                        owners: owners(&components, diff, before, after),
                         objects: Objects::of(diff),
                     }
                 });
@@ -166,16 +170,20 @@ impl Price {
             );
         }
         for line in self.lines.iter().flatten() {
-            let style = match line.severity {
-                Severity::Danger | Severity::Removed => ERROR,
-                Severity::Procedure | Severity::Recreate | Severity::Restart => WARNING,
-                Severity::Reload | Severity::Apply | Severity::New | Severity::Nothing => GOOD,
-            };
-            let (severity, text) = (line.severity.to_string(), &line.text);
-            out += &format!("{style}{severity:>11}{style:#}  {text}\n");
+            out += &row(line.severity, &line.text);
         }
         out
     }
+}
+
+/// A step as a terminal shows it.
+fn row(severity: Severity, text: &str) -> String {
+    let style = match severity {
+        Severity::Danger | Severity::Removed => ERROR,
+        Severity::Procedure | Severity::Recreate | Severity::Restart => WARNING,
+        Severity::Reload | Severity::Apply | Severity::New | Severity::Nothing => GOOD,
+    };
+    format!("{style}{:>11}{style:#}  {text}\n", severity.to_string())
 }
 
 #[cfg(test)]

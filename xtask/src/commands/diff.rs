@@ -4,20 +4,21 @@
 use anstyle::{AnsiColor, Style};
 use clap::Args;
 
-use crate::changes::{Summary, renamed};
+use crate::changes::{Summary, fits, renamed};
 use crate::commit::Commit;
 use crate::description::{self, Warnings};
 use crate::outcome::{Failure, Verdict};
 use crate::secrets;
-use crate::sync::Before;
-use crate::terminal::{ERROR, GOOD, HEADING, WARNING, eprint, print};
+use crate::sync::{Before, FileDiff};
+use crate::terminal::{ERROR, GOOD, HEADING, WARNING, count, eprint, print};
 use crate::workspace::Workspace;
 
 /// Show what gen would change, and what that costs the running clusters
 #[derive(Args)]
 #[command(after_help = "\
 Examples:
-  cargo xtask diff
+  cargo xtask diff                                 as much as fits on a screen
+  cargo xtask diff --full | less
   cargo xtask diff --cluster minimal --summary
   cargo xtask diff --base origin/main              what a branch changes, even if gen has already written it
   cargo xtask diff --base origin/main --markdown   the same, as a comment for its pull request
@@ -41,7 +42,10 @@ pub(crate) struct Arguments {
     /// Compare only this cluster
     #[arg(long, value_name = "NAME")]
     cluster: Option<String>,
-    /// Show only why files change and what that costs, not the files
+    /// Show the changed lines of every file, and the whole summary
+    #[arg(long, conflicts_with_all = ["summary", "markdown"])]
+    full: bool,
+    /// Show the whole summary, with the steps of every host, but not the files
     #[arg(long)]
     summary: bool,
     /// Compare with the generated files of a commit (a branch, a tag or a hash) instead of those on disk
@@ -82,11 +86,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             };
         }
         false => {
-            if !arguments.summary {
-                out.extend(comparison.diffs.iter().map(|diff| paint(&diff.unified)));
-                out.push('\n');
-            }
-            out += &summary.text();
+            out += &report(arguments, &comparison.diffs, &summary);
             for path in &comparison.changes.in_the_way {
                 out += &format!(
                     "{ERROR}in the way:{ERROR:#} {}; gen writes nothing until you move or delete it\n",
@@ -104,6 +104,27 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     // With `--base`, changes since that commit are expected.
     let is_expected = commit.is_some() || comparison.changes.is_empty();
     Ok(Verdict::fine_if(is_expected))
+}
+
+/// What the arguments ask for; without any, the most detailed form that fits on a screen.
+fn report(arguments: &Arguments, diffs: &[FileDiff], summary: &Summary) -> String {
+    let text = summary.text();
+    if arguments.summary {
+        return text;
+    }
+    let files: String = diffs.iter().map(|diff| paint(&diff.unified)).collect();
+    let full = format!("{files}\n{text}");
+    if arguments.full || fits(&full) {
+        return full;
+    }
+    let files = count(diffs.len(), "changed file");
+    match fits(&text) {
+        true => format!("{text}{files}: `--full` shows every line\n"),
+        false => format!(
+            "{}{files}: `--summary` shows every step and their order, `--full` also every line\n",
+            summary.overview()
+        ),
+    }
 }
 
 fn paint(unified: &str) -> String {

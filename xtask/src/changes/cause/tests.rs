@@ -90,7 +90,7 @@ fn check(after: Said, expected: &[&str]) {
         let diff = changed_file(path.as_str(), old, new, Some(file.impact.clone()));
         files.push(Owned {
             path: path.as_str().strip_prefix("shop/").unwrap(),
-            owners: owners(&after, &diff, &compose(old), &compose(new)),
+            owners: owners(&components(&after), &diff, &compose(old), &compose(new)),
             objects: Objects::of(&diff),
         });
     }

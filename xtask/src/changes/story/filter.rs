@@ -5,31 +5,35 @@ use std::collections::BTreeSet;
 
 use lurus_spec::targets::Admitted;
 
-fn is_at(one: &Admitted<'_>, other: &Admitted<'_>) -> bool {
-    (one.over, one.to, one.port) == (other.over, other.to, other.port)
+fn destination<'t>(rule: &Admitted<'t>) -> [&'t str; 3] {
+    [rule.over, rule.to, rule.port]
 }
 
 /// Whether one rule lets in all callers of the other.
 fn covers(one: &Admitted<'_>, other: &Admitted<'_>) -> bool {
     let (from, others) = (&one.from, &other.from);
-    is_at(one, other) && from.prefix() <= others.prefix() && from.overlaps(others)
+    destination(one) == destination(other)
+        && from.prefix() <= others.prefix()
+        && from.overlaps(others)
 }
 
 /// Whether one filter refuses callers that the other one lets in.
 pub(super) fn refuses(filter: &str, other: &str) -> bool {
     let (own, others) = (Admitted::read(filter), Admitted::read(other));
-    let mut others = others.iter();
+    // A large cluster has thousands of callers, and few of them change.
+    let key = |rule| (destination(rule), rule.from);
+    let same: BTreeSet<_> = own.iter().map(key).collect();
+    let mut others = others.iter().filter(|&rule| !same.contains(&key(rule)));
     others.any(|rule| !own.iter().any(|own| covers(own, rule)))
 }
 
 /// The groups that listen on other ports than before, each with a new port.
 pub(super) fn moved(before: &str, after: &str) -> BTreeSet<(String, String)> {
     let (old, new) = (Admitted::read(before), Admitted::read(after));
-    let is_in =
-        |rules: &[Admitted<'_>], rule: &Admitted<'_>| rules.iter().any(|one| is_at(one, rule));
-    let gone = old.iter().filter(|rule| !is_in(&new, rule));
+    let [had, has] = [&old, &new].map(|rules| BTreeSet::from_iter(rules.iter().map(destination)));
+    let gone = old.iter().filter(|rule| !has.contains(&destination(rule)));
     let gone: BTreeSet<&str> = gone.map(|rule| rule.group).collect();
-    let come = new.iter().filter(|rule| !is_in(&old, rule));
+    let come = new.iter().filter(|rule| !had.contains(&destination(rule)));
     let come = come.filter(|rule| gone.contains(rule.group));
     come.map(|rule| (rule.group.to_owned(), rule.port.to_owned()))
         .collect()

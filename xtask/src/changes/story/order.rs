@@ -233,9 +233,7 @@ fn here(compiled: &Compiled, compose: &BTreeMap<TreePath, Compose>) -> String {
 fn of_host<'p>(path: &'p str, place: &str, plan: &Plan) -> Option<(&'p str, &'p str)> {
     let path = path.strip_prefix(place)?.strip_prefix('/')?;
     let (host, path) = path.split_once('/')?;
-    let mut hosts = plan.inventory.hosts().iter();
-    let is_described = hosts.any(|described| described.name.as_str() == host);
-    is_described.then_some((host, path))
+    plan.inventory.find_host(host).map(|_| (host, path))
 }
 
 /// The settings that change, if the earlier ones are known.
