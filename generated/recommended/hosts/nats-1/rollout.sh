@@ -122,7 +122,7 @@ survey() {
             echo "note the host's own $firewall becomes /etc/nftables.local.conf and is still loaded at boot; a port is open only if the cluster's rules let it in too"
         fi
     fi
-    for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
+    for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
         if [ "$path" != $firewall ] && [ "$path" != $daemon ] && [ -e "$path" ] && ! is_generated "$path"; then
             echo "refuse $path on nats-1 is not this cluster's, and cannot be merged: if nothing needs it, \`ssh nats-1 sudo mv $path $path.other\`"
         fi
@@ -165,7 +165,7 @@ drift() {
     [ ! -e "$state/pending" ] || echo "a set-up was interrupted"
     [ ! -e "$state/timers" ] || echo "the timers of scheduled tasks have not been started"
     has_firewall || echo "the firewall that is loaded is not the described one"
-    for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
+    for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
         cmp -s "system$path" "$path" || grep -qsxF "$path" "$state/left-alone" || echo "$path differs"
     done
     [ ! -e "$state/brought" ] || grep -v '^provided/tls\.d/' "$state/brought" | while IFS= read -r file; do
@@ -280,7 +280,7 @@ copy_system() {
     else
         echo $daemon > "$state/left-alone"
     fi
-    for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
+    for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
         if [ "$path" = $firewall ] || cmp -s "system$path" "$path" || grep -qxF "$path" "$state/left-alone"; then continue; fi
         # Noted first, so that what has to follow is done even if this run ends here. A Docker that is still to come needs no restart.
         [ "$path" = $daemon ] && ! command -v docker > /dev/null || echo "$path" >> "$state/pending"
@@ -374,6 +374,14 @@ start_timers() {
     rm "$state/timers"
 }
 
+# is_outdated UNIT: whether this set-up has changed anything that the unit may have read.
+is_outdated() {
+    case $1 in
+        chrony) grep -q -e '^packages$' -e /chrony/conf.d/ "$state/pending" ;;
+        *) grep -qv /chrony/ "$state/pending" ;;
+    esac
+}
+
 set_up() {
     refused=$(survey | sed -n 's/^refuse //p')
     [ -z "$refused" ] || fail "$refused"
@@ -384,7 +392,7 @@ set_up() {
     choose_packages
     touch "$state/pending"
     list_system
-    remove_others 'chrony nftables lurus-recommended.differences.timer lurus-recommended.readiness.timer' '/etc/chrony/conf.d/60-lurus-recommended.conf /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf'
+    remove_others 'chrony nftables lurus-recommended.differences.timer lurus-recommended.readiness.timer' '/etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf'
     # Before the packages: Docker chooses the addresses of its bridge when it first starts.
     copy_system
     install_packages 9>&-
@@ -393,15 +401,18 @@ set_up() {
         sort -u "$state/pending"
         # Only our own: a mistake in a file of somebody else is no reason to stop.
         sysctl --quiet --load /etc/sysctl.d/60-lurus-recommended.conf
-        for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do case $path in /etc/tmpfiles.d/*) systemd-tmpfiles --create "$path" ;; esac; done
+        for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do case $path in /etc/tmpfiles.d/*) systemd-tmpfiles --create "$path" ;; esac; done
         systemctl daemon-reload
     fi
     for unit in chrony nftables lurus-recommended.differences.timer lurus-recommended.readiness.timer; do
         # It would load the file that is there, before the new one is confirmed.
         [ "$unit" != nftables ] || continue
         systemctl enable --quiet "$unit"
-        if [ -s "$state/pending" ]; then systemctl reload-or-restart "$unit"; else systemctl start "$unit"; fi 9>&-
+        if is_outdated "$unit"; then systemctl reload-or-restart "$unit"; else systemctl start "$unit"; fi 9>&-
     done
+    if grep -q /chrony/sources.d/ "$state/pending" && ! is_outdated chrony; then
+        chronyc reload sources > /dev/null || systemctl restart chrony
+    fi 9>&-
     docker info > /dev/null 2>&1 || systemctl start docker
     # The reload turns on live-restore, so that containers outlive the restart.
     if grep -qxF $daemon "$state/pending"; then systemctl reload docker && systemctl restart docker || exit; fi
