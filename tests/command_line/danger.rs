@@ -254,3 +254,17 @@ fn a_user_that_is_gone_can_log_in_until_dropped() {
         .run("diff --cluster minimal --summary", 1)
         .says("pg user anna, no longer set; anna can still log in until you run `psql -d postgres -c 'DROP ROLE anna'` on the primary");
 }
+
+#[test]
+fn a_database_does_not_get_another_locale_unasked() {
+    let place = Place::fresh();
+    as_if_said(&place, "component pg database", "orders (locale de-DE)");
+    place
+        .run("gen", 1)
+        .says("error: data of minimal is in danger\n")
+        .says("an existing database keeps its locale");
+    let moving = "orders (source postgresql://mover@old.example.com/orders)";
+    as_if_said(&place, "component pg database", moving);
+    place.run("diff --summary", 1).says("end the move first");
+    place.run("gen", 0);
+}

@@ -16,6 +16,7 @@ mod k3s;
 pub(crate) mod logins;
 mod macros;
 mod migration;
+mod move_in;
 mod printed;
 mod programs;
 mod refused;

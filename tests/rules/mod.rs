@@ -291,6 +291,7 @@ const CASES: &[(&str, Case)] = &[
     ("L1415", Case::Described(version::l1415)),
     ("L1416", Case::Described(version::l1416)),
     ("L1417", Case::Described(version::l1417)),
+    ("L1418", Case::Described(postgres::l1418)),
     ("L1420", Case::Described(redis_cluster::l1420)),
 ];
 

@@ -160,3 +160,15 @@ pub(crate) fn l1413() -> Cluster {
     );
     cluster
 }
+
+/// A source without Patroni, a CA without TLS, and a locale in another encoding.
+pub(crate) fn l1418() -> Cluster {
+    let mut cluster = empty();
+    let orders = SqlDatabase::new("orders")
+        .encoding("LATIN1")
+        .locale("en_US.UTF-8")
+        .source("postgresql://mover@old.example.com/orders?sslmode=disable")
+        .source_ca("-----BEGIN CERTIFICATE-----");
+    cluster.add(Streaming::new("pg").on(NODES).database(orders));
+    cluster
+}

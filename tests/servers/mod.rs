@@ -2,6 +2,7 @@
 
 mod clickhouse_copies;
 mod edge;
+mod move_in;
 mod postgres_copy;
 mod postgres_server;
 mod program_copies;

@@ -308,8 +308,6 @@ fn a_setting_that_hides_the_described_one_is_named_with_its_cure() {
     assert_eq!(server.says("sleep 1; sh ./own.sh pg-1"), waits);
 }
 
-const ROLES: &str = include_str!("../../lurus-spec/src/product/postgres/common/files/cluster.sql");
-
 /// What Barman does, which is no superuser here.
 const BACKUP: &str = "psql -qAtXU barman -d postgres -c \"SELECT 1 FROM pg_backup_start('x', true)\" -c 'SELECT 1 FROM pg_backup_stop(false)' \
     -c 'SELECT 1 FROM pg_switch_wal()' -c \"SELECT 1 FROM pg_create_restore_point('x')\" -c CHECKPOINT -c 'SHOW data_directory'";
@@ -322,11 +320,15 @@ fn a_user_that_replicates_can_make_backups_until_it_is_dropped() {
     let pg = cluster.add(pg.user(SqlUser::new("barman").replicates()));
     cluster.add(HaProxy::new("haproxy").on(NODES).postgres(&pg));
     let path = "test/hosts/node-1/config/pg-1/postgresql/contents.json";
-    let described = read(&compiled(&cluster), path).to_owned();
+    let compiled = compiled(&cluster);
+    let described = read(&compiled, path).to_owned();
 
     let server = Server::start();
     let write = |name: &str, text: &str| fs::write(server.path().join(name), text).expect("a file");
-    write("cluster.sql", ROLES);
+    write(
+        "cluster.sql",
+        read(&compiled, &path.replace("contents.json", "cluster.sql")),
+    );
     let differences = |wanted: &str| {
         server.ask(&format!(
             "\\set described `cat described`\n\\set differences `cat cluster.sql`\n{wanted}"

@@ -2,6 +2,7 @@
 //! write to it.
 
 mod life;
+mod move_in;
 mod scheme;
 mod writes;
 
@@ -22,6 +23,8 @@ enum Trials {
     /// and PostgreSQL. The test types what `diff`, `status` and the book say. A table shows for each change what `diff` said, what
     /// happened, and the longest pause of writes
     Changes(life::Options),
+    /// Moves a database in from a plain PostgreSQL 15 while a client writes, kills the primary, switches, and switches back
+    MoveIn,
     /// Writes to the stores of a cluster that a script of `tests/rollout` has started, and records what they acknowledge
     Write(writes::Options),
     /// Checks that the stores still have what `write` has recorded
@@ -32,6 +35,9 @@ fn main() -> ExitCode {
     // Whoever changes a cluster types `cargo xtask`, which is this program too.
     if std::env::var_os(life::STAGE).is_some() {
         return lurus::run(life::clusters);
+    }
+    if std::env::var_os(move_in::REVISION).is_some() {
+        return lurus::run(move_in::clusters);
     }
     let passed = tested(Trials::parse()).unwrap_or_else(|why| {
         eprintln!("error: {why:#}");
@@ -46,6 +52,7 @@ async fn tested(trials: Trials) -> Result<bool> {
     match trials {
         Trials::Schemes(options) => scheme::run(&files()?, &options).await,
         Trials::Changes(options) => life::run(&files()?, options).await,
+        Trials::MoveIn => move_in::run(),
         Trials::Write(options) => writes::write(&options).await,
         Trials::ReadBack(arguments) => writes::read_back(&arguments).await,
     }

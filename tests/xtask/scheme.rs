@@ -118,7 +118,7 @@ fn citus() -> Cluster {
 
 /// An empty cluster on the hosts of the minimal one. Here they are all the same machine.
 #[track_caller]
-fn on_one_engine(name: &'static str, inventory: Inventory) -> Cluster {
+pub(crate) fn on_one_engine(name: &'static str, inventory: Inventory) -> Cluster {
     let cluster = Cluster::new(name, inventory).network(networks::DATA);
     let mut cluster = cluster.development();
     cluster.omit(TargetFeature::Hosts, "local");
@@ -126,7 +126,7 @@ fn on_one_engine(name: &'static str, inventory: Inventory) -> Cluster {
 }
 
 /// The inventory of `spec/` with these images in place of its own.
-fn with_images(pins: &[ImagePin]) -> Inventory {
+pub(crate) fn with_images(pins: &[ImagePin]) -> Inventory {
     let released = inventory();
     let images = released.images().iter().map(|pin| {
         let own = pins.iter().find(|own| own.name == pin.name);

@@ -25,6 +25,30 @@ pub(crate) fn cluster(name: &str) -> Cluster {
     cluster
 }
 
+/// A cluster for every target, whose database `shop` is moving in. The services `shop` and `blog` migrate the databases of their names.
+pub(crate) fn moving_in() -> lurus_spec::Compiled {
+    let mut cluster = Cluster::new("moving", inventory())
+        .network(networks::DATA)
+        .trusts(networks::DATA)
+        .target("k3s")
+        .development();
+    cluster.omit(TargetFeature::Networks, "k3s");
+    cluster.omit(TargetFeature::Placement, "k3s");
+    let on = [hosts::NODE_1, hosts::NODE_2, hosts::NODE_3];
+    let etcd = cluster.add(Etcd::new("etcd").on(on));
+    let shop = SqlDatabase::new("shop").source("postgresql://mover@old.example.com/shop");
+    let pg = Patroni::new("pg").on(on).etcd(&etcd);
+    let pg = cluster.add(pg.database(shop).database("blog"));
+    cluster.add(HaProxy::new("haproxy").on(on).postgres(&pg));
+    let pool = cluster.add(PgBouncer::new("pgbouncer").on(on).postgres(&pg));
+    for (name, image) in [("shop", "consul"), ("blog", "nats")] {
+        let service = Service::new(name, ImageRef::new(image)).on([hosts::NODE_1]);
+        let service = service.env("DATABASE_URL", pool.primary().dsn(name));
+        cluster.add(service.user(1000).migrate(["migrate"]));
+    }
+    lurus_spec::compile(&cluster).unwrap()
+}
+
 pub(crate) fn clusters() -> Vec<Cluster> {
     ["minimal", "recommended"].map(cluster).into()
 }

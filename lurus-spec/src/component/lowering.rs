@@ -192,6 +192,7 @@ impl<'a> Lowering<'a> {
             alarms: None,
             tries: None,
             migration: None,
+            migration_guards: Vec::new(),
             draining: None,
             stop: Stop {
                 signal: None,

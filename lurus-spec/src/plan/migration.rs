@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Plan, StartStep, Workload};
+use super::{Plan, StartStep, Text, Workload};
 use crate::literal::{Duration, Name};
 
 /// A command that runs once, with the new image and the variables of its workload, before any member changes.
@@ -12,6 +12,15 @@ pub struct Migration {
     pub command: Vec<String>,
     /// The time after which it is killed, and counts as failed.
     pub timeout: Duration,
+}
+
+/// A command by which a store can refuse migrations for a time.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MigrationGuard {
+    /// The components whose migrations it applies to.
+    pub clients: Vec<Name>,
+    /// It has to succeed in one of the store's members, and says why if it refuses.
+    pub command: Vec<Text>,
 }
 
 impl Migration {

@@ -95,6 +95,8 @@ pub struct Workload {
     pub tries: Option<Vec<String>>,
     /// What has to succeed before members get a new image or new variables.
     pub migration: Option<super::Migration>,
+    /// What it is asked before the migrations of its clients.
+    pub migration_guards: Vec<super::MigrationGuard>,
     /// How its members stop sending requests to a member that is replaced; `None` if it is no load balancer that can.
     pub draining: Option<super::Draining>,
     /// How a member is stopped.

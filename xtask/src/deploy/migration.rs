@@ -2,6 +2,7 @@
 
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Plan, Workload};
+use lurus_spec::targets::Target;
 
 use super::stage::Stage;
 
@@ -29,6 +30,20 @@ impl<'p> Migrations<'p> {
         };
         self.due.extract_if(.., is_awaited).collect()
     }
+}
+
+/// The lines that fail while a store refuses the migration of a workload, or cannot be asked.
+pub(crate) fn guards(target: &dyn Target, plan: &Plan, migrating: &Workload) -> Vec<String> {
+    let lines = plan.workloads.iter().flat_map(|store| {
+        let guards = store.migration_guards.iter();
+        let guards = guards.filter(|guard| guard.clients.contains(&migrating.component));
+        guards.map(move |guard| {
+            let members = store.members.iter();
+            let asked = members.filter_map(|member| target.asks(plan, member, &guard.command));
+            asked.collect::<Vec<_>>().join(" || ")
+        })
+    });
+    lines.collect()
 }
 
 /// The stage of a migration. Its lines wait for the stores, and then run it.

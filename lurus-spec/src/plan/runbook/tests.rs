@@ -22,7 +22,7 @@ use crate::product::nats::{Nats, Stream};
 use crate::product::nginx::{Nginx, Route, VirtualHost};
 use crate::product::node_exporter::NodeExporter;
 use crate::product::pgbouncer::PgBouncer;
-use crate::product::postgres::{Citus, ManagedPostgres, Patroni, Streaming};
+use crate::product::postgres::{Citus, ManagedPostgres, Patroni, SqlDatabase, Streaming};
 use crate::product::prometheus::Prometheus;
 use crate::product::redis::{Redis, RedisCluster};
 use crate::product::service::Service;
@@ -127,7 +127,8 @@ fn clusters() -> [Cluster; 5] {
     let mut small = with_backups().development();
     let etcd = small.add(Etcd::new("etcd").on([NODES[0]]));
     let pg = Patroni::new("pg").on([NODES[0]]).etcd(&etcd);
-    let pg = small.add(pg.database("shop"));
+    let moving = |name| SqlDatabase::new(name).source("postgresql://mover@old.example.com/shop");
+    let pg = small.add(pg.database(moving("shop")).database(moving("blog")));
     small.add(HaProxy::new("haproxy").on([NODES[0]]).postgres(&pg));
     let backups = Backups::new("backups").on([NODES[2]]).of(&pg);
     small.add(backups.passphrase_stored("a safe"));

@@ -1,5 +1,6 @@
 //! Rules about databases and users, for every component with PostgreSQL, and the list of all rules of the family.
 
+mod databases;
 mod elected;
 pub(super) mod memory;
 mod options;
@@ -31,6 +32,7 @@ pub(in crate::product) const RULES: &[Rule] = &[
     NAMED,
     LIBRARY,
     ASKED,
+    databases::POSSIBLE,
     parameters::KNOWN,
     parameters::OWN,
     parameters::RISKY,

@@ -18,8 +18,9 @@ use crate::component::Lowering;
 pub use citus::{Citus, CitusRef};
 pub(in crate::product) use common::REFERENCE;
 pub use common::{
-    Day, Encoding, ExtensionName, ParameterName, ParameterValue, Postgres, PostgresRef, SchemaName,
-    Scheme, ServerParameter, SqlDatabase, SqlEndpoint, SqlName, SqlUser,
+    Day, Encoding, ExtensionName, Locale, ParameterName, ParameterValue, Postgres, PostgresRef,
+    SchemaName, Scheme, ServerParameter, SourceCa, SourceUrl, SqlDatabase, SqlEndpoint, SqlName,
+    SqlUser,
 };
 pub use managed::{ManagedPostgres, ManagedPostgresRef};
 pub use patroni::{EtcdAddress, Patroni, PatroniRef};

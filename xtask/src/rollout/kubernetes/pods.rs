@@ -147,6 +147,7 @@ impl<'p> Pods<'p> {
             is_concerned && matches!(own.kind, Kind::Task { .. })
         });
         let lines = tasks.map(|task| self.finished(task));
+        let lines = lines.chain(migration::guards(&K3s, self.plan, group));
         migration::stage(
             group,
             lines.chain([K3s::migrate(self.plan, group)]).collect(),

@@ -68,12 +68,15 @@ fn object<'s>(survey: &'s mut Survey, kind: &str, name: &str) -> &'s mut Value {
 
 /// The stages for a running cluster with this difference, in which `pg-1` leads.
 fn stages(differs: impl Fn(&mut Survey)) -> Vec<Stage> {
-    let compiled = compiled();
+    stages_of(&compiled(), differs)
+}
+
+fn stages_of(compiled: &Compiled, differs: impl Fn(&mut Survey)) -> Vec<Stage> {
     let plan = &compiled.plans[K3s.name()];
     let mut survey = running(plan);
     differs(&mut survey);
     let pods = Pods {
-        compiled: &compiled,
+        compiled,
         plan,
         survey: &survey,
         pass: &Pass::default(),
@@ -167,4 +170,14 @@ fn servers_leave_their_group_before_they_stop() {
         "the manifests of nats",
     ];
     assert_eq!(said(&stages)[..3], expected);
+}
+
+#[test]
+fn the_migration_of_a_moving_database_asks_its_members_first() {
+    let compiled = crate::fixture::moving_in();
+    let lines = lines(&stages_of(&compiled, |survey| {
+        with_new_template(survey, "shop")
+    }));
+    let (before, _) = lines.split_once("migrate-shop.sh").unwrap();
+    assert_eq!(before.matches("move.py idle shop").count(), 3);
 }

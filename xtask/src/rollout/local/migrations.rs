@@ -54,8 +54,10 @@ pub(super) fn stages(plan: &Plan, file: &str, states: &States, workload: &Worklo
         .chain(ready(plan, "", &tasks, &[ServiceKind::Task]))
         .chain(checks);
     let title = format!("what the migration of {} needs", workload.name);
+    let mut run = migration::guards(&Local, plan, workload);
+    run.push(Local::migrate(file, workload));
     [
         Stage::alone(title, lines.collect()),
-        migration::stage(workload, vec![Local::migrate(file, workload)]),
+        migration::stage(workload, run),
     ]
 }

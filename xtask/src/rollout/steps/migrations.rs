@@ -64,7 +64,8 @@ impl Builder<'_, '_> {
                     .filter(|_| started.any(|own| own == name))
             });
             let run = Hosts::migrate(plan, workload, member.host.as_str());
-            let stage = migration::stage(workload, tasks.chain([run]).collect());
+            let lines = tasks.chain(migration::guards(&Hosts, plan, workload));
+            let stage = migration::stage(workload, lines.chain([run]).collect());
             self.stages.push(stage);
         }
     }

@@ -413,3 +413,24 @@ fn a_resumed_rollout_waits_for_no_scheduled_task() {
     assert!(awaited("web"));
     assert!(!awaited("cron"));
 }
+
+#[test]
+fn only_the_migration_of_a_moving_database_asks_its_members_first() {
+    let compiled = crate::fixture::moving_in();
+    let plan = &compiled.plans[Hosts.name()];
+    let (facts, images) = (facts(&[], "i"), SavedImages::default());
+    let hosts = [("node-1", &facts)].into();
+    for (service, asked) in [("shop", 3), ("blog", 0)] {
+        let round = Round {
+            component: service.to_owned(),
+            hosts: vec![("node-1".to_owned(), vec![format!("{service}-1")])],
+        };
+        let name = service.parse().unwrap();
+        let actions = [Action::Start(&name, round, false)];
+        let stages = stages(plan, &hosts, &actions, &known(&[], &images));
+        let steps = stages.iter().flat_map(|stage| &stage.steps);
+        let lines: String = steps.map(|step| step.lines.concat()).collect();
+        let (before, _) = lines.rsplit_once(&format!("migrate-{service}.sh")).unwrap();
+        assert_eq!(before.matches("move.py idle shop").count(), asked);
+    }
+}

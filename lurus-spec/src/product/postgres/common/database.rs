@@ -7,9 +7,9 @@ use std::str::FromStr;
 
 use crate::component::Detailed;
 use crate::literal::{Input, Literal, LiteralError, literal};
-use crate::model::{Refused, Setting, accept, accept_meant};
+use crate::model::{ChangeCost, OptionCost, Refused, Setting, accept, accept_meant};
 use crate::plan::checked;
-use crate::product::postgres::common::SqlName;
+use crate::product::postgres::common::{Locale, SourceCa, SourceUrl, SqlName};
 use crate::report::Origin;
 
 literal! {
@@ -90,7 +90,7 @@ fn check_encoding(text: &str) -> Result<(), LiteralError> {
     ))
 }
 
-/// A database, with its owner, encoding and extensions.
+/// A database, with its owner, encoding, locale and extensions, and the source from which it moves in.
 ///
 /// ```
 /// use lurus_spec::prelude::*;
@@ -104,6 +104,9 @@ pub struct SqlDatabase {
     /// One, if the description is right.
     pub(in crate::product) owners: Vec<Setting<SqlName>>,
     pub(in crate::product) encoding: Option<Encoding>,
+    pub(in crate::product) locale: Option<Setting<Locale>>,
+    pub(in crate::product) source: Option<Setting<SourceUrl>>,
+    pub(in crate::product) source_ca: Option<Setting<SourceCa>>,
     pub(in crate::product) extensions: Vec<Setting<ExtensionName>>,
     pub(in crate::product) refused: Vec<Refused>,
 }
@@ -115,6 +118,9 @@ impl SqlDatabase {
             name,
             owners: Vec::new(),
             encoding: None,
+            locale: None,
+            source: None,
+            source_ca: None,
             extensions: Vec::new(),
             refused: Vec::new(),
         }
@@ -166,6 +172,72 @@ impl SqlDatabase {
         self.encoding = encoding.or(self.encoding);
         self
     }
+
+    /// How its text sorts: `en_US.UTF-8`, `C.UTF-8`, `C`, or an ICU locale such as `de-DE`. Unless set, it sorts by code point.
+    /// Only a new database can get another locale, so `gen` refuses a change.
+    #[must_use]
+    #[track_caller]
+    pub fn locale(mut self, locale: impl Into<Input<Locale>>) -> Self {
+        let origin = Origin::caller();
+        let locale = accept(&mut self.refused, "locale", locale.into(), origin.clone());
+        self.locale = locale.map(|locale| Setting::new(locale, origin));
+        self
+    }
+
+    /// The existing database from which it moves in, as in `postgresql://mover@old.example.com:5432/shop`. `secrets` asks for the
+    /// password, and the runbook has the steps ("Move in"). Adding or removing it costs a rolling restart.
+    #[must_use]
+    #[track_caller]
+    pub fn source(mut self, url: impl Into<Input<SourceUrl>>) -> Self {
+        let origin = Origin::caller();
+        let url = accept(&mut self.refused, "source", url.into(), origin.clone());
+        self.source = url.map(|url| Setting::new(url, origin));
+        self
+    }
+
+    /// The CA certificates with which members verify the source, as in `include_str!("source-ca.pem")`. Without them, the
+    /// connection is encrypted, but any certificate is accepted.
+    #[must_use]
+    #[track_caller]
+    pub fn source_ca(mut self, pem: impl Into<Input<SourceCa>>) -> Self {
+        let origin = Origin::caller();
+        let pem = accept(&mut self.refused, "source_ca", pem.into(), origin.clone());
+        self.source_ca = pem.map(|pem| Setting::new(pem, origin));
+        self
+    }
+}
+
+/// What it costs to change the locale or the source of a database that stays.
+pub(in crate::product) fn change_cost(
+    option: &str,
+    before: Option<&str>,
+    after: Option<&str>,
+) -> Option<ChangeCost> {
+    let both = [before?, after?].map(Detailed::parse);
+    if option != "database" || both[0].name != both[1].name {
+        return None;
+    }
+    let detail = |word: &str| {
+        both.each_ref()
+            .map(|own| own.details.iter().find_map(|it| it.strip_prefix(word)))
+    };
+    let (cost, told) = match (detail("locale "), detail("source ")) {
+        ([before, after], _) if before != after => (
+            OptionCost::DataDanger,
+            Some(
+                "an existing database keeps its locale, because its indexes are sorted by it: describe a new database, and restore a dump into it; or, if this one is empty, drop it after the rollout, and it is created again",
+            ),
+        ),
+        (_, [Some(_), None]) => (
+            OptionCost::Recreate,
+            Some(
+                "end the move first, with `move.py finish` or `abort`: otherwise its slot fills the source's disk, or its recorded changes fill the cluster's",
+            ),
+        ),
+        (_, [None, Some(_)]) => (OptionCost::Recreate, None),
+        _ => return None,
+    };
+    Some(ChangeCost { cost, told })
 }
 
 impl FromStr for SqlDatabase {
@@ -198,7 +270,17 @@ impl fmt::Display for SqlDatabase {
         let encoding = self.encoding.iter().map(|it| format!("encoding {it}"));
         let extensions = self.extensions.iter();
         let extensions = extensions.map(|set| format!("extension {}", set.value));
-        with_details(f, &self.name, owners.chain(encoding).chain(extensions))
+        let locale = self
+            .locale
+            .iter()
+            .map(|set| format!("locale {}", set.value));
+        let source = self
+            .source
+            .iter()
+            .map(|set| format!("source {}", set.value));
+        let ca = self.source_ca.iter().map(|_| "verified source".to_owned());
+        let details = owners.chain(encoding).chain(locale).chain(extensions);
+        with_details(f, &self.name, details.chain(source).chain(ca))
     }
 }
 

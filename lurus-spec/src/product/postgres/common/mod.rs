@@ -6,11 +6,12 @@
 
 pub(in crate::product) mod archive;
 mod console;
-mod database;
+pub(in crate::product) mod database;
 pub(in crate::product) mod extensions;
 pub(in crate::product) mod image;
 pub(in crate::product) mod leftover;
 mod limits;
+mod locale;
 mod name;
 pub(in crate::product) mod observe;
 mod options;
@@ -20,6 +21,7 @@ pub(in crate::product) mod rotation;
 pub(in crate::product) mod scripts;
 mod server;
 pub(in crate::product) mod settings;
+mod source;
 pub(in crate::product) mod tls;
 mod user;
 
@@ -36,12 +38,17 @@ use crate::report::Origin;
 pub(in crate::product) use console::console;
 pub use database::{Encoding, ExtensionName, SqlDatabase};
 pub(in crate::product) use limits::{Limits, memory_of};
+pub use locale::Locale;
+pub(in crate::product) use name::as_part;
 pub(in crate::product) use name::in_sql;
 pub use name::{SchemaName, SqlName};
 pub(in crate::product) use options::with_servers;
+pub(in crate::product) use server::numbered;
 pub(in crate::product) use server::variables_of;
 pub(in crate::product) use server::{Contents, FOR_MONITORING, Promises, Server};
 pub use settings::{ParameterName, ParameterValue, ServerParameter};
+pub(in crate::product) use source::Source;
+pub use source::{SourceCa, SourceUrl};
 pub(in crate::product) use user::refused;
 pub use user::{Day, SqlUser};
 

@@ -10,7 +10,7 @@ use crate::component::Lowering;
 use crate::literal::Name;
 use crate::plan::{Body, Comparison, ConfigFile, Cost, Symbol, Tls};
 use crate::product::postgres::common::server::{FOR_MONITORING, Lookup};
-use crate::product::postgres::common::{Contents, SqlDatabase, SqlUser, owners};
+use crate::product::postgres::common::{Contents, Locale, SqlDatabase, SqlUser, owners};
 use crate::template;
 use crate::words::Words;
 use crate::yaml::{Node, map, seq};
@@ -53,6 +53,13 @@ pub(in crate::product) struct Member {
 pub(in crate::product) struct RoleLogin {
     role: String,
     variable: String,
+}
+
+/// Values for `cluster.sql.hbs`.
+#[derive(Debug, Default, Serialize)]
+pub(in crate::product) struct InCluster {
+    /// Whether a database has a locale.
+    locales: bool,
 }
 
 /// Values for `database.sql.hbs`.
@@ -105,6 +112,12 @@ pub(in crate::product) fn files(
     let sql = |name: &'static str, text: &str| {
         ConfigFile::new(name, Body::Commented("--", text.into()), Cost::Nothing)
     };
+    let locales = contents
+        .databases
+        .iter()
+        .any(|set| set.value.locale.is_some());
+    let in_cluster = include_str!("files/cluster.sql.hbs");
+    let in_cluster = template::render("cluster.sql", in_cluster, &InCluster { locales });
     let in_database = include_str!("files/database.sql.hbs");
     let in_database = template::render("database.sql", in_database, &InDatabase::new());
     let settings = settings.then(|| sql("settings.sql", include_str!("files/settings.sql")));
@@ -121,7 +134,7 @@ pub(in crate::product) fn files(
             include_str!("files/differences.sh"),
             Cost::Nothing,
         ),
-        sql("cluster.sql", include_str!("files/cluster.sql")),
+        sql("cluster.sql", &in_cluster),
         sql("database.sql", &in_database),
         sh("start.sh", include_str!("files/start.sh"), Cost::Restart),
         sh("keep.sh", include_str!("files/keep.sh"), Cost::Restart),
@@ -219,12 +232,15 @@ fn of_database(contents: &Contents<'_>, database: &SqlDatabase) -> Node {
         })
     });
     let extensions = database.extensions.iter().map(|set| set.value.to_string());
+    let locale = database.locale.as_ref().map(|set| &set.value);
     let encoding = database.encoding.as_ref().map(ToString::to_string);
     map([
         ("name", database.name.as_str()),
         ("owner", contents.owner(database).as_str()),
     ])
     .with_some("encoded", encoding)
+    .with_some("locale", locale.map(ToString::to_string))
+    .with_some("icu", locale.map(Locale::is_icu))
     .with_filled("extensions", seq(extensions))
     .with_filled("reads", seq(users().filter(reads).map(name)))
     .with_filled("writes", seq(users().filter(writes).map(name)))

@@ -454,7 +454,11 @@ fn are_alike(one: &SqlName, other: &SqlName, longest: usize) -> bool {
 
 /// Names of which each is there once. The first of several equal ones stays as it is, so that a new user at the end changes nothing for
 /// the others. Each further one gets a number that makes it a name of its own.
-fn numbered(names: impl IntoIterator<Item = String>, between: char, longest: usize) -> Vec<String> {
+pub(in crate::product) fn numbered(
+    names: impl IntoIterator<Item = String>,
+    between: char,
+    longest: usize,
+) -> Vec<String> {
     let names: Vec<String> = names.into_iter().collect();
     let mut taken: BTreeSet<String> = names.iter().cloned().collect();
     let mut seen = BTreeSet::new();

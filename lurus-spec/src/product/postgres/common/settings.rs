@@ -111,14 +111,14 @@ impl ServerParameter {
 }
 
 /// What another value of a parameter costs where servers read it again while they run. It needs more steps, as the manual says, if all
-/// members share it, if a server reads it when it starts, or if nobody knows, as with those of extensions.
+/// members share it, if a server reads it when it starts, or if nobody knows, as with those of extensions. Databases have costs of their own.
 pub(in crate::product) fn change_cost(
     option: &str,
     before: Option<&str>,
     after: Option<&str>,
 ) -> Option<ChangeCost> {
     if option != "parameter" {
-        return None;
+        return super::database::change_cost(option, before, after);
     }
     let said = before.into_iter().chain(after);
     let mut names = said.filter_map(|said| Some(said.split_once(" = ")?.0));

@@ -6,7 +6,7 @@ use crate::fixture::{NODES, cluster, file, plan, target};
 use crate::literal::Name;
 use crate::plan::checked;
 use crate::product::haproxy::HaProxy;
-use crate::product::postgres::common::scripts::{InDatabase, Member, RoleLogin};
+use crate::product::postgres::common::scripts::{InCluster, InDatabase, Member, RoleLogin};
 use crate::product::postgres::common::server::Lookup;
 use crate::product::postgres::common::{Postgres as _, SqlName, SqlUser, archive, in_sql};
 use crate::product::postgres::streaming::Streaming;
@@ -29,6 +29,8 @@ fn the_templates_read_what_they_are_given() {
     let mut mistakes = check_against(include_str!("files/member.sh.hbs"), &of_member);
     let lookup = Lookup::default();
     mistakes.extend(check_against(include_str!("user_lookup.sql.hbs"), &lookup));
+    let in_cluster = include_str!("files/cluster.sql.hbs");
+    mistakes.extend(check_against(in_cluster, &InCluster::default()));
     let in_database = include_str!("files/database.sql.hbs");
     mistakes.extend(check_against(in_database, &InDatabase::default()));
     let member = include_str!("archive/member.conf.hbs");

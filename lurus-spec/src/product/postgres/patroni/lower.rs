@@ -17,7 +17,7 @@ use crate::product::postgres::common::{
 use crate::product::postgres::patroni::configuration::{
     FILE, MOUNT, PATH, bootstrap, configuration, lock, own, platform, scheme, scope,
 };
-use crate::product::postgres::patroni::{Patroni, Servers, cost, major};
+use crate::product::postgres::patroni::{Patroni, Servers, cost, major, move_in};
 use crate::product::{inline_script, probe};
 use crate::words::Words;
 use crate::yaml::Node;
@@ -32,6 +32,7 @@ pub(super) fn lower(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Workload>
         share: None,
     };
     let members = members(&servers, summary, lowering);
+    let members = move_in::equipped(members, patroni, lowering);
     let exporter = postgres::exporter(meta, group, &patroni.exporter(), lowering);
     [members].into_iter().chain(exporter).collect()
 }

@@ -9,6 +9,7 @@ pub(super) mod configuration;
 mod cost;
 pub(super) mod lower;
 mod major;
+mod move_in;
 pub(super) mod observe;
 pub(super) mod operations;
 mod options;
@@ -286,6 +287,7 @@ impl Component for Patroni {
             origin: meta.name.origin.clone(),
         }));
         declaration.groups.extend(watched);
+        move_in::declare(self, &mut declaration);
         declaration
     }
 

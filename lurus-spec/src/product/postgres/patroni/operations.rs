@@ -6,7 +6,7 @@ use crate::component::Lowering;
 use crate::plan::{Procedure, runbook, runbook_words};
 use crate::product::postgres::common::image::{POSTGRES, installed};
 use crate::product::postgres::patroni::configuration::{self, PRIMARY_START};
-use crate::product::postgres::patroni::{Patroni, REST, major};
+use crate::product::postgres::patroni::{Patroni, REST, major, move_in};
 
 /// Before this version, Patroni often demotes the primary when members of etcd are lost one after the other (release
 /// notes, #3404).
@@ -43,6 +43,7 @@ pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Proc
     });
     let mut all = own(&data);
     all.extend(major::operations(patroni, lowering));
+    all.extend(move_in::operations(patroni, lowering));
     all
 }
 

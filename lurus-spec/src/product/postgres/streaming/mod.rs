@@ -18,7 +18,7 @@ use crate::component::{
     Need, SecretDeclaration, Site, Speaks, Survival, place,
 };
 use crate::literal::{Input, Name, Port};
-use crate::model::{Described as _, HostRef, Meta, Refused, Setting, Upgrade};
+use crate::model::{ChangeCosts, Described as _, HostRef, Meta, Refused, Setting, Upgrade};
 use crate::plan::{
     Ask, ClientAccess, Comparison, Encrypted, PortName, Probe, Procedure, RoleHolder, Rotation,
     Workload,
@@ -28,8 +28,8 @@ use crate::product::postgres::common::image::POSTGRES;
 use crate::product::postgres::common::leftover::LEFTOVERS;
 use crate::product::postgres::common::{
     Contents, Limits, PRIMARY, ParameterName, Postgres, Promises, REPLICA, SQL, Scheme, Server,
-    ServerParameter, SqlDatabase, SqlName, SqlUser, UPGRADE, archive, observe as postgres, refused,
-    settings, tls, with_servers,
+    ServerParameter, SqlDatabase, SqlName, SqlUser, UPGRADE, archive, database,
+    observe as postgres, refused, settings, tls, with_servers,
 };
 use crate::report::Origin;
 use crate::words::Words;
@@ -191,6 +191,10 @@ impl Component for Streaming {
 
     fn data(&self, _site: &Site<'_>) -> Option<Data> {
         Some(archive::data([self.meta.name.value.clone()]))
+    }
+
+    fn change_costs(&self) -> ChangeCosts {
+        database::change_cost
     }
 
     fn speaks(&self) -> Speaks {

@@ -1,0 +1,108 @@
+//! The server from which a database moves in, as an author names it.
+
+use crate::component::Whereabouts;
+use crate::literal::{LiteralError, Port, literal};
+
+literal! {
+    /// The URL of a database outside the cluster, with a role and without its password. TLS is required, unless it ends with
+    /// `?sslmode=disable`.
+    ///
+    /// Good: `postgresql://mover@old.example.com/shop`, `postgres://mover@10.0.9.5:6432/shop?sslmode=disable`.
+    /// Bad: `old.example.com:5432`, `postgresql://mover:secret@old.example.com/shop`.
+    pub struct SourceUrl(check_url);
+}
+
+literal! {
+    /// CA certificates in PEM format, without a private key.
+    pub struct SourceCa(check_ca);
+}
+
+/// The parts of a [`SourceUrl`].
+#[derive(Debug)]
+pub(in crate::product) struct Source<'u> {
+    pub(in crate::product) user: &'u str,
+    pub(in crate::product) host: Whereabouts,
+    pub(in crate::product) port: Port,
+    pub(in crate::product) database: &'u str,
+    pub(in crate::product) is_encrypted: bool,
+}
+
+impl SourceUrl {
+    pub(in crate::product) fn parts(&self) -> Source<'_> {
+        read(self.as_str()).expect("it was read when it was accepted")
+    }
+}
+
+fn check_url(text: &str) -> Result<(), LiteralError> {
+    let refusal = |why| LiteralError::not_a("the URL of a source", text, why);
+    read(text).map(drop).map_err(refusal)
+}
+
+fn read(text: &str) -> Result<Source<'_>, &'static str> {
+    const FORM: &str = "write it as in `postgresql://mover@old.example.com:5432/shop`";
+    let Some(("postgresql" | "postgres", rest)) = text.split_once("://") else {
+        return Err(FORM);
+    };
+    let (user, rest) = rest.rsplit_once('@').ok_or(FORM)?;
+    if user.contains(':') {
+        return Err("leave the password out: `cargo xtask secrets` says where to enter it");
+    }
+    let (rest, is_encrypted) = match rest.split_once('?') {
+        None => (rest, true),
+        Some((rest, "sslmode=require")) => (rest, true),
+        Some((rest, "sslmode=disable")) => (rest, false),
+        Some(_) => {
+            return Err(
+                "the only parameter is `sslmode`, as `require` or `disable`; `.source_ca(…)` verifies the server",
+            );
+        }
+    };
+    let (address, database) = rest.split_once('/').ok_or(FORM)?;
+    let (host, port) = address.split_once(':').unwrap_or((address, "5432"));
+    let fits = |c: char| c.is_ascii_alphanumeric() || "_-.@".contains(c);
+    let is_name = |name: &str| !name.is_empty() && name.chars().all(fits);
+    if !is_name(user) || !is_name(database) {
+        return Err(FORM);
+    }
+    Ok(Source {
+        user,
+        host: host.parse().or(Err(FORM))?,
+        port: port.parse().or(Err(FORM))?,
+        database,
+        is_encrypted,
+    })
+}
+
+fn check_ca(text: &str) -> Result<(), LiteralError> {
+    if text.contains("-----BEGIN CERTIFICATE-----") && !text.contains("PRIVATE KEY") {
+        return Ok(());
+    }
+    Err(LiteralError::not_a(
+        "a CA certificate",
+        text.lines().next().unwrap_or_default(),
+        "give the text of a PEM file without a private key, as in `include_str!(\"source-ca.pem\")`",
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_url_has_a_role_a_host_and_a_database_and_nothing_else() {
+        let source = read("postgres://me@corp@10.0.9.5:6432/postgres?sslmode=disable").unwrap();
+        assert_eq!((source.user, source.database), ("me@corp", "postgres"));
+        assert_eq!((source.port.get(), source.is_encrypted), (6432, false));
+        for (text, why) in [
+            ("old:5432", "write it as"),
+            ("postgresql://old/shop", "write it as"),
+            ("postgresql://me@old/", "write it as"),
+            ("postgresql://me@old:0/shop", "write it as"),
+            ("postgresql://me@old/shop host=x", "write it as"),
+            ("postgresql://me:p@ss@old/shop", "leave the password out"),
+            ("postgresql://me@old/shop?password=x", "the only parameter"),
+        ] {
+            assert!(read(text).unwrap_err().starts_with(why), "{text}");
+        }
+    }
+}

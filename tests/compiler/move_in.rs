@@ -1,0 +1,47 @@
+//! What follows from the source of a database, on hosts and K3S. `tests/xtask` runs a move on the local Docker.
+
+use lurus_spec::Compiled;
+use lurus_spec::prelude::*;
+use lurus_spec::targets::k3s::objects;
+use serde_json::json;
+
+use crate::compiled::{compiled, read};
+use crate::rules::site::{NODES, empty};
+
+const MANIFEST: &str = "test/k3s/groups/pg.yaml";
+
+fn with(database: SqlDatabase) -> Compiled {
+    let mut cluster = empty().target("k3s");
+    cluster.omit(TargetFeature::Networks, "k3s");
+    let etcd = cluster.add(Etcd::new("etcd").on(NODES));
+    let pg = cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd).database(database));
+    cluster.add(HaProxy::new("haproxy").on(NODES).postgres(&pg));
+    compiled(&cluster)
+}
+
+#[test]
+fn members_reach_the_source_only_while_it_is_described() {
+    let shop = || SqlDatabase::new("shop");
+    let moving = with(shop().source("postgresql://mover@192.0.2.7:6543/legacy"));
+    for (compiled, is_moving) in [(moving, true), (with(shop()), false)] {
+        for path in ["test/hosts/node-3/docker-compose.yml", MANIFEST] {
+            for text in ["SOURCE_SHOP_PASSWORD", "/etc/patroni/move.sh"] {
+                assert_eq!(
+                    read(&compiled, path).contains(text),
+                    is_moving,
+                    "{path}: {text}"
+                );
+            }
+        }
+        let objects = objects(read(&compiled, MANIFEST)).unwrap().unwrap();
+        let policy = &objects[&("NetworkPolicy".to_owned(), "pg".to_owned())]["spec"];
+        let rule = json!({
+            "to": [{"ipBlock": {"cidr": "192.0.2.7/32"}}],
+            "ports": [{"protocol": "TCP", "port": 6543}],
+        });
+        assert_eq!(
+            policy["egress"].as_array().unwrap().contains(&rule),
+            is_moving
+        );
+    }
+}

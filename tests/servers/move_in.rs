@@ -1,0 +1,42 @@
+//! The generated `move.py` between two plain servers: its findings, the dump, and what interrupts it. `move_in/cases.py` has the cases.
+
+use std::path::Path;
+use std::process::Command;
+
+use lurus_spec::prelude::*;
+
+use crate::compiled::{compiled, read};
+use crate::doubles::folder;
+use crate::rules::site::{NODE_1, NODES, empty};
+
+#[test]
+#[ignore = "needs PostgreSQL and psycopg2; .ci/run has them"]
+fn a_database_moves_in_or_its_source_keeps_working() {
+    let shop = SqlDatabase::new("shop")
+        .extension("pg_trgm")
+        .locale("de-DE")
+        .source("postgresql://mover@old.test/legacy?sslmode=disable");
+    let mut cluster = empty();
+    let etcd = cluster.add(Etcd::new("etcd").on(NODES));
+    let pg = Patroni::new("pg").on(NODES).etcd(&etcd).database(shop);
+    let pg = cluster.add(pg.user(SqlUser::new("reporting").reads("shop")));
+    cluster.add(HaProxy::new("haproxy").on([NODE_1]).postgres(&pg));
+    let compiled = compiled(&cluster);
+    let members = compiled.plans["hosts"].workload(&lurus_spec::name!("pg"));
+    let files = members.expect("it is described").config[0].files.iter();
+    let files = files.map(|file| {
+        let path = format!("test/hosts/node-1/config/pg-1/patroni/{}", file.name);
+        (&*file.name, read(&compiled, &path))
+    });
+    let folder = folder(&files.collect::<Vec<_>>());
+    let output = Command::new("python3")
+        .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("servers/move_in/cases.py"))
+        .env("MEMBER_FILES", folder.path())
+        .output()
+        .expect("Python is installed");
+    assert!(
+        output.status.success(),
+        "{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
+}

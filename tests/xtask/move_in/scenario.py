@@ -1,0 +1,192 @@
+"""scenario.py XTASK SOURCE_IMAGE CLIENT_IMAGE: does what the runbook's "Move in" says, in the current folder."""
+
+import itertools
+import json
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import time
+
+XTASK, SOURCE_IMAGE, CLIENT_IMAGE = sys.argv[1:]
+CLUSTER, PROJECT = "e2e-move", "lurus-e2e-move"
+SOURCE, CLIENT = f"{PROJECT}-source", f"{PROJECT}-client"
+SECRETS = pathlib.Path(f"generated/{CLUSTER}/local/secrets/.env")
+BEGAN = time.monotonic()
+CHECKSUMS = ";".join(
+    f"""SELECT count(*), md5(string_agg(it::text, '' ORDER BY it::text COLLATE "C")) FROM {table} AS it"""
+    for table in ("customers", "orders", "visits")
+)
+LEFT = """SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'logical' UNION SELECT subname FROM pg_subscription
+    UNION SELECT pubname FROM pg_publication UNION SELECT nspname FROM pg_namespace WHERE nspname ~ 'lurus'"""
+
+
+def say(text):
+    print(f"[{time.monotonic() - BEGAN:4.0f} s] {text}")
+
+
+def run(*command, check=True, stdin=""):
+    """What a command prints; with its errors if it fails."""
+    done = subprocess.run(command, input=stdin, capture_output=True, encoding="utf-8")
+    assert not (check and done.returncode), f"{command}\n{done.stdout}{done.stderr}"
+    return (done.stdout + (done.stderr if done.returncode else "")).strip()
+
+
+def until(text, ask):
+    end = time.monotonic() + 300
+    while text not in (said := ask()):
+        assert time.monotonic() < end, f"expected {text}:\n{said}"
+        time.sleep(1)
+
+
+def xtask(*words, check=True):
+    return run(XTASK, "--generated", os.path.abspath("generated"), *words, check=check)
+
+
+def describe(revision):
+    os.environ["LURUS_MOVE_IN"] = revision
+    xtask("gen")
+
+
+def in_primary(*command, check=True):
+    return xtask("exec", CLUSTER, "pg", "--on", "local", "--", *command, check=check)
+
+
+def move(step, check=True):
+    return in_primary("python3", "/etc/patroni/move.py", step, "shop", check=check)
+
+
+def cluster(sql, check=True):
+    return in_primary("psql", "-XAt", "shop", "-c", sql, check=check)
+
+
+def source(sql):
+    return run("docker", "exec", "-i", "-u", "postgres", SOURCE, "psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "legacy", stdin=sql)
+
+
+def container(member):
+    return f"{PROJECT}-{member}-1"
+
+
+def members():
+    return in_primary("patronictl", "-c", "/etc/patroni/patroni.yml", "list", "--format=tsv", check=False)
+
+
+def writes():
+    return [line.split() for line in run("docker", "logs", CLIENT).splitlines()]
+
+
+def client_writes_to(side):
+    before = len(writes())
+    until(side, lambda: str(writes()[before + 20 :]))
+
+
+def kill_primary():
+    until("Sync Standby", members)
+    name = re.search(r"(pg-\d)\t.*Leader", members())[1]
+    run("docker", "kill", container(name))
+    until("writable", lambda: cluster("SELECT 'writ' || 'able'", check=False))
+    say(f"{name} was killed, and the other member is the primary")
+    run("docker", "start", container(name))
+
+
+def start_source(network):
+    serve = "install -o postgres -m 600 /source.* /tmp && exec docker-entrypoint.sh postgres -c wal_level=logical -c ssl=on"
+    serve += " -c ssl_cert_file=/tmp/source.crt -c ssl_key_file=/tmp/source.key"
+    options = [f"--name={SOURCE}", f"--network={network}", "--network-alias=old.test", "-ePOSTGRES_PASSWORD=unused", "-ePOSTGRES_DB=legacy"]
+    run("docker", "create", *options, SOURCE_IMAGE, "sh", "-c", serve)
+    for file in "source.crt", "source.key":
+        run("docker", "cp", file, f"{SOURCE}:/")
+    run("docker", "start", SOURCE)
+    until("accepting", lambda: run("docker", "exec", SOURCE, "pg_isready", "-h", "127.0.0.1", check=False))
+    source(pathlib.Path("legacy.sql").read_text(encoding="utf-8"))
+    source("SET session_replication_role = replica; INSERT INTO orders (customer, note) SELECT 1, 'ß' || generate_series(1, 100000)")
+
+
+def start_client(network):
+    password = re.search("(?m)^PG_APP_PASSWORD=(.*)", SECRETS.read_text())[1]
+    sides = ["-eSOURCE=postgresql://legacy:legacy@old.test/legacy", f"-eCLUSTER=postgresql://app:{password}@haproxy-1:5000/shop"]
+    program = ["python3", "-c", pathlib.Path("client.py").read_text(encoding="utf-8")]
+    run("docker", "run", "-d", f"--name={CLIENT}", f"--network={network}", *sides, CLIENT_IMAGE, *program)
+
+
+def switch(step, side):
+    first = len(writes()) - 1
+    say(move(step))
+    client_writes_to(side)
+    pause = max(later - earlier for earlier, later in itertools.pairwise(float(write[2]) for write in writes()[first:]))
+    say(f"the client's longest pause during `{step}`: {pause:.1f} s")
+
+
+def scenario():
+    assert "the password of role mover at old.test" in xtask("secrets", CLUSTER, "--on", "local", check=False) + SECRETS.read_text()
+    SECRETS.write_text(re.sub("(?m)^(PG_SOURCE_SHOP_PASSWORD=).*", r"\1it's a:$ecret\\ ü", SECRETS.read_text()))
+    xtask("up", CLUSTER)
+    [network] = json.loads(run("docker", "inspect", container("pg-1")))[0]["NetworkSettings"]["Networks"]
+    start_source(network)
+    start_client(network)
+    client_writes_to("SOURCE")
+    until("Sync Standby", members)
+    say(move("check"))
+    say(move("start"))
+    until("is ready to switch", lambda: move("status", check=False))
+
+    describe("source migration")
+    said = xtask("up", CLUSTER, check=False)
+    assert "migrations are refused" in said and not cluster("SELECT to_regclass('migrated')"), said
+    say("a migration was refused")
+
+    kill_primary()
+    until("is ready to switch", lambda: move("status", check=False))
+    until("Sync Standby", members)
+    switch("switch", "CLUSTER")
+    assert cluster("SELECT name FROM customers WHERE id < 4 ORDER BY 1").split() == ["Äpfel", "apple", "Banana"]
+
+    kill_primary()
+    client_writes_to("CLUSTER")
+    note = writes()[-1][0]
+    until(note, lambda: source(f"SELECT note FROM orders WHERE note = '{note}'"))
+    say("the new primary writes back to the source")
+    until("Sync Standby", members)
+    switch("back", "SOURCE")
+
+    run("docker", "kill", CLIENT)
+    acknowledged = {write[0] for write in writes()}
+    lost = acknowledged - set(source("SELECT note FROM orders WHERE customer = 4").split())
+    assert not lost, lost
+    # The source has gone on alone since `back`.
+    undo = f"""WITH later AS (DELETE FROM orders WHERE id > {cluster("SELECT max(id) FROM orders")} RETURNING 1)
+        UPDATE customers SET orders = orders - (SELECT count(*) FROM later) WHERE id = 4"""
+    theirs, ours = source(f"BEGIN; {undo}; {CHECKSUMS}; ROLLBACK"), cluster(CHECKSUMS)
+    assert theirs == ours, (theirs, ours)
+    say(f"none of {len(acknowledged)} acknowledged writes is lost, and both sides have these rows and checksums:\n{ours}")
+
+    say(move("finish"))
+    assert not source(LEFT) and not cluster(LEFT)
+    describe("migration")
+    xtask("up", CLUSTER)
+    assert cluster("SELECT to_regclass('migrated')") == "migrated"
+    for member in "pg-1", "pg-2":
+        found = run("docker", "exec", container(member), "sh", "-c", "env | grep -F 'a:$ecret'; grep -rlsF '$ecret' /tmp /var/lib/postgresql; :")
+        assert not found, found
+    say("without `.source(…)`, no member has the password, and the migration has run")
+
+
+def remove():
+    run("docker", "rm", "--force", "--volumes", CLIENT, SOURCE, check=False)
+    xtask("down", CLUSTER, "--volumes", check=False)
+
+
+signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+run(*"openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=old.test -keyout source.key -out source.crt".split())
+describe("source")
+try:
+    scenario()
+except AssertionError:
+    for name in SOURCE, container("pg-1"), container("pg-2"):
+        subprocess.run(["docker", "logs", "--tail=30", name])
+    raise
+finally:
+    remove()
