@@ -265,6 +265,5 @@ fn a_database_does_not_get_another_locale_unasked() {
         .says("an existing database keeps its locale");
     let moving = "orders (source postgresql://mover@old.example.com/orders)";
     as_if_said(&place, "component pg database", moving);
-    place.run("diff --summary", 1).says("end the move first");
     place.run("gen", 0);
 }

@@ -47,7 +47,9 @@ def xtask(*words, check=True):
 
 def describe(revision):
     os.environ["LURUS_MOVE_IN"] = revision
+    cost = xtask("diff", "--summary", check=False)
     xtask("gen")
+    return cost
 
 
 def in_primary(*command, check=True):
@@ -165,7 +167,7 @@ def scenario():
 
     say(move("finish"))
     assert not source(LEFT) and not cluster(LEFT)
-    describe("migration")
+    assert "end the move first" in describe("migration")
     xtask("up", CLUSTER)
     assert cluster("SELECT to_regclass('migrated')") == "migrated"
     for member in "pg-1", "pg-2":
