@@ -9,7 +9,10 @@ cd "$(dirname "$0")/../.."
 . tests/rollout/hosts.sh
 # shellcheck source=tests/rollout/client.sh
 . tests/rollout/client.sh
+# shellcheck source=tests/rollout/move_in.sh
+. tests/rollout/move_in.sh
 scenarios=(first_start settings guards maintenance lost_host release more_hosts fewer_hosts new_secrets tls)
+optional=moved_in
 
 # `k3s.sh` needs this machine's programs, so the hosts are those of the end-to-end test, with its doubles for ssh and systemd.
 export LURUS_HOSTS=$MACHINES
@@ -275,6 +278,11 @@ tls() {
     [ "$(kube get pods pg-1 pg-2 pg-3 -o 'jsonpath={.items[*].metadata.uid}')" = "$pods" ] || fail "PostgreSQL restarted for a new certificate"
     settled
     count_writes
+}
+
+moved_in() {
+    "$machines" up --bare --share "$work" outside=10.0.9.14
+    move_in pods k3s "$machines" exec outside
 }
 
 run_scenarios "$@"

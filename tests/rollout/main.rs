@@ -72,7 +72,7 @@ fn cluster() -> Cluster {
     if stage > 4 {
         postgres = postgres.max_connections(150);
     }
-    let postgres = cluster.add(postgres);
+    let postgres = cluster.add(with_source(postgres));
     cluster.add(HaProxy::new("haproxy").on(on()).postgres(&postgres));
     cluster.add(Prometheus::new("prometheus").on(on().take(1)));
     cluster
@@ -117,7 +117,7 @@ fn pods(stage: &str) -> Cluster {
             .parameter("max_files_per_process", 2000)
             .parameter("max_worker_processes", 12);
     }
-    let postgres = cluster.add(postgres.database("app"));
+    let postgres = cluster.add(with_source(postgres.database("app")));
     cluster.add(HaProxy::new("haproxy").on(on(3)).postgres(&postgres));
     cluster.add(PgBouncer::new("pgbouncer").on(on(3)).postgres(&postgres));
     cluster.add(RedisCluster::new("redis").on(on(3)).shards(3).replicas(1));
@@ -143,6 +143,14 @@ fn pods(stage: &str) -> Cluster {
         cluster.add(Nats::new("nats").on(servers).stream(stream));
     }
     cluster
+}
+
+/// Adds the database of `move_in.sh`, if `SOURCE_URL` is set.
+fn with_source(postgres: Patroni) -> Patroni {
+    match std::env::var("SOURCE_URL") {
+        Ok(url) => postgres.database(SqlDatabase::new("shop").extension("pg_trgm").source(url)),
+        Err(_) => postgres,
+    }
 }
 
 /// So many hosts on one network. `haproxy` is an older image, or empty.

@@ -12,8 +12,11 @@ cd "$(dirname "$0")/../.."
 . tests/rollout/client.sh
 # shellcheck source=tests/rollout/ffced69d.sh
 . tests/rollout/ffced69d.sh
+# shellcheck source=tests/rollout/move_in.sh
+. tests/rollout/move_in.sh
 
 scenarios=(old_release upgrade more_hosts image_from_folder fewer_hosts fewer_connections no_write_lost script_on_fresh_hosts standard_tools)
+optional=moved_in
 programs() { get_programs lurus-tests fresh; }
 cluster=fresh hosts=(node-1 node-2 node-3)
 within=("$machines" client node-1)
@@ -67,13 +70,17 @@ upgrade() {
 }
 
 more_hosts() {
+    local chrony=(on node-1 systemctl show --property InvocationID chrony) before
     writing
+    before=$("${chrony[@]}")
     "$machines" up --docker node-4=10.0.9.14 node-5=10.0.9.15
     describe STAGE=2
     # An image with a Dockerfile is built once, and the new host gets it from another.
     on node-4 docker rmi --force "$(pinned patroni)" >/dev/null
     rolled_out
     [ "$(voters)" = 5 ] || fail "the new etcd members have not joined"
+    [ "$("${chrony[@]}")" = "$before" ] || fail "chrony was restarted"
+    says 10.0.9.15 on node-1 chronyc -n sources
 }
 
 image_from_folder() {
@@ -148,6 +155,12 @@ standard_tools() {
     has_firewall node-3 fresh
     eventually replicas_stream
     eventually lurus status fresh --on hosts
+}
+
+moved_in() {
+    local rollout=(lurus rollout fresh)
+    "$machines" up outside=10.0.9.14
+    move_in fresh hosts "$machines" client outside
 }
 
 run_scenarios "$@"
