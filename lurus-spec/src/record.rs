@@ -9,6 +9,7 @@ mod leftover;
 mod moved;
 mod renamed;
 mod resized;
+mod unused;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -48,6 +49,8 @@ pub struct Record {
     leftovers: BTreeMap<(Subject, String), Leftover>,
     /// The current names of options that are recorded under a former one; empty for a record that was read from a file.
     current_names: BTreeMap<(Subject, String), &'static str>,
+    /// The images that were left out, which an older file may still list.
+    unused: BTreeSet<Subject>,
 }
 
 /// The subject of a setting.
@@ -389,7 +392,8 @@ impl Record {
         let keys: BTreeSet<_> = old.said.keys().chain(new.said.keys()).collect();
         for key in keys {
             let (subject, option) = key;
-            if !option.is_empty() && old.knows(subject) != new.knows(subject) {
+            let is_detail = !option.is_empty() && old.knows(subject) != new.knows(subject);
+            if is_detail || new.unused.contains(subject) {
                 continue;
             }
             let all_before = old.said.get(key).unwrap_or(&none);
@@ -490,10 +494,15 @@ fn missing<'a>(these: &'a [Said], others: &[Said]) -> Vec<&'a Said> {
     missing
 }
 
-/// The lines, sorted: `component redis max_memory = "768MiB"`.
+/// The lines, sorted: `component redis max_memory = "768MiB"`. Git cannot merge changes of adjacent lines, so each subject
+/// has a heading above it and an empty line below, also towards one that another branch adds.
 impl fmt::Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut last = None;
         for ((subject, option), said) in &self.said {
+            if last.replace(subject) != Some(subject) {
+                writeln!(f, "\n# {subject}")?;
+            }
             let (word, name) = match subject {
                 Subject::Cluster => ("cluster", ""),
                 Subject::Component(name) => ("component", name.as_str()),

@@ -66,6 +66,45 @@ fn a_branch_is_compared_with_what_it_left_whatever_gen_wrote_since() {
 }
 
 #[test]
+fn a_review_shows_changed_readers_and_sealed_files() {
+    let place = Place::fresh();
+    let write = |name: &str, text: &str| place.write(&format!("../secrets/small/{name}"), text);
+    let reader = |key: &str, name: &str| format!("age1{} {name}\n", key.repeat(58));
+    write("readers", &(reader("a", "laptop") + &reader("c", "ci")));
+    for name in ["SAME.age", "TOKEN.age", "OLD.age"] {
+        write(name, "1");
+    }
+    place.commit();
+    place.run("diff --base main", 0).says("nothing changes");
+    write(
+        "readers",
+        &(reader("d", "ci") + "# a comment\n" + &reader("a", "laptop")),
+    );
+    write("TOKEN.age", "2");
+    std::fs::remove_file(place.path("../secrets/small/OLD.age")).unwrap();
+    for member in 1..=5 {
+        write(&format!("provided/tls.d/{member}/tls.key.age"), "1");
+    }
+    for how in ["--summary", "--markdown", "--cluster small"] {
+        place
+            .run(&format!("diff --base main {how}"), 0)
+            .says("small: reader added: …dddddddddddddddd ci\n")
+            .says("small: reader removed: …cccccccccccccccc ci\n")
+            .says("small: changed: TOKEN.age\n")
+            .says("small: removed: OLD.age\n")
+            .says("small: added: 5 files in provided/tls.d/\n")
+            .hides("laptop")
+            .hides("SAME")
+            .hides("comment")
+            .hides("nothing changes")
+            .hides("None:");
+    }
+    place
+        .run("diff --base main --cluster minimal", 0)
+        .hides("small");
+}
+
+#[test]
 fn a_commit_that_is_not_there_is_told_with_what_to_type() {
     let place = Place::fresh();
     let base = |place: &Place, revision: &str, code: i32| {

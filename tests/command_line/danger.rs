@@ -215,7 +215,9 @@ fn a_host_keeps_its_data_under_another_name() {
     let place = Place::fresh();
     let [before, after] = ["small/hosts/first", "small/hosts/node-1"];
     fs::rename(place.path(after), place.path(before)).unwrap();
-    place.rename(".manifest", &format!("{after}/"), &format!("{before}/"));
+    for list in [".manifest", crate::place::DIGESTS] {
+        place.rename(list, &format!("{after}/"), &format!("{before}/"));
+    }
     place.rename("small/settings.txt", "node-1", "first");
     let compose = format!("{before}/docker-compose.yml");
     let text = place.read(&compose);

@@ -44,6 +44,7 @@ impl Place {
                 false => drop(fs::copy(entry.path(), to).unwrap()),
             }
         }
+        place.write(DIGESTS, &WRITTEN.read(DIGESTS));
         place
     }
 
@@ -129,6 +130,7 @@ impl End {
     }
 }
 
+pub(crate) const DIGESTS: &str = "../.generated.lock";
 pub(crate) const CONFIG: &str = "minimal/local/config/nats-1/nats/nats.conf";
 
 /// Makes the committed files those of a description that said something else of one setting.

@@ -75,6 +75,17 @@ fn a_change_of_one_service_names_no_other() {
 }
 
 #[test]
+fn a_new_pull_policy_restarts_nothing() {
+    let place = Place::fresh();
+    let compose = "minimal/hosts/node-1/docker-compose.yml";
+    place.write(
+        compose,
+        &place.read(compose).replace("    pull_policy: never\n", ""),
+    );
+    place.run("diff --summary", 1).hides("pg-1");
+}
+
+#[test]
 fn a_change_is_told_with_its_cause() {
     let place = Place::fresh();
     let memory = as_if_said(&place, "component redis max_memory", "1MiB");

@@ -11,6 +11,7 @@ mod objects;
 pub(crate) mod renamed;
 mod resized;
 pub(crate) mod rounds;
+pub(crate) mod sealed;
 mod story;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -78,9 +79,9 @@ impl Summary {
         overview(self)
     }
 
-    /// The same as a comment for a pull request.
-    pub(crate) fn comment(&self, base: Option<&Commit>) -> String {
-        comment(&self.reasons, &self.prices, &self.orders, base)
+    /// The same as a comment for a pull request, with the [changes of sealed secrets](sealed::changes).
+    pub(crate) fn comment(&self, base: Option<&Commit>, sealed: &[String]) -> String {
+        comment(&self.reasons, &self.prices, &self.orders, base, sealed)
     }
 }
 

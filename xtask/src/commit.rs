@@ -129,6 +129,35 @@ impl Commit {
     }
 }
 
+/// The versions of these files of a directory in `HEAD`, and in a commit that is being merged, picked or reverted. There are none
+/// without git or outside of a repository.
+pub(crate) fn checked_out<'p>(
+    dir: &Utf8Path,
+    paths: &[&'p TreePath],
+) -> Vec<(&'p TreePath, Vec<u8>)> {
+    const COMMITS: [&str; 5] = [
+        "HEAD",
+        "MERGE_HEAD",
+        "REBASE_HEAD",
+        "CHERRY_PICK_HEAD",
+        "REVERT_HEAD^",
+    ];
+    if paths.is_empty() {
+        return Vec::new();
+    }
+    let wanted = paths
+        .iter()
+        .flat_map(|path| COMMITS.map(|commit| (commit, *path)));
+    let names = wanted
+        .clone()
+        .map(|(commit, path)| format!("{commit}:./{path}\n"));
+    let contents = Git(dir).run(&["cat-file", "--batch"], &names.collect::<String>());
+    let mut rest = contents.as_deref().unwrap_or_default();
+    wanted
+        .filter_map(|(_, path)| Some((path, next(&mut rest)?)))
+        .collect()
+}
+
 /// The files below a folder that git would commit and has not; none outside of a repository.
 pub(crate) fn uncommitted(folder: &Utf8Path) -> Result<Vec<String>, Failure> {
     let status = ["status", "--porcelain", "--untracked-files=all", "--", "."];
@@ -156,13 +185,14 @@ impl fmt::Display for Commit {
 }
 
 /// Cuts the next content from the output of `git cat-file --batch`: `<hash> blob <size>`, and that many bytes between line
-/// breaks.
+/// breaks. `None` for a missing object.
 fn next(rest: &mut &[u8]) -> Option<Vec<u8>> {
     let end = rest.iter().position(|byte| *byte == b'\n')?;
     let head = str::from_utf8(&rest[..end]).ok()?;
+    *rest = &rest[end + 1..];
     let size: usize = head.rsplit_once(' ')?.1.parse().ok()?;
-    let content = rest.get(end + 1..end + 1 + size)?.to_vec();
-    *rest = rest.get(end + 2 + size..)?;
+    let content = rest.get(..size)?.to_vec();
+    *rest = rest.get(size + 1..)?;
     Some(content)
 }
 

@@ -19,8 +19,8 @@
 //! replaced when something changes in it: a container that mounted such a folder sees an empty folder until it is recreated.
 //! A container that is not described any more loses its files; it runs on until `up` removes it.
 //!
-//! **Reviews do not show digests.** If the directory has no `.gitattributes`, one is written that tells git and forges to
-//! hide them. From then on the file belongs to the owner of the directory.
+//! **Reviews do not show the manifest.** If the directory has no `.gitattributes`, one is written that tells git and forges to
+//! hide it. From then on the file belongs to the owner of the directory.
 //!
 //! This module must not print: it returns the changes as data, and the commands print them.
 
@@ -40,6 +40,7 @@ use crate::manifest::{self, Manifest};
 mod before;
 mod belongings;
 mod compare;
+mod digests;
 mod mounted;
 mod replace;
 
@@ -140,8 +141,11 @@ fn sync_by(
         Mode::Write => Some(Lock::exclusive(dir)?),
         Mode::Check => Lock::shared(dir)?,
     };
-    let (tree, disk) = read(tree, dir, scope)?;
-    let changes = compare(&tree, &disk);
+    // Files that `gen` wrote outside of the scope stay like those of others, and the new manifest still lists them.
+    let (ours, others) = OnDisk::manifest(dir)?.split(|path| scope.holds(path));
+    let whole = whole(tree, dir, others.clone())?;
+    let disk = OnDisk::read(dir, &whole, ours)?;
+    let changes = compare(&whole, &disk);
     if changes.is_empty() {
         return Ok(Outcome::Fresh);
     }
@@ -155,17 +159,11 @@ fn sync_by(
             paths: paths.map(|path| path.display().to_string()).collect(),
         });
     }
-    lock.replace(&tree, &disk, &changes, swap)?;
+    let written = Manifest::of(tree).with(others);
+    digests::record(dir, &written, || {
+        lock.replace(&whole, &disk, &changes, swap)
+    })?;
     Ok(Outcome::Written(changes))
-}
-
-/// The tree as it will be on disk, and the files that are there now. Files that `gen` wrote outside of the scope are treated
-/// like files that it did not write, so they stay, but the new manifest still lists them.
-fn read(tree: &FileTree, dir: &Utf8Path, scope: &Scope) -> Result<(FileTree, OnDisk), SyncError> {
-    let (ours, others) = OnDisk::manifest(dir)?.split(|path| scope.holds(path));
-    let whole = whole(tree, dir, others)?;
-    let disk = OnDisk::read(dir, &whole, ours)?;
-    Ok((whole, disk))
 }
 
 /// The file that says what git and forges leave out of a reviewed diff.
@@ -189,7 +187,10 @@ fn whole(tree: &FileTree, dir: &Utf8Path, others: Manifest) -> Result<FileTree, 
             .and_then(|path| whole.insert(path, file))
             .map_err(SyncError::Reserved)
     };
-    add(manifest::NAME, Manifest::of(tree).with(others).to_file())?;
+    add(
+        manifest::NAME,
+        Manifest::of_paths(tree).with(others).to_file(),
+    )?;
     if fs_err::symlink_metadata(dir.join(ATTRIBUTES)).is_err() {
         add(ATTRIBUTES, File::text(FOLDED))?;
     }

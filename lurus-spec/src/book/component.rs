@@ -208,11 +208,8 @@ fn runs(phrases: &Phrases, part: &Part<'_>, workload: &Workload) -> Markdown {
     }
     // A task has an image of its component.
     if workload.kind == Kind::Service {
-        says.push(match workload.connections {
-            // The tag of an application changes with each release.
-            Some(_) => Markdown::code(workload.image.repository()),
-            None => Markdown::code(&workload.image),
-        });
+        // The tags are in `settings.txt`. On these adjacent lines, two updates would conflict.
+        says.push(Markdown::code(workload.image.repository()));
     }
     let says = Markdown::joined(says, phrases.semicolon);
     Markdown::written(format!("{}{}{says}", Markdown::text(what), phrases.colon))

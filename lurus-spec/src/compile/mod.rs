@@ -123,7 +123,6 @@ fn of_all_targets(
     let checked = whole.checked().map_err(Report::clone)?;
     let mut report = checked.warnings.clone();
     let record = Record::of(whole.cluster);
-    let recorded = record.tree(whole.cluster);
     let mut book = Book::new(checked);
     for pipeline in pipelines {
         let (plan, found) = pipeline.planned();
@@ -135,6 +134,9 @@ fn of_all_targets(
     if report.has_errors() {
         return Err(report);
     }
+    let plans = pipelines.iter().filter_map(|one| one.planned().0.as_ref());
+    let record = record.without_unused_images(checked, plans);
+    let recorded = record.tree(whole.cluster);
     Ok(([book.render(), recorded], record, report))
 }
 

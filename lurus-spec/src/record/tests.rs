@@ -176,7 +176,10 @@ fn of_a_list_only_what_differs_is_said() {
 #[test]
 fn what_is_no_setting_is_left_out() {
     let text = "<<<<<<< ours\nfoo bar = \"1\"\nhost a cores = 4\nhost a cores = \"4\"\n";
-    assert_eq!(Record::parse(text).to_string(), "host a cores = \"4\"\n");
+    assert_eq!(
+        Record::parse(text).to_string(),
+        "\n# host a\nhost a cores = \"4\"\n"
+    );
 }
 
 /// What changes between two texts, with the cost and what is said of it, where the new record knows this leftover.

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::Compiled;
 use lurus_spec::literal::Name;
-use lurus_spec::plan::Plan;
+use lurus_spec::plan::{Build, Plan};
 use lurus_spec::record::{Change, NAME, Record, Subject};
 use lurus_spec::targets::TARGETS;
 
@@ -192,12 +192,15 @@ fn said(changes: &[&Change]) -> String {
     text
 }
 
-/// The components that run the image that is pinned under this name.
+/// The components that run the image that is pinned under this name, or one that is built from it.
 fn runners<'p>(plan: &'p Plan, image: &str) -> impl Iterator<Item = String> + use<'p> {
     let image = plan.inventory.image(image).map(|pin| &pin.image);
     plan.workloads
         .iter()
-        .filter(move |workload| Some(&workload.image) == image)
+        .filter(move |workload| {
+            let mut bases = workload.build.iter().flat_map(Build::bases);
+            Some(&workload.image) == image || bases.any(|base| Some(&base) == image)
+        })
         .map(|workload| workload.component.to_string())
 }
 

@@ -17,6 +17,8 @@ const LONGEST: usize = 32_000;
 const LONGEST_HEAD: usize = 12_000;
 /// The maximum length of a line of that part, in bytes.
 const LONGEST_LINE: usize = 400;
+/// The maximum size of the list of sealed secrets, in bytes.
+const LONGEST_SEALED: usize = 6_000;
 /// The marker by which a program finds the comment that it wrote before.
 const MARK: &str = "cargo xtask diff";
 
@@ -26,14 +28,27 @@ pub(super) fn comment(
     prices: &[Price],
     orders: &str,
     commit: Option<&Commit>,
+    sealed: &[String],
 ) -> String {
     let mut blocks = vec![
         Block::Comment(MARK.to_owned()),
         Block::Heading(3, Markdown::text("Changes to the clusters")),
     ];
     let against = commit.map_or_else(|| Markdown::text("the files on disk"), Markdown::code);
+    if !sealed.is_empty() {
+        let lines: Vec<String> = sealed.iter().map(|line| short(line)).collect();
+        blocks.push(Block::Paragraph(Markdown::written(
+            "**Sealed secrets change:**",
+        )));
+        blocks.push(Block::Output(clipped(&lines.join("\n"), LONGEST_SEALED)));
+    }
     if prices.is_empty() {
-        let nothing = format!("None: the generated files match {against}.");
+        let none = if sealed.is_empty() {
+            "None"
+        } else {
+            "Nothing else"
+        };
+        let nothing = format!("{none}: the generated files match {against}.");
         blocks.push(Block::Paragraph(Markdown::written(nothing)));
         return print(&blocks);
     }
@@ -270,7 +285,7 @@ shop follows from
 
 </details>
 ";
-        assert_eq!(comment(&reasons, &prices, "", None), expected);
+        assert_eq!(comment(&reasons, &prices, "", None, &[]), expected);
     }
 
     #[test]
@@ -278,7 +293,7 @@ shop follows from
         let mean = "x env `a``b` | </details> @everyone <img src=x>\n```\n# b";
         let reasons = [reason("shop", &[mean])];
         let prices = [price("shop/local", Severity::Danger, mean)];
-        let text = comment(&reasons, &prices, "", None);
+        let text = comment(&reasons, &prices, "", None, &[]);
         // In a table cell it is one code span; elsewhere it is a code block that its own backticks do not end.
         let cell = "| ````x env `a``b` \\| </details> @everyone <img src=x> ``` # b```` |";
         assert!(text.contains(cell), "{text}");
@@ -296,7 +311,7 @@ shop follows from
             places.map(|place| price(&place, Severity::Danger, "redis-1 (redis.conf)"))
         });
         let (reasons, prices): (Vec<_>, Vec<_>) = (reasons.collect(), prices.collect());
-        let text = comment(&reasons, &prices, "", None);
+        let text = comment(&reasons, &prices, "", None, &[]);
         assert!(text.len() <= LONGEST, "{}", text.len());
         assert!(text.contains("more lines\n```\n"), "{text}");
         let count = |tag: &str| text.matches(tag).count();

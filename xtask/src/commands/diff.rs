@@ -3,8 +3,9 @@
 
 use anstyle::{AnsiColor, Style};
 use clap::Args;
+use lurus_spec::Compiled;
 
-use crate::changes::{Summary, fits, renamed};
+use crate::changes::{Summary, fits, renamed, sealed};
 use crate::commit::Commit;
 use crate::description::{self, Warnings};
 use crate::outcome::{Failure, Verdict};
@@ -76,9 +77,19 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let renamed = renamed::follow(&mut before, &description);
     let comparison = before.compared(&tree, &description.scope)?;
     let summary = Summary::of(&description, &tree, &comparison, &renamed);
+    let folder = workspace.generated.with_file_name("secrets");
+    let names: Vec<&str> = description
+        .compiled
+        .iter()
+        .map(Compiled::known_as)
+        .collect();
+    let only = arguments.cluster.as_ref().map(|_| &names[..]);
+    let sealed = revision.map(|base| sealed::changes(&folder, base, only));
+    let sealed = sealed.transpose()?.unwrap_or_default();
     let mut out = String::new();
     match arguments.markdown {
-        true => out += &summary.comment(commit.as_ref()),
+        true => out += &summary.comment(commit.as_ref(), &sealed),
+        false if comparison.changes.is_empty() && !sealed.is_empty() => {}
         false if comparison.changes.is_empty() => {
             out += &match &commit {
                 None => format!("{GOOD}fresh:{GOOD:#} gen would change nothing\n"),
@@ -94,6 +105,10 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
                 );
             }
         }
+    }
+    if !arguments.markdown && !sealed.is_empty() {
+        out += &format!("{HEADING}sealed secrets{HEADING:#}\n");
+        out.extend(sealed.iter().map(|line| format!("    {line}\n")));
     }
     print(&out)?;
     for compiled in &description.compiled {

@@ -14,7 +14,7 @@ use lurus_spec::file_tree::{File, FileTree, Impact, TreePath};
 use similar::TextDiff;
 use walkdir::WalkDir;
 
-use super::SyncError;
+use super::{SyncError, digests};
 use crate::manifest::{self, Manifest};
 
 /// The files that differ between a directory and a tree.
@@ -107,7 +107,11 @@ impl OnDisk {
         // `read` reports a path that is not a folder.
         let missing = [ErrorKind::NotFound, ErrorKind::NotADirectory];
         match fs::read(dir.join(manifest::NAME)) {
-            Ok(text) => Ok(Manifest::parse(&String::from_utf8_lossy(&text))),
+            Ok(text) => {
+                let mut written = Manifest::parse(&String::from_utf8_lossy(&text));
+                written.add_digests(digests::recorded(dir)?);
+                Ok(written)
+            }
             Err(error) if missing.contains(&error.kind()) => Ok(Manifest::default()),
             Err(error) => Err(error.into()),
         }
@@ -147,11 +151,19 @@ impl OnDisk {
             };
             entries.insert(path.to_owned(), found);
         }
-        Ok(OnDisk {
+        let mut disk = OnDisk {
             exists: true,
             entries,
             written,
-        })
+        };
+        disk.written
+            .add_digests(digests::committed(dir, tree, &disk));
+        Ok(disk)
+    }
+
+    /// The content of a file that was read.
+    pub(super) fn content(&self, path: &TreePath) -> Option<&[u8]> {
+        self.at(path)?.content()
     }
 
     /// The text of a file that was read.

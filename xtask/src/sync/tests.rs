@@ -161,11 +161,13 @@ fn attributes_are_written_once_and_then_their_owners() {
 }
 
 #[test]
-fn a_file_that_changes_changes_its_own_line_of_the_manifest() {
+fn a_file_that_changes_changes_its_own_digest_and_not_the_manifest() {
     let place = Place::with(&[("a", "1"), ("b", "1"), ("c", "1")]);
-    let before = place.read(manifest::NAME).unwrap();
+    let listed = place.read(manifest::NAME);
+    let before = place.read("../.generated.lock").unwrap();
     place.write(&[("a", "1"), ("b", "2"), ("c", "1")]);
-    let after = place.read(manifest::NAME).unwrap();
+    assert_eq!(place.read(manifest::NAME), listed);
+    let after = place.read("../.generated.lock").unwrap();
     let lines = before.lines().zip(after.lines());
     let changed = lines.filter(|(old, new)| old != new);
     let changed: Vec<&str> = changed.map(|(old, _)| &old[66..]).collect();
@@ -311,6 +313,58 @@ fn an_edit_by_hand_is_replaced_where_gen_writes_and_kept_where_not() {
     assert_eq!(place.write(&[("a", "1")]), Outcome::Fresh);
     place.write(&[("a", "2")]);
     assert_eq!(place.read("b").as_deref(), Some("mine"));
+}
+
+/// Only `a` and `b` were edited since `gen` wrote `a` to `d`.
+#[track_caller]
+fn tells_edits_apart(place: &Place) {
+    place.put("a", "mine");
+    place.put("b", "mine");
+    let changes = Changes {
+        stale: paths(&[".manifest", "a", "d"]),
+        stray: paths(&["c"]),
+        edited: paths(&["a"]),
+        kept: paths(&["b"]),
+        ..Changes::default()
+    };
+    assert_eq!(
+        place.write(&[("a", "2"), ("d", "2")]),
+        Outcome::Written(changes)
+    );
+}
+
+const FOUR: [(&str, &str); 4] = [("a", "1"), ("b", "1"), ("c", "1"), ("d", "1")];
+
+#[test]
+fn the_digests_in_the_manifest_of_an_earlier_release_count() {
+    let place = Place::with(&FOUR);
+    fs::rename(beside(&place.dir, "lock"), place.dir.join(manifest::NAME)).unwrap();
+    tells_edits_apart(&place);
+}
+
+#[test]
+fn a_fresh_clone_tells_edits_by_its_commit() {
+    let place = Place::with(&FOUR);
+    fs::remove_file(beside(&place.dir, "lock")).unwrap();
+    place.put("notes", "mine");
+    // A staged edit is still an edit.
+    let commit = "git init -q && git add . && git -c user.name=a -c user.email=a@example.com commit -qm x \
+                  && printf mine > generated/b && git add .";
+    let mut shell = Command::new("sh");
+    shell
+        .args(["-c", commit])
+        .current_dir(place.dir.parent().unwrap());
+    assert!(shell.status().unwrap().success());
+    tells_edits_apart(&place);
+    assert_eq!(place.read("notes").as_deref(), Some("mine"));
+}
+
+#[test]
+fn a_copy_without_git_or_digests_deletes_nothing() {
+    let place = Place::with(&FOUR);
+    fs::remove_file(beside(&place.dir, "lock")).unwrap();
+    place.write(&[("a", "1")]);
+    assert_eq!(place.read("b").as_deref(), Some("1"));
 }
 
 #[test]

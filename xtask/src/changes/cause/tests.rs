@@ -147,7 +147,7 @@ fn a_changed_image_is_the_cause_for_its_members() {
         &[
             "nats memory 512MiB → 1GiB; costs a new container: k3s: 1 StatefulSet; local: 1 file",
             "image etcd quay.io/coreos/etcd:v3.5.9 → quay.io/coreos/etcd:v3.5.10: local: 1 file",
-            "everything: hosts: 3 files on 3 hosts; book: 4 files",
+            "everything: hosts: 3 files on 3 hosts",
         ],
     );
 }

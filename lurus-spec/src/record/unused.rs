@@ -1,0 +1,43 @@
+//! Leaves out the images that a cluster does not use. All clusters share `spec/images.toml`, and a release for one of them must not
+//! change the files of another.
+
+use std::collections::BTreeSet;
+
+use super::{Record, Subject};
+use crate::component::Checked;
+use crate::literal::Image;
+use crate::plan::{Build, Plan};
+
+impl Record {
+    /// The record that neither prints nor compares unused images. They are told by name: staging's often equals production's.
+    pub(crate) fn without_unused_images<'p>(
+        mut self,
+        checked: &Checked<'_>,
+        plans: impl Iterator<Item = &'p Plan>,
+    ) -> Self {
+        let workloads = plans.flat_map(|plan| &plan.workloads);
+        let builds = workloads.filter_map(|workload| workload.build.as_ref());
+        let bases: BTreeSet<Image> = builds.flat_map(Build::bases).collect();
+        // No component declares what a Dockerfile reads; such an image is pinned under the name of its program.
+        let programs = bases
+            .iter()
+            .filter_map(|base| base.repository().rsplit('/').next());
+        let mut used: BTreeSet<&str> = programs.collect();
+        used.extend(self.upgrades.iter().map(|upgrade| upgrade.image));
+        for meta in checked.components.iter().map(|component| component.meta()) {
+            used.extend(meta.image.iter().map(|set| set.value.name()));
+            if let Some(declaration) = checked.declarations.get(&meta.name.value) {
+                used.extend(declaration.image);
+                used.extend(declaration.groups.iter().filter_map(|group| group.image));
+            }
+        }
+        let pins = checked.cluster.inventory.images().iter();
+        let unused = pins.filter(|pin| !used.contains(pin.name.as_str()));
+        self.unused = unused
+            .map(|pin| Subject::Image(pin.name.to_string()))
+            .collect();
+        self.said
+            .retain(|(subject, _), _| !self.unused.contains(subject));
+        self
+    }
+}
