@@ -6,6 +6,7 @@ mod danger;
 mod place;
 mod sealed;
 mod secrets;
+mod set_image;
 mod status;
 mod writing;
 

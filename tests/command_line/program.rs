@@ -3,7 +3,9 @@
 
 use std::process::ExitCode;
 
+use lurus_spec::model::{Mirrors, Setting};
 use lurus_spec::prelude::*;
+use lurus_spec::report::Origin;
 use released::inventory::minimal::{hosts, inventory, networks};
 use xtask::Spec;
 
@@ -64,7 +66,13 @@ fn stores() -> Cluster {
 }
 
 fn empty(name: &str) -> Cluster {
-    let cluster = Cluster::new(name, inventory()).network(networks::DATA);
+    // With this, `images --pin` asks only the test's own registry.
+    let mirror = std::env::var("LURUS_TEST_MIRROR").ok();
+    let inventory = inventory().behind(Mirrors {
+        every: mirror.map(|text| Setting::new(text.parse().expect("a mirror"), Origin::caller())),
+        ..Mirrors::default()
+    });
+    let cluster = Cluster::new(name, inventory).network(networks::DATA);
     cluster.trusts(networks::DATA)
 }
 

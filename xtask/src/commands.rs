@@ -16,5 +16,6 @@ pub(crate) mod reboot;
 pub(crate) mod restart;
 pub(crate) mod rollout;
 pub(crate) mod secrets;
+pub(crate) mod set_image;
 pub(crate) mod status;
 pub(crate) mod verify;

@@ -21,6 +21,8 @@ mod members;
 mod neighbours;
 mod out_of_service;
 mod outcome;
+mod pin_file;
+mod registry;
 mod remote;
 mod rollout;
 mod secrets;
@@ -103,6 +105,7 @@ enum Command {
     Down(local::Down),
     Rollout(commands::rollout::Arguments),
     Images(commands::images::Arguments),
+    SetImage(commands::set_image::Arguments),
     Status(status::Arguments),
     Logs(commands::logs::Arguments),
     Exec(commands::exec::Exec),
@@ -135,6 +138,7 @@ pub fn run(spec: Spec, tools: &'static [Tool]) -> ExitCode {
         Command::Down(arguments) => local::down(&workspace, &arguments),
         Command::Rollout(arguments) => commands::rollout::run(&workspace, &arguments),
         Command::Images(arguments) => commands::images::run(&workspace, &arguments),
+        Command::SetImage(arguments) => commands::set_image::run(&workspace, &arguments),
         Command::Status(arguments) => status::run(&workspace, &arguments),
         Command::Logs(arguments) => commands::logs::run(&workspace, &arguments),
         Command::Exec(arguments) => commands::exec::run(&workspace, &arguments),

@@ -75,7 +75,7 @@
 //! | `mirrors` | no | mirrors of single registries, such as Harbor proxy projects: `redis:7.2.5` is pulled as `harbor.example.com/dockerhub/library/redis:7.2.5`. They take precedence over `mirror` |
 //!
 //! Mirrors also apply to the base images of Dockerfiles. An image that already names a mirror's registry is not changed.
-//! If your team cannot push to the mirror, give the images that it builds such a name:
+//! Hosts build an image that has a Dockerfile. To let them pull one that your team has pushed, give it such a name:
 //! `patroni = "harbor.example.com/lurus/patroni:3.2.0-pg16"`.
 //!
 //! ## `[images]`

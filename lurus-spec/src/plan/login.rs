@@ -1,10 +1,33 @@
-//! Which workloads need which login to a private registry.
+//! Which workloads need which login to a private registry, and which images no registry may supply.
 
 use crate::literal::{Image, SecretName};
 use crate::model::RegistryLogin;
 use crate::plan::{Build, Plan, Workload};
 
+/// Where the template names the images that Lurus builds. No team owns it.
+const PLACEHOLDER: &str = "ghcr.io/lurus/";
+
 impl Plan {
+    /// Whether a registry may supply the image of a workload. A stranger could publish one under the name of a built image, so that is
+    /// only pulled by its digest, or if the team has named it with a registry of its choice. A mirror is not one: it may be a proxy.
+    pub fn may_pull(&self, workload: &Workload) -> bool {
+        let (Some(build), None) = (&workload.build, workload.image.digest()) else {
+            return true;
+        };
+        // The compiler names an image by appending a word to the repository of a pin.
+        let own = workload.image.repository();
+        let stem = own.rsplit_once('-').map(|(stem, _)| stem);
+        let pins = || self.inventory.images().iter();
+        let pin = pins().find(|pin| pin.image == workload.image);
+        let pin = pin.or_else(|| pins().find(|pin| Some(pin.image.repository()) == stem));
+        pin.is_some_and(|pin| {
+            let is_vendors = |base: &Image| base.repository() == pin.image.repository();
+            pin.written.registry().is_some()
+                && !pin.written.repository().contains(PLACEHOLDER)
+                && !build.bases().iter().any(is_vendors)
+        })
+    }
+
     /// The login with which an image is pulled.
     pub fn login_for(&self, image: &Image) -> Option<&RegistryLogin> {
         self.logins.iter().find(|login| login.covers(image))
@@ -16,7 +39,7 @@ impl Plan {
             return Vec::new();
         }
         let bases = workload.build.iter().flat_map(Build::bases);
-        let images = bases.chain([workload.image.clone()]);
+        let images = bases.chain(self.may_pull(workload).then(|| workload.image.clone()));
         let mut logins: Vec<_> = images.filter_map(|image| self.login_for(&image)).collect();
         logins.sort_by_key(|login| login.registry.as_str());
         logins.dedup();
@@ -31,7 +54,7 @@ impl Plan {
 
 impl Build {
     /// The images that its Dockerfile reads. The names of its stages have no tag, and so are no images.
-    fn bases(&self) -> Vec<Image> {
+    pub fn bases(&self) -> Vec<Image> {
         let named = self.recipe.lines().filter_map(|line| {
             let mut words = line.split_whitespace();
             match words.next()? {

@@ -3,6 +3,8 @@
 //! In: the plans of a cluster, and Docker on this machine. Out: a table, or a file for each image, whose name says which one it has.
 //! `rollout --images` reads such a folder.
 
+mod pin;
+
 use std::collections::BTreeMap;
 use std::process::{Command, Stdio};
 
@@ -20,18 +22,23 @@ use crate::remote::each;
 use crate::terminal::{ERROR, GOOD, HEADING, WARNING, count, eprint, print};
 use crate::workspace::Workspace;
 
-/// List the images of a cluster with their platforms and sizes, or save them for hosts that cannot reach a registry
+/// List the images of a cluster with their platforms and sizes, pin their digests, or save them for hosts that cannot reach a registry
 #[derive(Args)]
 #[command(after_help = "\
 Examples:
   cargo xtask images minimal                 every image, including those built from a Dockerfile
   cargo xtask images minimal --save images   save them in the folder `images`
   cargo xtask rollout minimal --images images
+  cargo xtask images --pin                   write the digest behind each tag into spec/images.toml
 
 Sizes are as on this machine; for an image that is not here, the download size is shown.")]
 pub(crate) struct Arguments {
     /// The cluster's name
-    cluster: String,
+    #[arg(required_unless_present = "pin")]
+    cluster: Option<String>,
+    /// Write the current digest of each image that any cluster pulls into spec/images.toml
+    #[arg(long, conflicts_with_all = ["cluster", "save", "platform"])]
+    pin: bool,
     /// Pull or build every image, and write each to a file in this folder
     #[arg(long, value_name = "FOLDER")]
     save: Option<Utf8PathBuf>,
@@ -41,8 +48,11 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
-    let cluster = &arguments.cluster;
-    let description = description::compiled(workspace, Some(cluster), Warnings::Hidden)?;
+    let cluster = arguments.cluster.as_deref();
+    let description = description::compiled(workspace, cluster, Warnings::Hidden)?;
+    let Some(cluster) = cluster.filter(|_| !arguments.pin) else {
+        return pin::run(workspace, &description.compiled).map(|()| Verdict::Fine);
+    };
     must_answer()?;
     let platform = match &arguments.platform {
         Some(platform) => platform.clone(),

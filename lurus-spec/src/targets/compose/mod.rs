@@ -330,6 +330,10 @@ impl Deployed<'_> {
         let mut service = Node::empty_map()
             .with("image", workload.image.to_string())
             .with_some("build", workload.build.as_ref().map(|_| self.build()))
+            .with_some(
+                "pull_policy",
+                (!self.plan.may_pull(workload)).then_some("never"),
+            )
             .with_some("user", workload.user.clone())
             .with_filled("entrypoint", seq(workload.program))
             .with_filled("command", seq(command))

@@ -230,10 +230,14 @@ impl<'a> Template<'a> {
             true => LEAST,
             false => LEAST_OF_STORES,
         };
+        let pull_policy = match self.filler.plan.may_pull(workload) {
+            true => "IfNotPresent",
+            false => "Never",
+        };
         Node::empty_map()
             .with("name", workload.name.to_string())
             .with("image", workload.image.to_string())
-            .with("imagePullPolicy", "IfNotPresent")
+            .with("imagePullPolicy", pull_policy)
             .with_filled("command", seq(workload.program))
             .with_filled("args", seq(arguments))
             .with_filled("env", self.environment())

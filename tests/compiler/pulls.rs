@@ -1,0 +1,103 @@
+//! Which built images a registry may supply. `servers/pipeline.rs` tries it with a real one.
+
+use lurus_spec::model::{ImagePin, Mirrors, Setting};
+use lurus_spec::prelude::*;
+use lurus_spec::report::Origin;
+use lurus_spec::targets::compose::ComposeFile;
+
+use crate::compiled::{compiled, read};
+use crate::compiler::images::inventory;
+use crate::rules::site::{NODES, empty};
+
+/// PostgreSQL with backups, whose images are named after this repository.
+pub(crate) fn built_as(repository: &str, mirror: Option<&str>) -> Cluster {
+    let image = format!("{repository}:4.1.5-pg16-backrest2.60.1");
+    let mut cluster = empty().target("k3s");
+    cluster.inventory = inventory(&[("patroni", &image)]).behind(Mirrors {
+        every: mirror.map(|mirror| Setting::new(mirror.parse().unwrap(), Origin::caller())),
+        ..Mirrors::default()
+    });
+    let etcd = cluster.add(Etcd::new("etcd").on(NODES));
+    let pg = cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd).database("app"));
+    let backups = Backups::new("backups").on([NODES[0]]).disk("30GiB");
+    cluster.add(backups.passphrase_stored("a safe").of(&pg));
+    cluster
+}
+
+#[track_caller]
+fn check(cluster: &Cluster, is_pulled: bool) {
+    let compiled = compiled(cluster);
+    for folder in ["test/local/", "test/hosts/node-1/"] {
+        let start = format!("{folder}docker-compose.");
+        let files = compiled
+            .tree
+            .iter()
+            .filter(|(path, _)| path.as_str().starts_with(&start));
+        let services = files.flat_map(|(_, file)| ComposeFile::read(&file.text).unwrap().services);
+        let services: Vec<_> = services.collect();
+        assert!(services.iter().any(|(_, service)| service.is_built()));
+        for (name, service) in services {
+            let never = service.0["pull_policy"] == "never";
+            assert_eq!(never, service.is_built() && !is_pulled, "{folder}{name}");
+        }
+    }
+    for group in compiled
+        .plans
+        .get("k3s")
+        .iter()
+        .flat_map(|plan| &plan.workloads)
+    {
+        let manifest = read(&compiled, &format!("test/k3s/groups/{}.yaml", group.name));
+        let never = manifest.contains("imagePullPolicy: Never");
+        assert_eq!(never, group.build.is_some() && !is_pulled, "{}", group.name);
+    }
+}
+
+#[test]
+fn a_built_image_is_only_pulled_from_a_registry_that_the_team_has_named() {
+    let mirror = Some("registry.example.com/proxy");
+    check(&built_as("ghcr.io/lurus/patroni", None), false);
+    check(&built_as("ghcr.io/lurus/patroni", mirror), false);
+    check(&built_as("team/patroni", None), false);
+    check(&built_as("ghcr.io/team/patroni", None), true);
+    check(&built_as("registry.example.com/team/patroni", mirror), true);
+
+    let mut beside_its_base = empty();
+    beside_its_base.inventory =
+        inventory(&[("postgres", "docker.io/library/postgres:18.1-bookworm")]);
+    beside_its_base.add(Streaming::new("pg").on(NODES).database("app"));
+    check(&beside_its_base, false);
+}
+
+#[test]
+fn the_template_compiles_with_digests_and_builds_on_them() {
+    let mut cluster = shop::clusters().remove(0);
+    let (site, digest) = (&cluster.inventory, format!("@sha256:{}", "a".repeat(64)));
+    let pinned = site.images().iter().map(|pin| match pin.name.as_str() {
+        "patroni" => pin.clone(),
+        _ => ImagePin::new(
+            pin.name.clone(),
+            format!("{}{digest}", pin.image).parse().unwrap(),
+        ),
+    });
+    cluster.inventory = Inventory::new(
+        site.networks().into(),
+        site.hosts().into(),
+        pinned.collect(),
+    );
+    for workload in &compiled(&cluster).plans["hosts"].workloads {
+        assert_eq!(workload.image.digest().is_some(), workload.build.is_none());
+        for base in workload
+            .build
+            .iter()
+            .flat_map(lurus_spec::plan::Build::bases)
+        {
+            // Redis's tools come from another variant of its image, which has another digest.
+            assert_eq!(
+                base.digest().is_some(),
+                base.repository() == "postgres",
+                "{base}"
+            );
+        }
+    }
+}
