@@ -91,6 +91,21 @@ cargo xtask gen >/dev/null
 cargo test --quiet
 say "two checkouts share a target folder"
 
+# Renovate updates an image on its branch, while the application's pipeline releases a tag on main.
+git clone --quiet --bare . ../forge
+git remote add origin "$scratch/forge"
+git checkout --quiet -b renovate/redis
+sed -i "/^redis =/s/\"$/@sha256:$(printf %064d 0)\"/" spec/images.toml
+git -c user.name=a -c user.email=a@example.com commit --quiet --all --message "Update redis"
+git push --quiet origin renovate/redis
+ci/push.sh renovate/redis >/dev/null
+ci/push.sh main web 1.37.1 >/dev/null
+git -c user.name=a -c user.email=a@example.com pull --quiet --no-rebase --no-edit origin renovate/redis
+cargo xtask gen --check
+grep -q busybox:1.37.1 generated/shop/hosts/node-1/docker-compose.yml
+expect "image redis" cargo xtask diff --base origin/main --markdown
+say "a release and an update merge, and are fresh"
+
 # One more host, as a team adds it; from a folder below, by the other name of the command.
 cat >>spec/production.toml <<HOST
 

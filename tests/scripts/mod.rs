@@ -5,6 +5,7 @@ mod host_rollout;
 mod host_tasks;
 mod migration;
 mod nats_start;
+mod pipeline;
 mod postgres_keep;
 mod postgres_major;
 mod postgres_push;

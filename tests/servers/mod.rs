@@ -3,6 +3,7 @@
 mod clickhouse_copies;
 mod edge;
 mod move_in;
+mod pipeline;
 mod postgres_copy;
 mod postgres_server;
 mod program_copies;

@@ -1,6 +1,7 @@
 //! Implements `lurus new`. In: a folder and the source of Lurus. Out: a repository with a cluster, or an error and no files.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
@@ -11,7 +12,7 @@ use tempfile::TempDir;
 use crate::source::Source;
 
 /// The files of a new repository, with their text for a repository named [`TEMPLATE`]. `tests/shop` builds it unchanged.
-const FILES: [(&str, &str); 14] = [
+const FILES: [(&str, &str); 19] = [
     (
         ".cargo/config.toml",
         include_str!("../template/cargo-config.toml"),
@@ -24,11 +25,19 @@ const FILES: [(&str, &str); 14] = [
         ".github/workflows/lurus.yml",
         include_str!("../template/github.yml"),
     ),
+    (
+        ".github/workflows/release.yml",
+        include_str!("../template/github-release.yml"),
+    ),
     (".gitignore", include_str!("../template/gitignore")),
     (".gitlab-ci.yml", include_str!("../template/gitlab.yml")),
     ("Cargo.toml", include_str!("../template/manifest.toml")),
     ("README.md", include_str!("../template/README.md")),
     ("build.rs", include_str!("../template/build.rs")),
+    ("ci/deploy.sh", include_str!("../template/ci/deploy.sh")),
+    ("ci/known_hosts", include_str!("../template/ci/known_hosts")),
+    ("ci/push.sh", include_str!("../template/ci/push.sh")),
+    ("renovate.json", include_str!("../template/renovate.json")),
     (
         "spec/images.toml",
         include_str!("../template/spec/images.toml"),
@@ -101,7 +110,10 @@ fn fill(folder: &Path, name: &Name, source: &Source) -> Result<(), String> {
     for (path, text) in FILES {
         let path = new.path().join(path);
         fs::create_dir_all(path.parent().unwrap_or(new.path())).map_err(failed)?;
-        fs::write(path, for_repository(text, name, source)).map_err(failed)?;
+        fs::write(&path, for_repository(text, name, source)).map_err(failed)?;
+        if text.starts_with("#!/") {
+            fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).map_err(failed)?;
+        }
     }
     lock(new.path(), source)?;
     let mut files: Vec<PathBuf> = FILES.iter().map(|(path, _)| path.into()).collect();
@@ -112,7 +124,7 @@ fn fill(folder: &Path, name: &Name, source: &Source) -> Result<(), String> {
         fs::rename(new.path().join(&file), path).map_err(failed)?;
     }
     let git = |arguments: &[&str]| runs(Command::new("git").args(arguments).current_dir(folder));
-    if !git(&["rev-parse", "--git-dir"]) && !git(&["init", "--quiet"]) {
+    if !git(&["rev-parse", "--git-dir"]) && !git(&["init", "--quiet", "--initial-branch=main"]) {
         eprintln!(
             "note: cannot create a git repository, which `cargo xtask diff --base` needs to compare with earlier commits"
         );
@@ -151,10 +163,11 @@ fn there(folder: &Path) -> Vec<&'static str> {
 /// The template's text with the name and the Lurus of the new repository.
 fn for_repository(text: &str, name: &Name, source: &Source) -> String {
     let module = name.as_str().replace('-', "_");
-    text.replace("LURUS", &source.to_string())
+    // The name goes first: the other replacements may contain that of the template.
+    text.replace(TEMPLATE, name.as_str())
+        .replace(&format!("{name}::clusters"), &format!("{module}::clusters"))
+        .replace("LURUS,", &format!("{source},"))
         .replace("ORIGIN", &source.repository())
-        .replace(&format!("{TEMPLATE}::"), &format!("{module}::"))
-        .replace(TEMPLATE, name.as_str())
 }
 
 /// Lets cargo resolve all versions and write the lock file. This way a missing Lurus is noticed before any file is written.
@@ -213,11 +226,21 @@ mod tests {
         let source = Source::Version("0.2.0".to_owned());
         let name = "my-cafe".parse().unwrap();
         for (path, text) in FILES {
+            let keys = text.matches("LURUS_KEY").count();
             let text = for_repository(text, &name, &source);
+            assert_eq!(text.matches("LURUS_KEY").count(), keys, "{path}");
+            let text = text.replace("LURUS_KEY", "");
             for old in [TEMPLATE, "LURUS", "ORIGIN", "my-cafe::"] {
                 assert!(!text.contains(old), "{path}: {text}");
             }
         }
+    }
+
+    #[test]
+    fn a_name_may_contain_that_of_the_template() {
+        let source = Source::Version("0.2.0".to_owned());
+        let text = for_repository("shop shop::clusters", &"my-shop".parse().unwrap(), &source);
+        assert_eq!(text, "my-shop my_shop::clusters");
     }
 
     #[test]

@@ -1,14 +1,32 @@
-# Checks every cluster, and that generated/ matches spec/. For a merge request, the job prints its cost for the running clusters.
-generated:
+# The inputs of a release. They need GitLab 17.11 or later.
+spec:
+  inputs:
+    image:
+      description: To release an image, its name in spec/images.toml
+      default: ""
+      regex: ^[a-z0-9-]*$
+    tag:
+      description: TAG or TAG@sha256:DIGEST
+      default: ""
+      regex: ^[A-Za-z0-9_.@:-]*$
+---
+default:
   image: rust:1.95
-  variables:
-    GIT_DEPTH: 0
-    CARGO_HOME: $CI_PROJECT_DIR/.cargo-home
   cache:
     key: lurus
     paths: [.cargo-home/registry, target]
+
+variables:
+  GIT_DEPTH: 0
+  CARGO_HOME: $CI_PROJECT_DIR/.cargo-home
+  PUSH_URL: $CI_PROJECT_URL.git
+  RELEASE_IMAGE: "$[[ inputs.image ]]"
+  RELEASE_TAG: "$[[ inputs.tag ]]"
+
+# Checks every cluster and its sealed secrets, and that generated/ matches spec/. None of this needs a key.
+# For a merge request, the job prints its cost for the running clusters.
+generated:
   script:
-    - cargo test
     - |
       if [ -n "$CI_MERGE_REQUEST_DIFF_BASE_SHA" ]; then
         cargo xtask diff --base "$CI_MERGE_REQUEST_DIFF_BASE_SHA" --markdown | tee diff.md
@@ -19,8 +37,57 @@ generated:
         curl --fail --silent --show-error --header "PRIVATE-TOKEN: $COMMENT_TOKEN" --data-urlencode body@diff.md \
           "$CI_API_V4_URL/projects/$CI_PROJECT_ID/merge_requests/$CI_MERGE_REQUEST_IID/notes"
       fi
+    - cargo xtask check
+    - cargo test
   artifacts:
+    when: always
     paths: [diff.md]
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
-    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $RELEASE_IMAGE == ""
+
+# Renovate only changes spec/images.toml. GEN_TOKEN may push to its branches, and must not be able to push to the default branch.
+regenerate:
+  script:
+    - PUSH_TOKEN=${GEN_TOKEN:?} ci/push.sh "$CI_MERGE_REQUEST_SOURCE_BRANCH_NAME"
+  rules:
+    - if: $CI_MERGE_REQUEST_SOURCE_BRANCH_NAME =~ /^renovate\// && $CI_MERGE_REQUEST_SOURCE_PROJECT_ID == $CI_PROJECT_ID
+
+# Commits a new tag to the default branch, whose next pipeline deploys it. The application's pipeline starts it:
+#   curl --fail -F "token=$TRIGGER_TOKEN" -F ref=main -F 'inputs[image]=web' -F 'inputs[tag]=1.4.2' "$CI_API_V4_URL/projects/ID/trigger/pipeline"
+# RELEASE_TOKEN may push to the default branch. It is a protected variable of the environment `release`.
+release:
+  environment:
+    name: release
+    action: access
+  resource_group: release
+  script:
+    - PUSH_TOKEN=${RELEASE_TOKEN:?} ci/push.sh "$CI_DEFAULT_BRANCH" "$RELEASE_IMAGE" "$RELEASE_TAG"
+  rules:
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $RELEASE_IMAGE != ""
+
+# To deploy, set the variable DEPLOY to true. LURUS_KEY and DEPLOY_SSH_KEY_FILE (of the type File) are variables of the environments
+# `staging` and `production`. Mark them as protected: otherwise a pipeline of any branch can read them.
+.deploy:
+  stage: deploy
+  # One rollout at a time.
+  resource_group: deploy
+  timeout: 3h
+  before_script:
+    - command -v age || { apt-get update && apt-get install --yes age; }
+  rules:
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $RELEASE_IMAGE == "" && $DEPLOY == "true"
+
+staging:
+  extends: .deploy
+  needs: [generated]
+  environment: staging
+  script:
+    - ci/deploy.sh shop-staging
+
+production:
+  extends: .deploy
+  needs: [staging]
+  environment: production
+  script:
+    - ci/deploy.sh shop

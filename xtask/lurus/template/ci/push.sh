@@ -1,0 +1,46 @@
+#!/usr/bin/env bash
+# Regenerates generated/ on the newest commit of a branch, and pushes the result, which starts the branch's pipeline.
+#
+#   ci/push.sh BRANCH                      after Renovate has changed spec/images.toml
+#   ci/push.sh BRANCH IMAGE TAG[@DIGEST]   a release: first gives IMAGE of spec/images.toml this tag
+#
+# PUSH_TOKEN is an access token that may push to the branch over HTTPS; without it, git uses its own credentials.
+# PUSH_URL is the repository, by default the remote `origin`.
+set -euo pipefail
+[[ $# == 1 || $# == 3 ]] || { echo "usage: $0 BRANCH [IMAGE TAG]" >&2; exit 2; }
+branch=refs/heads/$1 remote=${PUSH_URL:-origin}
+cd "$(dirname "$0")/.."
+fail() { echo "error: $*" >&2; exit 1; }
+
+# renovate.json names this address, so that Renovate keeps updating a branch with such a commit.
+options=(-c user.name=Lurus -c user.email=ci@lurus.invalid)
+if [[ ${PUSH_TOKEN:-} ]]; then
+    # shellcheck disable=SC2016 # Git's shell expands the token, so it is on no command line.
+    options+=(-c credential.helper= -c 'credential.helper=!f() { printf "username=ci\npassword=%s\n" "$PUSH_TOKEN"; }; f')
+fi
+git() { command git "${options[@]}" "$@"; }
+
+[[ -z $(git status --porcelain -- spec generated) ]] || fail "spec/ or generated/ has uncommitted changes: commit or stash them"
+
+base=
+for _ in 1 2 3 4 5; do
+    git fetch --quiet "$remote" "$branch"
+    # A push is only worth repeating if somebody else's came first.
+    [[ $(git rev-parse FETCH_HEAD) != "$base" ]] || fail "the push was refused: this job needs a token that may push to $1"
+    base=$(git rev-parse FETCH_HEAD)
+    git checkout --quiet --detach "$base"
+    message="Regenerate"
+    if [[ $# == 3 ]]; then
+        cargo xtask set-image -- "$2" "$3"
+        message="Release $2 ${3%@*}"
+    fi
+    cargo xtask gen
+    git add --all -- spec generated
+    if git diff --cached --quiet -- spec generated; then
+        echo "$1 is up to date"
+        exit
+    fi
+    git commit --quiet --message "$message" -- spec generated
+    if git push "$remote" "HEAD:$branch"; then exit; fi
+done
+fail "$1 keeps changing: run this job again"
