@@ -5,6 +5,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3
@@ -60,6 +61,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3
@@ -105,6 +107,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3
@@ -150,6 +153,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3
@@ -191,6 +195,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3
@@ -232,6 +237,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3
@@ -275,6 +281,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3

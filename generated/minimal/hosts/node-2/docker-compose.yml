@@ -54,6 +54,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3
@@ -107,6 +108,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3
@@ -150,6 +152,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3
@@ -193,6 +196,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3
@@ -232,6 +236,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3
@@ -271,6 +276,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3
@@ -312,6 +318,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3
@@ -991,6 +998,7 @@ services:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:
       context: "./build/patroni"
+    pull_policy: never
     user: postgres
     command:
       - sh

@@ -103,7 +103,7 @@ spec:
           containers:
             - name: backups-redis
               image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
-              imagePullPolicy: IfNotPresent
+              imagePullPolicy: Never
               args:
                 - python3
                 - /var/lib/postgresql/data/program/backups.py

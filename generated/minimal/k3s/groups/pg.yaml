@@ -1906,7 +1906,7 @@ spec:
       containers:
         - name: pg
           image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
-          imagePullPolicy: IfNotPresent
+          imagePullPolicy: Never
           args:
             - sh
             - /etc/pgbackrest/start.sh

@@ -53,6 +53,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3
@@ -106,6 +107,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3
@@ -149,6 +151,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3
@@ -192,6 +195,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3
@@ -231,6 +235,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3
@@ -270,6 +275,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3
@@ -311,6 +317,7 @@ services:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
       context: "./build/patroni-backups"
+    pull_policy: never
     user: postgres
     command:
       - python3

@@ -150,6 +150,7 @@ services:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:
       context: "./build/patroni"
+    pull_policy: never
     user: postgres
     command:
       - sh

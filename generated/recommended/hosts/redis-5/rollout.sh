@@ -550,7 +550,8 @@ images() {
     for member; do
         for image in $(compose config --images "$member"); do
             if docker image inspect "$image" > /dev/null 2>&1; then continue; fi
-            pull "$member" || compose build --quiet "$member"
+            # Compose reports success when it skips an image with `pull_policy: never`.
+            { pull "$member" && image_id "$image" > /dev/null; } || compose build --quiet "$member"
             note_image "$image" || fail "redis-5 cannot pull $image: check its name, and that the registry lets this host read it"
         done
     done
