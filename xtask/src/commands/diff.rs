@@ -77,7 +77,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let renamed = renamed::follow(&mut before, &description);
     let comparison = before.compared(&tree, &description.scope)?;
     let summary = Summary::of(&description, &tree, &comparison, &renamed);
-    let folder = workspace.generated.with_file_name("secrets");
+    let folder = workspace.secrets();
     let names: Vec<&str> = description
         .compiled
         .iter()
