@@ -108,7 +108,10 @@ impl Laptop {
             .hides("PRIVATE KEY")
             .hides("AGE-SECRET-KEY");
         let stored = self.place.path(STORE).exists();
-        let values = stored.then(|| self.place.values(STORE)).unwrap_or_default();
+        let values = match stored {
+            true => self.place.values(STORE),
+            false => BTreeMap::new(),
+        };
         let values = values.values().filter(|value| !value.is_empty());
         values.fold(end, |end, value| end.hides(value))
     }
