@@ -133,8 +133,13 @@ snapshot_images() {
         data=$(docker info --format '{{.DockerRootDir}}')
         # Docker mounts its folder over itself, and hard links do not cross mounts.
         if [ "$(stat --format %d "$data")" = "$(stat --format %d "$data/..")" ] && mountpoint --quiet "$data"; then umount --lazy "$data"; fi
-        link_images "$data" "$state/images"
-        return
+        # Another test may delete an image meanwhile. In a job, `set -e` still holds.
+        for _ in 1 2 3 4 5; do
+            link_images "$data" "$state/images" &
+            if wait $!; then return; fi
+            remove "$state/images"
+        done
+        fail "cannot copy the images of this machine"
     fi
     # Another storage driver: a temporary daemon converts the images.
     echo '{}' >"$state/daemon.json"

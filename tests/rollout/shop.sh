@@ -166,7 +166,8 @@ first_start() {
     keeps_own_things
     [ "$(own_start)" = "$(<"$work/own.start")" ] || fail "node-3's own container was restarted"
     has_timers
-    is_clean
+    # The first backup runs in the background, and may have to wait a minute for PostgreSQL to retry archiving.
+    eventually is_clean
     says "nothing to do" lurus rollout shop
 }
 

@@ -79,7 +79,8 @@ reader_added() {
     as admin secrets add-reader shop colleague "$work/colleague.key.pub"
     push admin "Add a reader"
     pull colleague
-    says "as described" as colleague status shop --on hosts
+    # The first backup may still be running.
+    eventually as colleague status shop --on hosts
     release colleague 1.0.2
     says "web-3" as colleague rollout shop --plan
     is_pristine colleague
