@@ -282,6 +282,8 @@ tls() {
 
 moved_in() {
     "$machines" up --bare --share "$work" outside=10.0.9.14
+    # Unlike flannel, `k3s.sh` does not masquerade the pods.
+    for host in 11 12 13; do on outside ip route add "10.42.$host.0/24" via "10.0.9.$host"; done
     move_in pods k3s "$machines" exec outside
 }
 
