@@ -109,8 +109,13 @@ broken_release() {
 
 migration_runs() { ask 'SELECT CASE WHEN is_called THEN last_value ELSE 0 END FROM migration_runs'; }
 has_begun() { [ "$(migration_runs)" != 0 ]; }
-is_awaited() { on node-1 pgrep --full '^sh .*/migrate-store\.sh' >/dev/null; }
-is_not_awaited() { ! is_awaited; }
+migration_script() { on node-1 pgrep --delimiter , --full '^sh .*/migrate-store\.sh'; }
+is_not_awaited() { ! migration_script; }
+# The script sleeps only after it has seen the migration running. One that has failed before that is rightly run again.
+is_awaited() {
+    local script
+    script=$(migration_script) && on node-1 pgrep --parent "$script" --exact sleep
+}
 
 # The first rollout loses its connection while the migration runs. The second one has to wait for the same migration, which then fails.
 failed_migration() {
@@ -128,7 +133,7 @@ failed_migration() {
     if wait "$rollout"; then fail "a rollout has succeeded before its migration"; fi
     eventually is_not_awaited
 
-    (eventually is_awaited && sleep 3 && ask 'INSERT INTO go_on DEFAULT VALUES') &
+    (eventually is_awaited && ask 'INSERT INTO go_on DEFAULT VALUES') &
     begin=$SECONDS
     refuses "the migration of store failed" lurus rollout shop --yes
     stop_load $((SECONDS - begin))
