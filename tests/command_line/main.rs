@@ -188,6 +188,20 @@ fn a_cluster_is_not_started_stale_or_without_an_engine() {
     assert!(!place.path(STORE).exists());
 }
 
+#[test]
+fn e2e_skips_a_cluster_without_local_unless_it_is_named() {
+    let place = Place::empty();
+    let run = |line: &str, code| {
+        let mut command = place.command(line);
+        End::of(command.env("LARGE", "").env("PATH", place.root.path()), code)
+    };
+    run("gen", 0);
+    run("e2e", 1)
+        .says("skipped: minimal is not described for local")
+        .says("there is no `docker` on the PATH");
+    run("e2e minimal", 2).says("remove its `.without_target(\"local\")`");
+}
+
 /// For minutes, a program was built for it when the first certificate came.
 #[test]
 fn a_provided_certificate_is_checked_without_cargo() {

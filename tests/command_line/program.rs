@@ -14,6 +14,7 @@ const NODES: [HostRef; 3] = [hosts::NODE_1, hosts::NODE_2, hosts::NODE_3];
 fn clusters() -> Vec<Cluster> {
     match std::env::var("TEAM") {
         Ok(name) => vec![team(&name)],
+        Err(_) if std::env::var("LARGE").is_ok() => vec![stores().without_target("local"), cache()],
         Err(_) => vec![stores(), cache()],
     }
 }

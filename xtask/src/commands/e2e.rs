@@ -5,10 +5,14 @@ mod files;
 
 use camino::Utf8PathBuf;
 use clap::Args;
+use lurus_spec::Compiled;
+use lurus_spec::plan::Platform as _;
+use lurus_spec::targets::local::Local;
 
 use crate::description::{self, Warnings};
 use crate::engine::{LocalProject, containers};
 use crate::outcome::{Failure, Verdict};
+use crate::terminal::eprint;
 use crate::workspace::Workspace;
 use crate::{neighbours, tool};
 
@@ -47,7 +51,7 @@ The test uses its own secrets, and a compose project and volumes of its own, lur
 and after the run. It needs the same ports as `cargo xtask up`, so run `cargo xtask down` first. A second run on the same
 Docker host is refused.")]
 pub struct Arguments {
-    /// The cluster's name; without it, all clusters are tested
+    /// The cluster's name; without it, all clusters that are described for `local` are tested
     pub cluster: Option<String>,
     // These two are for programs and scripts of earlier releases. Only the tests of Lurus had clusters for them.
     #[arg(long, hide = true, conflicts_with = "cluster")]
@@ -92,9 +96,16 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let description =
         description::compiled(workspace, arguments.cluster.as_deref(), Warnings::Hidden)?;
     description.must_be_fresh(workspace)?;
+    let is_local = |compiled: &Compiled| compiled.plans.contains_key(Local.name());
+    // A run that skipped every cluster would pass without a test.
+    let may_skip = description.compiled.iter().any(is_local);
     let here = description.compiled.iter();
     for compiled in here.filter(|_| arguments.hosts.is_none()) {
         let name = compiled.name.as_str();
+        if may_skip && !is_local(compiled) {
+            eprint(&format!("skipped: {name} is not described for local\n"));
+            continue;
+        }
         let files = LocalProject::open(workspace, name)?.files()?;
         if !containers(&files)?.is_empty() {
             return Err(Failure::Machine(format!(

@@ -11,6 +11,7 @@ use fs_err as fs;
 use lurus_spec::component::Cluster;
 use lurus_spec::plan::Plan;
 use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::local::Local;
 use lurus_spec::{Compiled, compile};
 
 use crate::Spec;
@@ -53,12 +54,14 @@ impl Files {
         self.0.spec.change
     }
 
-    /// The cluster of this name, or every cluster.
+    /// The cluster of this name, or every cluster that is described for `local`.
     ///
     /// # Errors
     /// There is no cluster of this name.
     pub fn clusters(&self, name: Option<&str>) -> Result<Vec<Cluster>, Refusal> {
-        description::clusters(&self.0, name).map_err(Refusal)
+        let mut clusters = description::clusters(&self.0, name).map_err(Refusal)?;
+        clusters.retain(|cluster| name.is_some() || cluster.is_for(&Local));
+        Ok(clusters)
     }
 
     /// Compiles a cluster, and prints the findings that refuse it.
