@@ -11,7 +11,7 @@ use std::ops::Bound;
 
 use hmac_sha256::Hash;
 
-use crate::literal::Name;
+use crate::literal::{HostName, Name};
 use crate::plan::Cost;
 
 /// Files by their path, in the order of the paths.
@@ -149,6 +149,20 @@ impl FileTree {
         }
         self.files.extend(mounted);
         Ok(())
+    }
+
+    /// A tree with a folder for each host. Unlike [`FileTree::mount`] for each, it searches for the place of no file.
+    pub(crate) fn of_hosts(folders: BTreeMap<&HostName, FileTree>) -> FileTree {
+        let mut files = Vec::with_capacity(folders.values().map(FileTree::len).sum());
+        for (host, tree) in folders {
+            let folder = TreePath::new(host.as_str()).expect("a host's name is a path");
+            files.extend(
+                tree.into_iter()
+                    .map(|(path, file)| (folder.join(&path), file)),
+            );
+        }
+        let files = BTreeMap::from_iter(files);
+        FileTree { files }
     }
 
     fn room_for(&self, path: &TreePath) -> Result<(), TreeError> {

@@ -193,7 +193,10 @@ fn e2e_skips_a_cluster_without_local_unless_it_is_named() {
     let place = Place::empty();
     let run = |line: &str, code| {
         let mut command = place.command(line);
-        End::of(command.env("LARGE", "").env("PATH", place.root.path()), code)
+        End::of(
+            command.env("LARGE", "").env("PATH", place.root.path()),
+            code,
+        )
     };
     run("gen", 0);
     run("e2e", 1)

@@ -438,12 +438,11 @@ fn handles(view: &View<'_>, report: &mut Report) {
     let placed = placed.flat_map(|on| on.value.iter().map(move |host| (*host, &on.origin)));
     let members = view.members();
     let members = members.map(|(.., member)| (member.host, &member.origin));
-    let hosts: BTreeSet<(HostRef, &Origin)> = placed.chain(members).collect();
-    for (host, origin) in hosts {
-        if inventory.host(host).is_none() {
-            let known = inventory.hosts().iter().map(|host| host.name.as_str());
-            report.push(foreign("host", host.name(), origin, view, known));
-        }
+    let hosts = placed.chain(members);
+    let unknown = hosts.filter(|(host, _)| inventory.host(*host).is_none());
+    for (host, origin) in unknown.collect::<BTreeSet<(HostRef, &Origin)>>() {
+        let known = inventory.hosts().iter().map(|host| host.name.as_str());
+        report.push(foreign("host", host.name(), origin, view, known));
     }
 }
 

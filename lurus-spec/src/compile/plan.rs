@@ -11,7 +11,7 @@ use crate::literal::{Name, SecretName};
 use crate::model::{RegistryLogin, Setting};
 use crate::plan::{
     self, About, ClientAccess, Comparison, Declared, Edge, Encrypted, Floating, HostService, Plan,
-    Platform, PlatformService, Rotation, Scrape, Secret, StartStep, Workload, sorted,
+    Platform, PlatformService, Rotation, Scrape, Secret, StartStep, Workload, missing, sorted,
 };
 use crate::words::Words;
 
@@ -213,11 +213,13 @@ fn declared(checked: &Checked<'_>) -> BTreeMap<Name, Declared> {
 /// How many members of a group, in any combination, may be down at once: as many as the strictest condition of the
 /// component and a majority of a quorum allow, and always at least one.
 fn spare(group: &Group, conditions: &[Survival]) -> usize {
-    let members: BTreeSet<Name> = group.member_names().collect();
+    let members = &group.members;
+    let counted = conditions.iter().flat_map(|condition| &condition.of);
+    let foreign = missing(counted, members.iter().map(|member| &member.name));
     let majority = group.quorum.map(|_| members.len() / 2 + 1);
     let counted = conditions.iter().filter_map(|condition| {
         let names = condition.of.iter();
-        let others = names.filter(|name| !members.contains(*name)).count();
+        let others = names.filter(|name| foreign.contains(name)).count();
         (others < condition.of.len()).then(|| {
             // All other groups count as up: a change affects only this group.
             let own = condition.of.len() - others;

@@ -18,17 +18,16 @@ pub struct Inventory {
     hosts: Vec<Host>,
     images: Vec<ImagePin>,
     mirrors: Mirrors,
-    /// Indices into `hosts` with the beginnings of their names, sorted by name, because every member of every component
-    /// looks up its host.
+    /// Indices into `hosts`, sorted by [`search_key`] and then by name, because every member of every component looks up its host.
     hosts_by_name: Vec<(u128, usize)>,
 }
 
 impl Inventory {
     /// An inventory with these values, in this order.
     pub fn new(networks: Vec<Network>, hosts: Vec<Host>, images: Vec<ImagePin>) -> Self {
-        let names = hosts.iter().map(|host| beginning(host.name.as_str()));
+        let names = hosts.iter().map(|host| search_key(host.name.as_str()));
         let mut hosts_by_name: Vec<(u128, usize)> = names.zip(0..).collect();
-        hosts_by_name.sort_by_key(|(_, index)| &hosts[*index].name);
+        hosts_by_name.sort_by_key(|&(key, index)| (key, &hosts[index].name));
         Self {
             networks,
             hosts,
@@ -121,21 +120,28 @@ impl Inventory {
 
     /// The host whose name is this text.
     pub fn find_host(&self, name: &str) -> Option<&Host> {
-        let own = beginning(name);
-        let found = self.hosts_by_name.binary_search_by(|(other, index)| {
-            let whole = || self.hosts[*index].name.as_str().cmp(name);
-            other.cmp(&own).then_with(whole)
-        });
-        Some(&self.hosts[self.hosts_by_name[found.ok()?].1])
+        let (key, sorted) = (search_key(name), &self.hosts_by_name);
+        let found = match name.len() <= IN_KEY {
+            true => sorted.binary_search_by_key(&key, |&(other, _)| other),
+            false => sorted.binary_search_by(|&(other, index)| {
+                let whole = || self.hosts[index].name.as_str().cmp(name);
+                other.cmp(&key).then_with(whole)
+            }),
+        };
+        Some(&self.hosts[sorted[found.ok()?].1])
     }
 }
 
-/// The first bytes of a name as a number. Different numbers sort in the same order as the names.
-fn beginning(name: &str) -> u128 {
-    let mut bytes = [0; 16];
+/// How many bytes of a name its [`search_key`] has.
+const IN_KEY: usize = 15;
+
+/// The first bytes of a name and its length, as a number. It identifies a short name without a look at the host.
+fn search_key(name: &str) -> u128 {
+    let mut bytes = [0; IN_KEY + 1];
     for (byte, own) in bytes.iter_mut().zip(name.bytes()) {
         *byte = own;
     }
+    bytes[IN_KEY] = u8::try_from(name.len()).unwrap_or(u8::MAX);
     u128::from_be_bytes(bytes)
 }
 
@@ -526,7 +532,12 @@ mod tests {
             assert_eq!(found.name.as_str(), name);
             assert_eq!(inventory.host(HostRef::new(name)), Some(found));
         }
-        for unknown in ["node-3", "a-host-of-a-long", "a-host-of-a-long-name-3"] {
+        for unknown in [
+            "node-3",
+            "a-host-of-a-lon",
+            "a-host-of-a-long",
+            "a-host-of-a-long-name-3",
+        ] {
             assert_eq!(inventory.host(HostRef::new(unknown)), None);
         }
     }

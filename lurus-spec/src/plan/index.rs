@@ -21,10 +21,9 @@ pub struct Index<'a> {
 impl<'a> Index<'a> {
     /// The index of a plan.
     pub fn of(plan: &'a Plan) -> Self {
-        let mut members = BTreeMap::new();
+        let members = plan.members().map(|own| (&own.1.name, own)).collect();
         let mut beside: BTreeMap<_, BTreeMap<_, Vec<_>>> = BTreeMap::new();
         for (workload, member) in plan.members() {
-            members.insert(&member.name, (workload, member));
             let hosts = beside.entry(&workload.name).or_default();
             hosts.entry(&member.host).or_default().push(member);
         }

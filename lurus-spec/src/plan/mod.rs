@@ -350,6 +350,21 @@ pub(crate) fn sorted<T: Ord>(things: impl IntoIterator<Item = T>) -> Vec<T> {
     BTreeSet::from_iter(things).into_iter().collect()
 }
 
+/// Those of `wanted` that are not among `present`.
+///
+/// Lists of members and hosts mostly have the order of the inventory, and then one pass shows that none is missing, without sorting.
+pub(crate) fn missing<T: Ord>(
+    wanted: impl Iterator<Item = T> + Clone,
+    present: impl Iterator<Item = T> + Clone,
+) -> BTreeSet<T> {
+    let (mut each, mut rest) = (wanted.clone(), present.clone());
+    if each.all(|one| rest.any(|other| other == one)) {
+        return BTreeSet::new();
+    }
+    let present: BTreeSet<T> = present.collect();
+    wanted.filter(|one| !present.contains(one)).collect()
+}
+
 /// Parses a literal in a component's code into the type that the plan needs.
 ///
 /// # Panics
@@ -357,4 +372,23 @@ pub(crate) fn sorted<T: Ord>(things: impl IntoIterator<Item = T>) -> Vec<T> {
 #[track_caller]
 pub fn checked<T: Literal>(text: &str) -> T {
     text.parse().unwrap_or_else(|error| panic!("{error}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_missing_does_not_depend_on_order_or_repetition() {
+        for (wanted, present, expected) in [
+            ("ac", "abc", ""),
+            ("ca", "abc", ""),
+            ("aa", "a", ""),
+            ("abd", "abc", "d"),
+            ("dbca", "bc", "ad"),
+        ] {
+            let found = missing(wanted.chars(), present.chars());
+            assert_eq!(String::from_iter(found), expected, "{wanted} of {present}");
+        }
+    }
 }

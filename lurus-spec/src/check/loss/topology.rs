@@ -11,6 +11,7 @@
 //! takes as long as a sort; a test compares the answers with those of trying every loss.
 
 use std::borrow::Cow;
+use std::cell::LazyCell;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -81,16 +82,15 @@ impl<'a> Topology<'a> {
         declarations: impl IntoIterator<Item = (&'a Name, &'a Declaration)>,
     ) -> Self {
         let declarations: BTreeMap<&Name, &Declaration> = declarations.into_iter().collect();
-        let members: BTreeMap<&Name, &GroupMember> = declarations
-            .values()
-            .flat_map(|declaration| &declaration.groups)
-            .flat_map(|group| &group.members)
-            .map(|member| (&member.name, member))
-            .collect();
+        let members: LazyCell<BTreeMap<&Name, &GroupMember>, _> = LazyCell::new(|| {
+            let groups = declarations.values().flat_map(|own| &own.groups);
+            let members = groups.flat_map(|group| &group.members);
+            members.map(|member| (&member.name, member)).collect()
+        });
         let parts = declarations
             .iter()
             .map(|(component, declaration)| {
-                let mut conditions = conditions(declaration, &members);
+                let mut conditions = conditions(declaration, |name| members.get(name).copied());
                 conditions.extend(led(declaration, &declarations));
                 let part = Part {
                     conditions,
@@ -234,8 +234,11 @@ fn domain<'a>(host: &'a str, zone: Option<&'a Name>, kind: FailureDomain) -> Dom
 /// Otherwise a component whose author forgot the rule would seem to survive everything.
 fn conditions<'a>(
     declaration: &'a Declaration,
-    members: &BTreeMap<&'a Name, &'a GroupMember>,
+    look_up: impl Fn(&Name) -> Option<&'a GroupMember>,
 ) -> Vec<Condition<'a>> {
+    // Most conditions list members in their declared order, and need no lookup.
+    let mut rest = declaration.groups.iter().flat_map(|group| &group.members);
+    let mut member = |name: &Name| rest.find(|own| own.name == *name).or_else(|| look_up(name));
     let votes = |name: &Name| {
         declaration.groups.iter().any(|group| {
             group.quorum.is_some() && group.members.iter().any(|member| &member.name == name)
@@ -243,11 +246,7 @@ fn conditions<'a>(
     };
     let declared = declaration.survival.iter().map(|survival| Condition {
         what: Cow::Borrowed(&survival.what),
-        members: survival
-            .of
-            .iter()
-            .filter_map(|name| members.get(name).copied())
-            .collect(),
+        members: survival.of.iter().filter_map(&mut member).collect(),
         at_least: survival.at_least,
         // One of one is both a majority and any single member. The group's quorum decides which of the two is meant.
         majority: survival.at_least == survival.of.len() / 2 + 1

@@ -1,11 +1,12 @@
 //! Checks of the things that a plan's texts and tasks refer to.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::check::plan::{broken, by_name, origin};
 use crate::component::{Check, Part, Rule, did_you_mean, ticked};
-use crate::literal::{HostName, Name, SecretName};
-use crate::plan::{Kind, Member, Plan, Symbol, Text, Whose, Workload, holes_of_tree};
+use crate::literal::{Name, SecretName};
+use crate::plan::{Kind, Member, Plan, Symbol, Text, Whose, Workload, holes_of_tree, missing};
 use crate::report::{Diagnostic, Report};
 use crate::words::listed;
 
@@ -123,19 +124,16 @@ fn secrets(plan: &Plan, report: &mut Report) {
 
 /// The workloads and members that can fill the placeholders of a plan.
 struct Known<'p> {
+    plan: &'p Plan,
     workloads: BTreeMap<&'p Name, &'p Workload>,
-    members: BTreeMap<&'p Name, (&'p Workload, &'p Member)>,
+    members: OnceCell<BTreeMap<&'p Name, (&'p Workload, &'p Member)>>,
 }
 
 fn symbols(plan: &Plan, report: &mut Report) {
-    let mut members = BTreeMap::new();
-    for (workload, member) in plan.members() {
-        // If two members have the same name, the first one counts, as in `Plan::member`.
-        members.entry(&member.name).or_insert((workload, member));
-    }
     let known = Known {
+        plan,
         workloads: by_name(plan),
-        members,
+        members: OnceCell::new(),
     };
     for workload in &plan.workloads {
         let health = workload.health.iter().flat_map(|health| &health.command);
@@ -194,7 +192,19 @@ fn lacks(workload: &Workload, port: &str) -> bool {
     members.any(|member| member.port(port).is_none())
 }
 
-impl Known<'_> {
+impl<'p> Known<'p> {
+    fn member(&self, name: &Name) -> Option<(&'p Workload, &'p Member)> {
+        let members = self.members.get_or_init(|| {
+            let mut members = BTreeMap::new();
+            for (workload, member) in self.plan.members() {
+                // If two members have the same name, the first one counts, as in `Plan::member`.
+                members.entry(&member.name).or_insert((workload, member));
+            }
+            members
+        });
+        members.get(name).copied()
+    }
+
     /// The reason why a placeholder in a text of a workload cannot be filled for all of its members.
     fn unfilled(&self, workload: &Workload, symbol: &Symbol) -> Option<String> {
         match symbol {
@@ -229,17 +239,15 @@ impl Known<'_> {
         };
         let serving = other.members.iter();
         let serving = serving.filter(|member| member.port(port).is_some());
-        let serving: BTreeSet<&HostName> = serving.map(|member| &member.host).collect();
-        let hosts: BTreeSet<&HostName> =
-            workload.members.iter().map(|member| &member.host).collect();
-        let alone = listed(hosts.difference(&serving));
+        let hosts = workload.members.iter().map(|member| &member.host);
+        let alone = listed(missing(hosts, serving.map(|member| &member.host)));
         (!alone.is_empty())
             .then(|| format!("port `{port}` of `{}` is missing on {alone}", other.name))
     }
 
     fn lasting(&self, member: &Name, port: &str) -> Option<String> {
         self.outside(member, port).or_else(|| {
-            let (owner, _) = self.members.get(member)?;
+            let (owner, _) = self.member(member)?;
             (!owner.stable_address).then(|| {
                 format!("it stores the address of `{member}`, which does not request a stable one")
             })
@@ -247,7 +255,7 @@ impl Known<'_> {
     }
 
     fn outside(&self, member: &Name, port: &str) -> Option<String> {
-        match self.members.get(member) {
+        match self.member(member) {
             None => Some(format!("member `{member}` does not exist")),
             Some((_, found)) if found.port(port).is_none() => {
                 Some(format!("`{member}` has no port `{port}`"))

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::component::{Check, Declaration, Group, GroupMember, Rule, View, name_of};
 use crate::literal::Name;
+use crate::plan::missing;
 use crate::report::Report;
 
 pub(in crate::check) const DECLARED: Rule = Rule {
@@ -81,9 +82,10 @@ fn misfits(declaration: &Declaration) -> BTreeSet<String> {
         }
     }
     let members = declaration.groups.iter().flat_map(|group| &group.members);
-    let members: BTreeSet<&Name> = members.map(|member| &member.name).collect();
+    let counted = declaration.survival.iter().flat_map(|rule| &rule.of);
+    let unknown = missing(counted, members.map(|member| &member.name));
     for survival in &declaration.survival {
-        if let Some(stranger) = survival.of.iter().find(|member| !members.contains(member)) {
+        if let Some(stranger) = survival.of.iter().find(|member| unknown.contains(member)) {
             found.insert(format!("a survival rule with unknown member `{stranger}`"));
         }
     }

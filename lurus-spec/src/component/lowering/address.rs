@@ -1,6 +1,5 @@
 //! The addresses of members and endpoints on a target.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::ser::SerializeStruct as _;
@@ -9,7 +8,7 @@ use serde::{Serialize, Serializer};
 use crate::component::{Declarations, Endpoint, EndpointRef, Login, Lowering, Reach, Served};
 use crate::literal::{HostName, Ip, Name, Port, SecretName};
 use crate::model::Meta;
-use crate::plan::{Ask, Member, PlatformService, PortName, Remote, Role, Symbol, sorted};
+use crate::plan::{Ask, Member, PlatformService, PortName, Remote, Role, Symbol, missing, sorted};
 
 /// The address of a member, as its peers and clients use it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -246,12 +245,9 @@ impl<'a> Lowering<'a> {
             }
             Entry::Outside(remote) => return Some(Reached::Outside(remote)),
         };
-        let hosts = |name: &Name| -> BTreeSet<&HostName> {
-            let members = self.members(name).iter();
-            members.map(|member| &member.host).collect()
-        };
+        let hosts = |name: &Name| self.members(name).iter().map(|member| &member.host);
         Some(match reach {
-            Reach::Any | Reach::Role if hosts(consumer).is_subset(&hosts(group)) => {
+            Reach::Any | Reach::Role if missing(hosts(consumer), hosts(group)).is_empty() => {
                 Reached::Beside { group, port }
             }
             Reach::Any | Reach::Role | Reach::Each => Reached::Members(self.peers(group, port)),

@@ -25,8 +25,7 @@ pub(super) fn render(plan: &Plan) -> FileTree {
     let names = names::lines(plan, &machines);
     let mut rollouts = rollout::Scripts::new(plan, &names);
     let mut system_of = system::trees(plan, &time_servers, &fill);
-    let mut tree = FileTree::default();
-    for (&host, machine) in &machines {
+    let folders = machines.iter().map(|(&host, machine)| {
         let members = &machine.members;
         let mut system = system_of(host, machine);
         let mut files = FileTree::default();
@@ -46,9 +45,12 @@ pub(super) fn render(plan: &Plan) -> FileTree {
             files.put(readiness::SCRIPT, script);
         }
         files.put(rollout::SCRIPT, rollouts.of(host, machine, &system));
-        mount(&mut files, "system", system);
-        mount(&mut tree, host.as_str(), files);
-    }
+        TreePath::new("system")
+            .and_then(|folder| files.mount(&folder, system))
+            .expect("no two files of a host have the same path");
+        (host, files)
+    });
+    let mut tree = FileTree::of_hosts(folders.collect());
     tree.put(
         system::INVENTORY,
         system::inventory(plan, &machines, &names),
@@ -61,12 +63,6 @@ pub(super) fn render(plan: &Plan) -> FileTree {
     }
     tree.put(CLIENTS, clients(plan, &index, &fill, &plan.floating));
     tree
-}
-
-fn mount(tree: &mut FileTree, folder: &str, files: FileTree) {
-    TreePath::new(folder)
-        .and_then(|folder| tree.mount(&folder, files))
-        .expect("a host's name is a path, and no two files of a host have the same one");
 }
 
 fn host_tree(
