@@ -1,12 +1,14 @@
 //! How close the compiler comes to the least that its output costs: a plain program that knows every file already, and only
-//! puts the texts together with the same trees and maps.
+//! puts the texts together with the same trees and maps. And how its time grows with the number of hosts.
 //!
 //! `cargo bench --package lurus-benches --bench limit`
 
 mod agents;
 
 use std::collections::BTreeMap;
+use std::env;
 use std::hint::black_box;
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use lurus_spec::check::{self, check};
@@ -22,41 +24,82 @@ use agents::agents;
 
 /// How much longer than the plain program the compiler may take.
 const BOUND: f64 = 2.0;
+/// How much longer a host may take among 10,000 than among 1,000.
+const GROWTH_BOUND: f64 = 1.2;
 const RUNS: usize = 7;
+const GROWTH_ROUNDS: usize = 15;
+/// Makes this program compile so many hosts once, and print the seconds and its peak memory.
+const ONCE: &str = "--once=";
 
 fn main() {
-    let mut before = None;
-    for hosts in [10_u32, 100, 1_000, 10_000] {
-        let cluster = agents(hosts as usize);
-        let files = known(&compiled(&cluster));
-        let (plain, compiler) = medians(|| printed(&files), || compiled(&cluster));
-        let each = [compiler, plain].map(|times| times.map(|time| time / hosts));
-        let tenth = before.replace(each);
-        println!(
-            "{hosts} hosts; peak memory of both programs: {}",
-            peak_memory().as_deref().unwrap_or("unknown")
-        );
-        for (clock, name) in ["elapsed", "CPU"].into_iter().enumerate() {
-            let (compiler, plain) = (compiler[clock], plain[clock]);
-            if plain.is_zero() {
-                continue;
-            }
-            let ratio = compiler.div_duration_f64(plain);
-            println!(
-                "  {name}: {compiler:.1?}, {:.1?} per host; a plain program {plain:.1?}",
-                compiler / hosts
-            );
-            println!("    {ratio:.2} times as long (bound for 1,000 hosts: {BOUND})");
-            if let Some(tenth) = tenth.filter(|[_, plain]| !plain[clock].is_zero()) {
-                let [step, of_plain] =
-                    [0, 1].map(|who| each[who][clock].div_duration_f64(tenth[who][clock]));
-                println!(
-                    "    a host takes {step:.2} times as long as with a tenth of the hosts, \
-                     in the plain program {of_plain:.2} times"
-                );
-            }
-        }
+    let once = env::args().find_map(|word| word.strip_prefix(ONCE)?.parse().ok());
+    if let Some(hosts) = once {
+        // Templates are parsed on first use, which would count against the smaller site.
+        compiled(&agents(10));
+        let cluster = agents(hosts);
+        let [elapsed, _] = time(|| compiled(&cluster));
+        let memory = peak_memory().unwrap_or_else(|| "unknown".to_owned());
+        return println!("{} {memory}", elapsed.as_secs_f64());
     }
+    for hosts in [10, 100, 1_000, 10_000] {
+        against_plain(hosts);
+    }
+    growth();
+}
+
+fn against_plain(hosts: u32) {
+    let cluster = agents(hosts as usize);
+    let files = known(&compiled(&cluster));
+    let (plain, compiler) = medians(|| printed(&files), || compiled(&cluster));
+    println!(
+        "{hosts} hosts; peak memory of both programs: {}",
+        peak_memory().as_deref().unwrap_or("unknown")
+    );
+    for (clock, name) in ["elapsed", "CPU"].into_iter().enumerate() {
+        let (compiler, plain) = (compiler[clock], plain[clock]);
+        if plain.is_zero() {
+            continue;
+        }
+        let ratio = compiler.div_duration_f64(plain);
+        println!("  {name}: {compiler:.1?}; a plain program {plain:.1?}");
+        println!("    {ratio:.2} times as long (bound for 1,000 hosts: {BOUND})");
+    }
+}
+
+/// Compares the time per host at 10,000 hosts with that at 1,000.
+///
+/// The sizes take turns, because a shared machine changes its speed by more than the bound. Each run is a new process, as `gen` is:
+/// otherwise it depends on the allocator which size has to get its memory from the kernel again.
+fn growth() {
+    let mut memory = String::new();
+    let mut microseconds_per_host = |hosts: u32| {
+        let mut child = Command::new(env::current_exe().expect("this program exists"));
+        let output = child.arg(format!("{ONCE}{hosts}")).output();
+        let printed = String::from_utf8(output.expect("it starts").stdout).expect("it is text");
+        let (seconds, peak) = printed.trim().split_once(' ').expect("it has finished");
+        peak.clone_into(&mut memory);
+        seconds.parse::<f64>().expect("a number") * 1e6 / f64::from(hosts)
+    };
+    let rounds = (0..GROWTH_ROUNDS).map(|_| {
+        let small = (0..10).map(|_| microseconds_per_host(1_000)).sum::<f64>() / 10.0;
+        let large = microseconds_per_host(10_000);
+        [small, large, large / small]
+    });
+    let rounds: Vec<[f64; 3]> = rounds.collect();
+    let [small, large, ratios] = [0, 1, 2].map(|column| {
+        let mut values: Vec<f64> = rounds.iter().map(|round| round[column]).collect();
+        values.sort_by(f64::total_cmp);
+        values
+    });
+    let (middle, last) = (GROWTH_ROUNDS / 2, GROWTH_ROUNDS - 1);
+    println!(
+        "a host takes {:.0}µs among 1,000, and {:.0}µs among 10,000, which need {memory}",
+        small[middle], large[middle]
+    );
+    println!(
+        "  {:.2} times as long, {:.2} to {:.2} in {GROWTH_ROUNDS} rounds (bound: {GROWTH_BOUND})",
+        ratios[middle], ratios[0], ratios[last]
+    );
 }
 
 /// Elapsed time and CPU time.
