@@ -17,8 +17,12 @@ SECRETS = pathlib.Path(f"generated/{CLUSTER}/local/secrets/.env")
 BEGAN = time.monotonic()
 CHECKSUMS = ";".join(
     f"""SELECT count(*), md5(string_agg(it::text, '' ORDER BY it::text COLLATE "C")) FROM {table} AS it"""
-    for table in ("customers", "orders", "visits")
+    for table in ("customers", "orders", "visits", "slow")
 )
+# The copy of this table stops halfway, for as long as a session of the target holds the advisory lock.
+SLOW = """SET ROLE legacy;
+    CREATE FUNCTION passes(int) RETURNS bool LANGUAGE sql AS 'SELECT pg_advisory_xact_lock_shared(1) WHERE $1 = 5000; SELECT true';
+    CREATE TABLE slow (id int PRIMARY KEY CHECK (passes(id))); INSERT INTO slow SELECT generate_series(1, 10000)"""
 LEFT = """SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'logical' UNION SELECT subname FROM pg_subscription
     UNION SELECT pubname FROM pg_publication UNION SELECT nspname FROM pg_namespace WHERE nspname ~ 'lurus'"""
 
@@ -85,9 +89,13 @@ def client_writes_to(side):
     until(side, lambda: str(writes()[before + 20 :]))
 
 
-def kill_primary():
+def primary():
     until("Sync Standby", members)
-    name = re.search(r"(pg-\d)\t.*Leader", members())[1]
+    return re.search(r"(pg-\d)\t.*Leader", members())[1]
+
+
+def kill_primary():
+    name = primary()
     run("docker", "kill", container(name))
     until("writable", lambda: cluster("SELECT 'writ' || 'able'", check=False))
     say(f"{name} was killed, and the other member is the primary")
@@ -105,6 +113,7 @@ def start_source(network):
     until("accepting", lambda: run("docker", "exec", SOURCE, "pg_isready", "-h", "127.0.0.1", check=False))
     source(pathlib.Path("legacy.sql").read_text(encoding="utf-8"))
     source("SET session_replication_role = replica; INSERT INTO orders (customer, note) SELECT 1, 'ß' || generate_series(1, 100000)")
+    source(SLOW)
 
 
 def start_client(network):
@@ -130,10 +139,14 @@ def scenario():
     start_source(network)
     start_client(network)
     client_writes_to("SOURCE")
-    until("Sync Standby", members)
+    run("docker", "exec", "-d", container(primary()), "psql", "shop", "-c", "SELECT pg_advisory_lock(1), pg_sleep(3600)")
+    until("held", lambda: cluster("SELECT 'held' FROM pg_locks WHERE locktype = 'advisory' AND objid = 1"))
     say(move("check"))
     say(move("start"))
-    until("is ready to switch", lambda: move("status", check=False))
+    # So the failover finds one table half copied, and the others streaming.
+    until("blocked", lambda: cluster("SELECT 'blocked' FROM pg_locks WHERE locktype = 'advisory' AND objid = 1 AND NOT granted"))
+    until("Still copying: public.slow.", lambda: move("status", check=False))
+    assert "public.slow is still being copied" in move("switch", check=False)
 
     describe("source migration")
     said = xtask("up", CLUSTER, check=False)
