@@ -81,8 +81,12 @@ fn growth() {
         seconds.parse::<f64>().expect("a number") * 1e6 / f64::from(hosts)
     };
     let rounds = (0..GROWTH_ROUNDS).map(|_| {
-        let small = (0..10).map(|_| microseconds_per_host(1_000)).sum::<f64>() / 10.0;
-        let large = microseconds_per_host(10_000);
+        let [small, large] = [(1_000, 10), (10_000, 1)].map(|(hosts, runs)| {
+            // A virtual machine returns idle memory to its host, and the first run of a size pays for getting it back.
+            microseconds_per_host(hosts);
+            let times = (0..runs).map(|_| microseconds_per_host(hosts));
+            times.sum::<f64>() / f64::from(runs)
+        });
         [small, large, large / small]
     });
     let rounds: Vec<[f64; 3]> = rounds.collect();
