@@ -12,7 +12,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/move_in.sh
 . tests/rollout/move_in.sh
 scenarios=(first_start settings guards maintenance lost_host release more_hosts fewer_hosts new_secrets tls)
-optional=moved_in
+optional="sealed_secrets moved_in"
 
 # `k3s.sh` needs this machine's programs, so the hosts are those of the end-to-end test, with its doubles for ssh and systemd.
 export LURUS_HOSTS=$MACHINES
@@ -278,6 +278,32 @@ tls() {
     [ "$(kube get pods pg-1 pg-2 pg-3 -o 'jsonpath={.items[*].metadata.uid}')" = "$pods" ] || fail "PostgreSQL restarted for a new certificate"
     settled
     count_writes
+}
+
+# Commits the sealed secrets, and leaves only what a new clone has.
+as_new_clone() {
+    git -C "$work" add secrets
+    git -C "$work" -c user.name=test -c user.email=test@example.com commit --quiet --message "Seal the secrets"
+    git -C "$work" clean -dfqX generated
+}
+
+# It needs age. No other scenario can follow it, because they commit no secrets.
+sealed_secrets() {
+    local before
+    password() { kube get secret variables -o 'jsonpath={.data.PG_REPLICATION_PASSWORD}'; }
+    export LURUS_KEY_FILE=$work/reader.key
+    age-keygen >"$LURUS_KEY_FILE"
+    lurus secrets seal pods
+    as_new_clone
+    LURUS_KEY_FILE='' refuses "ask a reader" "${rollout[@]}" --yes
+    says "nothing to do" "${rollout[@]}" --yes
+    before=$(password)
+    lurus secrets rotate pods PG_REPLICATION_PASSWORD --on k3s --yes
+    [ "$(password)" != "$before" ] || fail "the password has not changed"
+    # It runs on no other target.
+    lurus secrets pods --allow-danger >/dev/null
+    as_new_clone
+    settled
 }
 
 moved_in() {
