@@ -148,6 +148,17 @@ const STAGES: &[Revision] = &[
                 component: "pg",
                 procedure: "upgrade",
             },
+            // Cloning a large database takes hours, so the rollback must work on a replica that has no data directory yet.
+            asked(
+                "ALTER ROLE replicator NOLOGIN; SELECT 'nobody can ' || 'clone'",
+                "nobody can clone",
+            ),
+            OperatorAction::Run {
+                component: "pg",
+                command: &["sh", "-c"],
+                last: "patronictl -c /etc/patroni/patroni.yml reinit --force e2e-life-pg $(sed -n 's/^name: //p' /etc/patroni/patroni.yml)",
+                prints: "Success: reinitialize",
+            },
             OperatorAction::Return {
                 component: "pg",
                 procedure: "return",

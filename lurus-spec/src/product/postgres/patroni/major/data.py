@@ -98,20 +98,39 @@ def start(command):
     while not stops:
         member, began = None, time.monotonic()
         # A process of its own, which takes its memory with it.
-        major = subprocess.run([sys.executable, __file__], stdout=subprocess.PIPE, text=True)
-        if major.returncode:
-            sys.exit(major.returncode)
-        member = subprocess.Popen(command, env={**os.environ, "PATRONI_POSTGRESQL_BIN_DIR": programs(major.stdout.strip())})
+        settled = subprocess.run([sys.executable, __file__], stdout=subprocess.PIPE, text=True)
+        if settled.returncode:
+            sys.exit(settled.returncode)
+        major, identity = json.loads(settled.stdout)
+        member = subprocess.Popen(command, env={**os.environ, "PATRONI_POSTGRESQL_BIN_DIR": programs(major)})
         with open(PATRONI, "w") as file:
             file.write(str(member.pid))
-        code = member.wait()
+        code = supervise(member, identity)
         if not stops and time.monotonic() < began + 10:
             time.sleep(1)
     sys.exit(code)
 
 
+def supervise(member, identity):
+    """Returns Patroni's exit code. It notices a new identity only if it has data: a clone that a rollback cuts off would wait forever."""
+    while True:
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            return member.wait(2)
+        if identity and not os.path.exists(f"{DATA}/global/pg_control") and current_identity() not in ("", identity):
+            logging.warning("The cluster has changed to another database while this member was cloning: Patroni restarts.")
+            member.terminate()
+
+
+def current_identity():
+    """Empty if the store does not answer."""
+    try:
+        return subprocess.run([sys.executable, __file__, "--identity"], capture_output=True, text=True, timeout=20).stdout.strip()
+    except subprocess.TimeoutExpired:
+        return ""
+
+
 def settle():
-    """Puts the data of the cluster in their place. Returns the major version whose programs the member needs."""
+    """Puts the data of the cluster in their place. Returns the major version whose programs the member needs, and the identity."""
     cluster, said = None, None
     while True:
         try:
@@ -119,7 +138,7 @@ def settle():
         except Exception as problem:
             if major_of(DATA):
                 # Patroni waits for the store as well.
-                return major_of(DATA)
+                return major_of(DATA), None
             why = f"the store does not answer: {problem}"
         else:
             if cluster.settings.get("upgrades") == cluster.name:
@@ -130,12 +149,12 @@ def settle():
                 halt()
                 cluster.go_on()
             if not cluster.identity or control(DATA).get(IDENTITY) == cluster.identity:
-                return major_of(DATA) or cluster.new
+                return major_of(DATA) or cluster.new, cluster.identity
             if own := [folder for folder in kept() if control(folder).get(IDENTITY) == cluster.identity]:
                 os.rename(own[0], NEXT)
                 set_aside()
                 os.rename(NEXT, DATA)
-                return major_of(DATA)
+                return major_of(DATA), cluster.identity
             if os.path.exists(f"{DATA}/global/pg_control.old"):
                 # pg_upgrade puts it away before it links the files, and no server has changed them since.
                 os.rename(f"{DATA}/global/pg_control.old", f"{DATA}/global/pg_control")
@@ -146,7 +165,7 @@ def settle():
                 set_aside()
             need = max(map(size, kept()), default=0)
             if leads and free() > need:
-                return leads
+                return leads, cluster.identity
             why = "there is no primary yet"
             if leads:
                 why = f"a copy of the new data needs {need >> 20} MiB. Make room, or let `major.py finish yes` delete the former data"
@@ -242,8 +261,11 @@ def run(*command, **options):
 if __name__ == "__main__":
     logging.basicConfig(format="%(asctime)s %(levelname)s: %(message)s", level=logging.INFO)
     try:
-        if sys.argv[1:]:
+        if sys.argv[1:] == ["--identity"]:
+            print(Cluster().identity)
+        elif sys.argv[1:]:
             start(sys.argv[1:])
-        print(settle())
+        else:
+            print(json.dumps(settle()))
     except Problem as problem:
         sys.exit(str(problem))

@@ -11,7 +11,7 @@ import signal
 import sys
 import time
 
-from data import DATA, NEXT, PATRONI, Cluster, Problem, alone, control, free, halt, kept, major_of, programs, run, size
+from data import DATA, IDENTITY, NEXT, PATRONI, Cluster, Problem, alone, control, free, halt, kept, major_of, programs, run, size
 
 # A folder for what pg_upgrade writes.
 SCRATCH = "/tmp/major"
@@ -155,8 +155,8 @@ def pg_upgrade(cluster, old, how, new):
         raise Problem("\n".join([str(problem), *(open(found).read().strip() for found in lists)]))
 
 
-def leads(major, began):
-    """Waits until every database takes a write."""
+def leads(major, began, elsewhere=lambda: False):
+    """Waits until every database of this member takes a write, or until `elsewhere` finds another primary."""
 
     def writes():
         try:
@@ -165,13 +165,18 @@ def leads(major, began):
         except Problem:
             return False
 
-    until(writes, 300, f"PostgreSQL {major} does not take writes yet: the log of this member says why.")
+    until(lambda: writes() or elsewhere(), 300, f"PostgreSQL {major} does not take writes yet: the log of this member says why.")
     say(f"PostgreSQL {major} takes writes. There were none for {time.monotonic() - began:.0f} seconds.")
 
 
 def back():
     cluster = Cluster()
     former = [folder for folder in kept() if control(folder) and major_of(folder) < cluster.new]
+    if control(DATA) and major_of(DATA) < cluster.new:
+        if control(DATA)[IDENTITY] == cluster.identity:
+            raise Problem(f"The cluster has its data of PostgreSQL {major_of(DATA)}: there is nothing to roll back.")
+        # A replica sets its data aside only once the upgraded primary runs, which may never happen.
+        former.insert(0, DATA)
     if not former:
         raise Problem("This member does not have the former data: try another one.")
     major, moment = major_of(former[0]), control(former[0])["pg_control last modified"]
@@ -179,7 +184,17 @@ def back():
     began = time.monotonic()
     cluster.belongs_to(former[0])
     cluster.go_on()
-    leads(major, began)
+    leads(major, began, lambda: another_leads(cluster, major))
+
+
+def another_leads(cluster, major):
+    """Patroni promotes the synchronous standby instead of this member if that one restarts much faster."""
+    try:
+        leaders = [member for member in cluster.load().others if member.name == cluster.leader]
+    except Exception:
+        return False
+    told = cluster.ask(leaders[0]) if leaders else {}
+    return told.get("role") == "primary" and told.get("server_version", 0) // 10000 == major
 
 
 def finish():
