@@ -156,8 +156,8 @@ const STAGES: &[Revision] = &[
             OperatorAction::Run {
                 component: "pg",
                 command: &["sh", "-c"],
-                last: "patronictl -c /etc/patroni/patroni.yml reinit --force e2e-life-pg $(sed -n 's/^name: //p' /etc/patroni/patroni.yml)",
-                prints: "Success: reinitialize",
+                last: DROP_THE_CLONE,
+                prints: "it has no data",
             },
             OperatorAction::Return {
                 component: "pg",
@@ -166,6 +166,12 @@ const STAGES: &[Revision] = &[
         ],
     },
 ];
+
+/// Makes a replica that has set its old data aside start its clone again, if it has finished it.
+const DROP_THE_CLONE: &str = "config=/etc/patroni/patroni.yml control=pgdata/global/pg_control; \
+    cd /var/lib/postgresql/data && [ -d pgdata-15 ] || exit; \
+    [ ! -e $control ] || timeout 20 patronictl -c $config reinit --force e2e-life-pg $(sed -n 's/^name: //p' $config) || exit; \
+    for _ in $(seq 100); do [ -e $control ] || exec echo 'it has no data'; sleep 0.2; done";
 
 /// The clusters that the commands of this program know: while the test changes its cluster, only that one, as it is described then.
 pub(crate) fn clusters() -> Vec<Cluster> {
