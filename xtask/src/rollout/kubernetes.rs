@@ -92,7 +92,10 @@ impl Rollout<'_> {
             cluster: &cluster,
             due: &self.due(&described, hosts)?,
         };
-        let set_up = self.surveyed(nodes.set_up(), &described, options.anyway)?;
+        let generated = &self.workspace.generated;
+        let ask = runs.then_some(&ask as _);
+        let mut survey = drift::survey(generated, self.compiled, self.plan, ask)?;
+        let set_up = self.surveyed(nodes.set_up(&survey), &described, options.anyway)?;
         let gone = self.gone(&cluster, hosts);
         refuse(guards::of_nodes(
             self.plan,
@@ -101,9 +104,6 @@ impl Rollout<'_> {
             &gone,
             options.anyway,
         ))?;
-        let generated = &self.workspace.generated;
-        let ask = runs.then_some(&ask as _);
-        let mut survey = drift::survey(generated, self.compiled, self.plan, ask)?;
         for host in nodes.replaced() {
             // This rollout is the fix for its members, and deletes the finished runs of their tasks.
             survey.broken.retain(|(own, _)| own != host);

@@ -13,6 +13,7 @@ use lurus_spec::targets::k3s::{K3s, Node};
 
 use super::cluster::Cluster;
 use crate::deploy::stage::{Stage, Step};
+use crate::drift::Survey;
 use crate::rollout::facts::HostFacts;
 
 /// A piece of work that a host notes.
@@ -68,7 +69,7 @@ pub(super) struct SetUp {
 }
 
 impl Nodes<'_> {
-    pub(super) fn set_up(&self) -> SetUp {
+    pub(super) fn set_up(&self, survey: &Survey) -> SetUp {
         let (plan, mut nodes) = (self.plan, K3s::nodes(self.plan));
         let release = K3s::release(plan);
         let running = self.running_server(&nodes).cloned();
@@ -119,6 +120,9 @@ impl Nodes<'_> {
                 lines.push(format!("{} || true", K3s::credentials(plan, node)));
             }
             lines.extend(K3s::joined(node));
+            if !joins {
+                lines.extend(ready_again(survey, host));
+            }
             lines.push(settings.line(plan, host));
             let purpose = due.map(|due| format!(" {due}")).unwrap_or_default();
             let title = match joins {
@@ -217,6 +221,28 @@ fn answers(host: &str) -> String {
     let what = format!("Kubernetes to answer on {host}");
     let line = format!("ssh {host} sudo k3s kubectl get --raw /readyz");
     quoted(&["awaits", &what, "300", &line, "1 ok"])
+}
+
+/// The lines that wait for the pods that were ready before K3S restarted on their host. Others would stop a rollout that is their fix.
+fn ready_again(survey: &Survey, host: &str) -> Vec<String> {
+    let mut pods: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for pod in &survey.there {
+        let metadata = &pod["metadata"];
+        let stays = pod["kind"] == "Pod" && metadata["ownerReferences"][0]["kind"] != "Job";
+        if stays && pod["spec"]["nodeName"] == host && Survey::is_ready(pod) {
+            let [space, name] = ["namespace", "name"].map(|key| metadata[key].as_str());
+            pods.entry(space.unwrap_or_default())
+                .or_default()
+                .extend(name);
+        }
+    }
+    // Before Kubernetes 1.35, a new kubelet reports all pods as not ready until it has probed them, and takes some seconds to say so.
+    let settles = (!pods.is_empty()).then(|| "sleep 10".to_owned());
+    let waits = pods.into_iter().map(|(space, names)| {
+        let names = names.join(" ");
+        format!("kubectl -n {space} wait --for=condition=Ready --timeout=5m pod {names}")
+    });
+    settles.into_iter().chain(waits).collect()
 }
 
 fn delete(host: &str) -> String {

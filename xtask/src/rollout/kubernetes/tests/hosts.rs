@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 
 use super::{compiled, lines, object, running, said};
 use crate::deploy::stage::Stage;
+use crate::drift::Survey;
 use crate::images::SavedImages;
 use crate::rollout::facts::HostFacts;
 use crate::rollout::kubernetes::cluster::{Cluster, Joined};
@@ -78,6 +79,10 @@ impl Site {
     }
 
     fn set_up(&self) -> Vec<Stage> {
+        self.set_up_with(&Survey::default())
+    }
+
+    fn set_up_with(&self, survey: &Survey) -> Vec<Stage> {
         let nodes = Nodes {
             compiled: &self.compiled,
             plan: self.plan(),
@@ -85,7 +90,7 @@ impl Site {
             cluster: &self.cluster,
             due: &self.due,
         };
-        let set_up = nodes.set_up();
+        let set_up = nodes.set_up(survey);
         [set_up.stages, set_up.firewalls].concat()
     }
 
@@ -130,6 +135,41 @@ fn a_server_that_is_down_restarts_first_and_needs_no_internet() {
     let stages = site.set_up();
     assert!(said(&stages)[1].contains("restarts on node-3 to renew"));
     assert!(!lines(&stages).contains("get.k3s.io"));
+}
+
+#[test]
+fn the_next_host_restarts_once_the_pods_of_this_one_are_ready_again() {
+    let mut site = Site::started();
+    site.due = ["node-1", "node-2"]
+        .map(|host| (host.to_owned(), "to renew".to_owned()))
+        .into();
+    let pod = |name: &str, host: &str, owner: &str, ready: &str| {
+        json!({
+            "kind": "Pod",
+            "metadata": {"namespace": "own", "name": name, "ownerReferences": [{"kind": owner}]},
+            "spec": {"nodeName": host},
+            "status": {"conditions": [{"type": "Ready", "status": ready}]},
+        })
+    };
+    let there = vec![
+        pod("pg-1", "node-1", "StatefulSet", "True"),
+        pod("broken-1", "node-1", "StatefulSet", "False"),
+        pod("task", "node-1", "Job", "True"),
+        pod("pg-2", "node-2", "StatefulSet", "True"),
+    ];
+    let survey = Survey {
+        there,
+        ..Survey::default()
+    };
+    let lines = lines(&site.set_up_with(&survey));
+    let order = [
+        "node-1 sudo timeout 900 systemctl restart",
+        "-n own wait --for=condition=Ready --timeout=5m pod pg-1\n",
+        "node-2 sudo timeout 900 systemctl restart",
+        "-n own wait --for=condition=Ready --timeout=5m pod pg-2\n",
+    ];
+    let order = order.map(|text| lines.find(text));
+    assert!(order[0].is_some() && order.is_sorted(), "{lines}");
 }
 
 #[test]
