@@ -18,7 +18,7 @@
 #
 # An image that this machine has as hosts-only/NAME is called NAME on the hosts: a stand-in that other tests must not find.
 # MACHINES names the set of hosts; several sets can run side by side with the same addresses. MIRROR overrides apt's Debian mirror.
-# Needs root, cgroup2 (hybrid will do), Docker, iproute2 and ssh; `image` also needs mmdebstrap and apt-utils.
+# Needs root, cgroup2 (hybrid will do), loop devices, Docker, e2fsprogs, iproute2 and ssh; `image` also needs mmdebstrap and apt-utils.
 set -euo pipefail
 shopt -s inherit_errexit nullglob
 
@@ -32,6 +32,8 @@ cgroup=$(findmnt --noheadings --first-only --types cgroup2 --output TARGET)/$set
 cpu_v1=/sys/fs/cgroup/cpu/$set_name
 # A host may not change the clock, the modules or the logs of the shared kernel.
 unprivileged=(setpriv --bounding-set "-sys_time,-sys_module,-sys_rawio,-syslog,-wake_alarm,-audit_control,-audit_read,-mac_admin,-mac_override")
+# Where a host sees folders of this machine. Its node exporter skips /dev, and would report this machine's disk as read-only elsewhere.
+shared=/dev/shared
 
 # What apt can install on a host. Recommended packages are left out, which halves the time of installing Docker.
 available=(docker.io docker-cli docker-compose ca-certificates chrony curl keepalived nftables openssl systemd-timesyncd)
@@ -112,15 +114,15 @@ link_images() {
     for layer in "${layers[@]}"; do ln --symbolic "../${layer##*/}/diff" "$to/overlay2/l/$(<"$layer/link")"; done
 }
 
-# share_images TO: gives a host's Docker the images of the set. It sees their layers at /srv/layers: a copy of their files, even by hard
-# links, takes half a minute to make and as long to delete.
+# share_images TO: gives a host's Docker the images of the set. Their layers are shared: a copy of their files, even by hard links, takes
+# half a minute to make and as long to delete.
 share_images() {
     local layer
     mkdir -p "$1"
     tar --directory "$state/images" --anchored --exclude 'overlay2/*/diff' --create image overlay2 | tar --directory "$1" --extract
     for layer in "$1"/overlay2/*/link; do
         layer=${layer%/link}
-        ln --symbolic "/srv/layers/${layer##*/}/diff" "$layer/diff"
+        ln --symbolic "$shared/layers/${layer##*/}/diff" "$layer/diff"
         # Without this mark, which only the first container leaves, `docker save` mounts the layer for writing.
         touch "$layer/committed"
     done
@@ -209,7 +211,8 @@ make_disk() {
     local host=$state/hosts/$1 address port
     local etc=$host/disk/upper/etc
     address=$(<"$host/address") port=$(<"$host/ssh-port")
-    mkdir -p "$etc"/{ssh/sshd_config.d,systemd/network} "$host"/disk/{work,root}
+    mkdir -p "$etc"/{ssh/sshd_config.d,systemd/network} "$host"/disk/{work,root,upper/srv}
+    ln --symbolic "$shared/packages" "$host/disk/upper/srv/packages"
     echo "$1" >"$etc/hostname"
     tr -d - </proc/sys/kernel/random/uuid >"$etc/machine-id"
     printf '%s\n' '127.0.0.1 localhost' "127.0.1.1 $1" >"$etc/hosts"
@@ -224,6 +227,9 @@ make_disk() {
     echo "$1 $(<"$etc/ssh/ssh_host_ed25519_key.pub")" >"$host/known_hosts"
     printf '%s\n' "Host $1 $address" "HostName $address" "Port $port" "HostKeyAlias $1" "UserKnownHostsFile $host/known_hosts" >"$host/ssh_config"
     share_images "$host/disk/docker"
+    # A sparse file system of its own. On that of this machine, HostDiskFull would stop a rollout whenever it has less than 10 % free.
+    mkfs.ext4 -q -O ^has_journal -E nodiscard -N 500000 -d "$host/disk/docker" "$host/disk/docker.ext4" 100G >/dev/null
+    remove "$host/disk/docker"
 }
 
 # PID 1 of the new namespaces, until it becomes systemd.
@@ -234,14 +240,14 @@ become_systemd() {
     cd "$host/disk/root"
     # Docker's overlays cannot be on another one.
     data=.$(<"$host/data-root")
-    mount --mkdir --bind "$host/disk/docker" "$data"
-    mount --bind --read-only "$image/packages" srv/packages
-    mount --mkdir --bind --read-only "$state/images/overlay2" srv/layers
+    mount --mkdir --types ext4 --options loop,discard,nobarrier,noinit_itable "$host/disk/docker.ext4" "$data"
 
     mount --types tmpfs --options mode=755 tmpfs run
     mount --types tmpfs --options mode=755 tmpfs dev
     cp --archive /dev/{full,null,random,tty,urandom,zero} dev/
     mkdir dev/shm
+    mount --mkdir --bind --read-only "$image/packages" ".$shared/packages"
+    mount --mkdir --bind --read-only "$state/images/overlay2" ".$shared/layers"
     mount --mkdir --types devpts --options newinstance,ptmxmode=666,mode=620,gid=5 devpts dev/pts
     ln --symbolic pts/ptmx dev/ptmx
     mount --types sysfs --read-only sysfs sys

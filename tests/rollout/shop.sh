@@ -58,6 +58,12 @@ has_timers() {
     done
 }
 
+# The alerts about disks watch those of all three hosts, and not that of this machine.
+watches_own_disks() {
+    local query='count(count by (host) (node_filesystem_avail_bytes)) unless on () node_filesystem_avail_bytes{device!~"/dev/loop.*"}'
+    on node-1 docker exec lurus-shop-prometheus-1-1 promtool query instant http://10.0.0.11:9090 "$query" | grep -F '=> 3 @'
+}
+
 # What node-3 had before Lurus came, and has to keep.
 own_things() {
     on node-3 sh -ec 'cat /etc/docker/daemon.json /home/admin/shop/notes.txt
@@ -168,6 +174,7 @@ first_start() {
     has_timers
     # The first backup runs in the background, and may have to wait a minute for PostgreSQL to retry archiving.
     eventually is_clean
+    eventually watches_own_disks
     says "nothing to do" lurus rollout shop
 }
 
