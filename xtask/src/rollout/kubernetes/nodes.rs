@@ -223,7 +223,7 @@ fn answers(host: &str) -> String {
     quoted(&["awaits", &what, "300", &line, "1 ok"])
 }
 
-/// The lines that wait for the pods that were ready before K3S restarted on their host. Others would stop a rollout that is their fix.
+/// The lines that wait for a host's pods after K3S restarts. Pods that were not ready before are skipped: this rollout may be their fix.
 fn ready_again(survey: &Survey, host: &str) -> Vec<String> {
     let mut pods: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for pod in &survey.there {
