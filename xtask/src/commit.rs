@@ -186,7 +186,7 @@ impl fmt::Display for Commit {
 
 /// Cuts the next content from the output of `git cat-file --batch`: `<hash> blob <size>`, and that many bytes between line
 /// breaks. `None` for a missing object.
-fn next(rest: &mut &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn next(rest: &mut &[u8]) -> Option<Vec<u8>> {
     let end = rest.iter().position(|byte| *byte == b'\n')?;
     let head = str::from_utf8(&rest[..end]).ok()?;
     *rest = &rest[end + 1..];
@@ -196,11 +196,11 @@ fn next(rest: &mut &[u8]) -> Option<Vec<u8>> {
     Some(content)
 }
 
-struct Git<'a>(&'a Utf8Path);
+pub(crate) struct Git<'a>(pub(crate) &'a Utf8Path);
 
 impl Git<'_> {
     /// The output of a command, or the reason why git refuses it.
-    fn ask(&self, arguments: &[&str]) -> Result<Result<String, String>, Failure> {
+    pub(crate) fn ask(&self, arguments: &[&str]) -> Result<Result<String, String>, Failure> {
         let output = self.output(arguments, "")?;
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_owned();
         Ok(match output.status.success() {
@@ -210,7 +210,7 @@ impl Git<'_> {
     }
 
     /// The output of a command that git has no reason to refuse.
-    fn run(&self, arguments: &[&str], input: &str) -> Result<Vec<u8>, Failure> {
+    pub(crate) fn run(&self, arguments: &[&str], input: &str) -> Result<Vec<u8>, Failure> {
         let output = self.output(arguments, input)?;
         match output.status.success() {
             true => Ok(output.stdout),
