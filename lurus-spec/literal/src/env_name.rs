@@ -11,14 +11,29 @@ use crate::{LiteralError, literal};
 const ENV_NAME_MAX: usize = 128;
 
 literal! {
-    /// The name of an environment variable: at most 128 characters of `A`–`Z`, `0`–`9` and `_`, not beginning with a
-    /// digit.
+    /// The name of an environment variable: at most 128 letters, digits, `_`, `.` and `-`, beginning with a letter or `_`.
     ///
-    /// Good: `PG_DSN`, `_JAVA_OPTIONS`. Bad: `pg_dsn`, `9LIVES`, `PG-DSN`, `A=B`.
+    /// Good: `PG_DSN`, `http_proxy`, `discovery.type`. Bad: `9LIVES`, `-x`, `PG DSN`, `A=B`.
     ///
-    /// Exists because a name with `=`, a space or a line break would set a different variable. POSIX reserves
-    /// upper-case names for variables that programs share.
+    /// Exists because a name with `=`, a space or a line break would set a different variable. Docker and every release
+    /// of Kubernetes accept these characters.
     pub struct EnvName(check_env_name);
+}
+
+impl EnvName {
+    /// Whether a shell can set and read the variable: the name has no `.` and no `-`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_shell_name(&self) -> bool {
+        !self.as_str().contains(['.', '-'])
+    }
+
+    /// Whether the name has only `A`–`Z`, `0`–`9` and `_`, like the variables that hold secrets.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_upper_case(&self) -> bool {
+        self.is_shell_name() && !self.as_str().contains(char::is_lowercase)
+    }
 }
 
 fn check_env_name(text: &str) -> Result<(), LiteralError> {
@@ -34,15 +49,18 @@ fn check_env_name(text: &str) -> Result<(), LiteralError> {
     }
     if let Some(bad) = text
         .chars()
-        .find(|&c| !c.is_ascii_uppercase() && !c.is_ascii_digit() && c != '_')
+        .find(|&c| !c.is_ascii_alphanumeric() && !matches!(c, '_' | '.' | '-'))
     {
         return refuse(&format!(
-            "`{}` is not allowed; write upper-case letters, digits and `_`, as in `PG_DSN`",
+            "`{}` is not allowed; write letters, digits, `_`, `.` and `-`, as in `PG_DSN`",
             bad.escape_debug(),
         ));
     }
     if text.starts_with(|first: char| first.is_ascii_digit()) {
         return refuse("it begins with a digit; write a letter or `_` there, as in `PG_DSN`");
+    }
+    if text.starts_with(['.', '-']) {
+        return refuse("it begins with `.` or `-`; write a letter or `_` there, as in `PG_DSN`");
     }
     at_most(ENV_NAME_MAX, "it", text).or_else(|why| refuse(&why))
 }

@@ -22,6 +22,7 @@
 
 extern crate alloc;
 
+mod domain;
 mod duration;
 mod env_name;
 mod error;
@@ -43,6 +44,7 @@ mod ssh;
 mod tests;
 mod url;
 
+pub use domain::Domain;
 pub use duration::Duration;
 pub use env_name::EnvName;
 pub use error::LiteralError;

@@ -13,7 +13,7 @@ const SEGMENT_MAX: usize = 255;
 literal! {
     /// An absolute path in canonical form: no `.`, no `..`, no empty segment, no `/` at the end, and not `/` itself.
     ///
-    /// Its segments consist of letters, digits and `.`, `_`, `+`, `-`. Each has at most 255 characters, and the path at
+    /// Its segments consist of letters, digits and `.`, `_`, `+`, `-`, `@`. Each has at most 255 characters, and the path at
     /// most 4095.
     /// Good: `/etc/nats/nats.conf`, `/var/lib/postgresql/data`.
     /// Bad: `etc/nats`, `/`, `/etc//nats`, `/etc/../root`, `/data/`, `/my data`, `/a:b`.
@@ -64,10 +64,10 @@ fn check_path(text: &str) -> Result<(), LiteralError> {
         );
     }
     let is_allowed =
-        |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '/' | '+' | '-');
+        |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '/' | '+' | '-' | '@');
     if let Some(bad) = text.chars().find(|&c| !is_allowed(c)) {
         return refuse(&format!(
-            "`{}` is not allowed; write letters, digits and `.`, `_`, `+`, `-` between the slashes",
+            "`{}` is not allowed; write letters, digits and `.`, `_`, `+`, `-`, `@` between the slashes",
             bad.escape_debug(),
         ));
     }

@@ -126,12 +126,20 @@ fn env_name() {
     let refusals = format!(
         "
         `` is not the name of an environment variable: it is empty; write one such as `PG_DSN`
-        `pg_dsn` is not the name of an environment variable: `p` is not allowed; write upper-case letters, digits and `_`, as in `PG_DSN`
-        `A=B` is not the name of an environment variable: `=` is not allowed; write upper-case letters, digits and `_`, as in `PG_DSN`
+        `-x` is not the name of an environment variable: it begins with `.` or `-`; write a letter or `_` there, as in `PG_DSN`
+        `A=B` is not the name of an environment variable: `=` is not allowed; write letters, digits, `_`, `.` and `-`, as in `PG_DSN`
         `9LIVES` is not the name of an environment variable: it begins with a digit; write a letter or `_` there, as in `PG_DSN`
         `A{longest}` is not the name of an environment variable: it has 129 characters, and at most 128 are allowed"
     );
-    let good = ["PG_DSN", "_", "_JAVA_OPTIONS", "A9", &longest];
+    let good = [
+        "PG_DSN",
+        "_",
+        "_JAVA_OPTIONS",
+        "A9",
+        "no_proxy",
+        "node.store-type",
+        &longest,
+    ];
     check_texts::<EnvName>(&good, &refusals);
 }
 
@@ -148,12 +156,18 @@ fn abs_path() {
         `/etc//nats` is not an absolute path: it has an empty segment; write one `/` between two segments, and none at the end
         `/etc/../root` is not an absolute path: `..` is not allowed in it; write the path that is meant
         `/./etc` is not an absolute path: `.` is not allowed in it; write the path that is meant
-        `/my data` is not an absolute path: ` ` is not allowed; write letters, digits and `.`, `_`, `+`, `-` between the slashes
-        `/a:b` is not an absolute path: `:` is not allowed; write letters, digits and `.`, `_`, `+`, `-` between the slashes
+        `/my data` is not an absolute path: ` ` is not allowed; write letters, digits and `.`, `_`, `+`, `-`, `@` between the slashes
+        `/a:b` is not an absolute path: `:` is not allowed; write letters, digits and `.`, `_`, `+`, `-`, `@` between the slashes
         `{segment}a` is not an absolute path: a segment has 256 characters, and at most 255 are allowed
         `{path}` is not an absolute path: it has 4096 characters, and at most 4095 are allowed"
     );
-    let good = ["/data", "/etc/nats/nats.conf", "/a/..b", "/a/b+c_d-e"];
+    let good = [
+        "/data",
+        "/etc/nats/nats.conf",
+        "/a/..b",
+        "/a/b+c_d-e",
+        "/node_modules/@shop",
+    ];
     check_texts::<AbsPath>(&good, &refusals);
     check_texts::<AbsPath>(&[&segment, &path[..4095]], "");
 }

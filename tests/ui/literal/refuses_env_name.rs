@@ -1,5 +1,5 @@
 use lurus_spec::env_name;
 
 fn main() {
-    let _ = env_name!("pg-dsn");
+    let _ = env_name!("PG DSN");
 }

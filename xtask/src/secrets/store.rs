@@ -26,9 +26,10 @@ pub(super) fn parse(text: &str) -> (Found, Vec<String>) {
         if line.trim().is_empty() || line.starts_with('#') {
             continue;
         }
-        let pair = line
-            .split_once('=')
-            .filter(|(name, _)| name.parse::<EnvName>().is_ok());
+        let pair = line.split_once('=').filter(|(name, _)| {
+            name.parse::<EnvName>()
+                .is_ok_and(|name| name.is_upper_case())
+        });
         let Some((name, value)) = pair else {
             problems.push(format!(
                 "line {number} does not have the form NAME=value; a value must be on one line"

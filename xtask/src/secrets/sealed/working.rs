@@ -24,7 +24,8 @@ use crate::terminal::eprint;
 const DEPLOYED: &str = "# Deployed on ";
 
 pub(super) fn is_secret(name: &str) -> bool {
-    name.parse::<EnvName>().is_ok()
+    name.parse::<EnvName>()
+        .is_ok_and(|name| name.is_upper_case())
 }
 
 /// Whether the team shares what has this name. What follows from other files, or comes from the hosts, stays in the clone.
