@@ -76,7 +76,15 @@ mod compile;
 #[cfg(test)]
 mod fixture;
 
-pub use compile::{Compiled, compile, lower};
+pub use compile::lower;
+pub use compile::released::{Compiled, compile};
+
+/// The compiler's own forms of released types, for the commands. They are not part of the stable API.
+#[doc(hidden)]
+pub mod ir {
+    pub use crate::compile::{Compiled, compile, lower_ir as lower};
+    pub use crate::plan::ir::Plan;
+}
 
 /// What the macros' expansions name, so that they work in crates without `std` and without imports.
 #[doc(hidden)]

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use lurus_spec::check::{all_rules, check_beside};
 use lurus_spec::component::{Cluster, Rule};
 use lurus_spec::file_tree::{FileTree, TreePath};
+use lurus_spec::ir::{Compiled, compile};
 use lurus_spec::literal::Name;
 use lurus_spec::model::Setting;
 use lurus_spec::report::{Diagnostic, Origin, Report, nearest};
-use lurus_spec::{Compiled, compile};
 
 use crate::outcome::Failure;
 use crate::sync::{Mode, Outcome, Scope, sync};

@@ -16,9 +16,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use camino::Utf8Path;
-use lurus_spec::Compiled;
+use lurus_spec::ir::{Compiled, Plan};
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Act, Comparison, Plan};
+use lurus_spec::plan::{Act, Comparison};
 use lurus_spec::targets::compose::{ComposeFile, is_compose_file};
 use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::k3s::K3s;

@@ -26,7 +26,7 @@ pub(crate) fn cluster(name: &str) -> Cluster {
 }
 
 /// A cluster for every target, whose database `shop` is moving in. The services `shop` and `blog` migrate the databases of their names.
-pub(crate) fn moving_in() -> lurus_spec::Compiled {
+pub(crate) fn moving_in() -> lurus_spec::ir::Compiled {
     let mut cluster = Cluster::new("moving", inventory())
         .network(networks::DATA)
         .trusts(networks::DATA)
@@ -46,7 +46,7 @@ pub(crate) fn moving_in() -> lurus_spec::Compiled {
         let service = service.env("DATABASE_URL", pool.primary().dsn(name));
         cluster.add(service.user(1000).migrate(["migrate"]));
     }
-    lurus_spec::compile(&cluster).unwrap()
+    lurus_spec::ir::compile(&cluster).unwrap()
 }
 
 pub(crate) fn clusters() -> Vec<Cluster> {

@@ -9,7 +9,8 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use lurus_spec::plan::{Kind, Member, Plan, Workload};
+use lurus_spec::ir::Plan;
+use lurus_spec::plan::{Kind, Member, Workload};
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use self::state::{BOOT_ID, HostState, as_root};

@@ -5,7 +5,8 @@ use std::process::Command;
 
 use camino::Utf8PathBuf;
 use clap::Args;
-use lurus_spec::plan::{Member, Plan, Workload};
+use lurus_spec::ir::Plan;
+use lurus_spec::plan::{Member, Workload};
 use lurus_spec::report::nearest;
 use lurus_spec::targets::hosts::quoted;
 

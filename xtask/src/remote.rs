@@ -5,7 +5,7 @@ mod ask;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-use lurus_spec::plan::Plan;
+use lurus_spec::ir::Plan;
 use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::k3s::K3s;
 
@@ -136,8 +136,10 @@ mod tests {
 
     #[test]
     fn a_host_is_reached_as_the_inventory_says_and_is_not_waited_for() {
-        let mut plan =
-            lurus_spec::compile(&released::clusters()[0]).unwrap().plans["hosts"].clone();
+        let mut plan = lurus_spec::ir::compile(&released::clusters()[0])
+            .unwrap()
+            .plans["hosts"]
+            .clone();
         let mut hosts = plan.inventory.hosts().to_vec();
         hosts[0] = hosts[0].clone().with_ssh_port(lurus_spec::port!(2222));
         plan.inventory = Inventory::new(Vec::new(), hosts, Vec::new());

@@ -24,8 +24,8 @@ mod survey;
 use std::collections::{BTreeMap, BTreeSet};
 
 use camino::Utf8PathBuf;
-use lurus_spec::Compiled;
-use lurus_spec::plan::{Plan, Platform as _};
+use lurus_spec::ir::{Compiled, Plan};
+use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::hosts::Hosts;
 
 pub(crate) use self::encryption::Pass;

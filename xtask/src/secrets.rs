@@ -30,7 +30,7 @@ mod value;
 
 use std::collections::BTreeMap;
 
-use lurus_spec::Compiled;
+use lurus_spec::ir::Compiled;
 use lurus_spec::literal::Name;
 use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::local::Local;

@@ -17,6 +17,10 @@ use crate::workspace::Workspace;
 pub use crate::commands::e2e::{Arguments, Files, Refusal};
 pub use crate::expected::ExpectedOutput;
 
+/// Renamed to [`ExpectedOutput`].
+#[deprecated = "use `ExpectedOutput`"]
+pub type Shown = ExpectedOutput;
+
 /// The end-to-end test, as a program includes it. It returns whether every check passed.
 #[derive(Clone, Copy, Debug)]
 pub struct Tool(pub fn(&Files, &Arguments) -> Result<bool, Refusal>);

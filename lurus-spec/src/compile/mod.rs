@@ -1,6 +1,7 @@
 //! The whole compilation, from a cluster description to its files.
 
 mod plan;
+pub(crate) mod released;
 mod unsupported;
 
 use std::collections::BTreeMap;
@@ -14,16 +15,17 @@ use crate::component::{Check, Checked, Cluster, Rule, View};
 use crate::file_tree::{FileTree, TreePath};
 use crate::literal::Name;
 use crate::model::Acceptance;
-use crate::plan::Plan;
+use crate::plan::ir::Plan;
 use crate::product;
 use crate::record::Record;
 use crate::report::Report;
 use crate::targets::{TARGETS, Target};
 
-pub use plan::lower;
+pub use plan::{lower, lower_ir};
 
 /// The result of compiling one cluster.
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct Compiled {
     /// The cluster's name.
     pub name: Name,
@@ -134,7 +136,9 @@ fn of_all_targets(
     if report.has_errors() {
         return Err(report);
     }
-    let plans = pipelines.iter().filter_map(|one| one.planned().0.as_ref());
+    let plans = pipelines
+        .iter()
+        .filter_map(|one| one.planned().0.as_deref());
     let record = record.without_unused_images(checked, plans);
     let recorded = record.tree(whole.cluster);
     Ok(([book.render(), recorded], record, report))
@@ -168,7 +172,7 @@ impl Pipeline<'_> {
     fn rendered(&self) -> Option<FileTree> {
         let (plan, found) = self.planned();
         let plan = plan.as_ref().filter(|_| !found.has_errors())?;
-        Some(self.target.render(plan))
+        Some(self.target.render_ir(plan))
     }
 
     /// The plan and all findings so far; `None` if the whole cluster was rejected. Built on first use; other threads
@@ -193,10 +197,10 @@ impl Pipeline<'_> {
 }
 
 fn planned(checked: &Checked<'_>, target: &dyn Target) -> (Option<Plan>, Report) {
-    let plan = lower(checked, target);
+    let plan = lower_ir(checked, target);
     let mut report = check::plan::check(&plan);
     report.extend(left_out(&checked.site, &checked.declarations));
-    report.extend(target.check(&plan));
+    report.extend(target.check_ir(&plan));
     // Several components of one kind have the same rules.
     let components = checked.components.iter();
     let own = components.flat_map(|component| component.rules());

@@ -10,13 +10,20 @@ use crate::component::{Checked, Declarations, Group, Lowering, Speaks, Survival,
 use crate::literal::{Name, SecretName};
 use crate::model::{RegistryLogin, Setting};
 use crate::plan::{
-    self, About, ClientAccess, Comparison, Declared, Edge, Encrypted, Floating, HostService, Plan,
-    Platform, PlatformService, Rotation, Scrape, Secret, StartStep, Workload, missing, sorted,
+    self, About, ClientAccess, Comparison, Declared, Details, Edge, Encrypted, Floating,
+    HostService, Plan, Platform, PlatformService, Rotation, Scrape, Secret, StartStep, Workload,
+    ir, missing, sorted,
 };
 use crate::words::Words;
 
 /// Lowers a checked cluster for one target. Cannot fail: what cannot be lowered was refused by the checks.
 pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
+    lower_ir(checked, target).released
+}
+
+/// [`lower`], with the details of the components.
+pub fn lower_ir(checked: &Checked<'_>, target: &dyn Platform) -> ir::Plan {
+    let mut details = Details::default();
     let lowering = Lowering::new(checked.site, target, &checked.declarations);
     let mut workloads: Vec<Workload> = Vec::new();
     let mut host_services: Vec<HostService> = Vec::new();
@@ -32,6 +39,7 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
             encrypted.insert(name.clone(), Encrypted { state, ..steps });
         }
         workloads.extend(component.lower(&lowering));
+        component.lower_details(&lowering, &mut details);
         host_services.extend(component.host_services(&lowering));
         client_access.extend(component.client_access(&lowering));
         settings.insert(name.clone(), component.settings());
@@ -56,7 +64,7 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
         true => checked.cluster.logins.as_slice(),
         false => &[],
     };
-    Plan {
+    let released = Plan {
         unsupported: unsupported::unsupported(
             checked.cluster,
             &settings,
@@ -95,7 +103,8 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
         encrypted,
         left_to_platform: left_to_platform(checked),
         recovers: recovers(checked),
-    }
+    };
+    ir::Plan { released, details }
 }
 
 /// Each component in start order, after its dependencies.

@@ -32,8 +32,8 @@ use std::fmt;
 use crate::literal::Name;
 use crate::model::{ChangeCosts, Refused, Settings, Upgrade};
 use crate::plan::{
-    ClientAccess, Comparison, Encrypted, HostService, PlatformService, Procedure, Rotation,
-    Workload,
+    ClientAccess, Comparison, Details, Encrypted, HostService, PlatformService, Procedure,
+    Rotation, Workload,
 };
 use crate::words::Words;
 
@@ -173,6 +173,9 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
 
     /// The workloads to run. Called only after every check of the description has passed.
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload>;
+
+    /// Adds what the structs of [`lower`](Component::lower) and the other methods have no field for.
+    fn lower_details(&self, _lowering: &Lowering<'_>, _details: &mut Details) {}
 
     /// The services that run directly on the hosts.
     fn host_services(&self, _lowering: &Lowering<'_>) -> Vec<HostService> {

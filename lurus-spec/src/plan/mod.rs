@@ -62,13 +62,17 @@
 mod body;
 mod comparison;
 mod console;
+mod container;
 mod cost;
+mod details;
 mod draining;
 mod edge;
 mod flow;
 mod gate;
 mod host_service;
 mod index;
+#[doc(hidden)]
+pub mod ir;
 mod login;
 mod member;
 mod migration;
@@ -104,7 +108,9 @@ pub use crate::former::plan::*;
 pub use body::{Body, Tree};
 pub use comparison::Comparison;
 pub use console::Console;
+pub use container::*;
 pub use cost::{Cost, KeyCost, Steps};
+pub use details::{Details, WorkloadDetails};
 pub use draining::Draining;
 pub use edge::{Access, Destination, Edge, Route, ServedName};
 pub use flow::{Egress, EgressNetwork, Flow, Ingress, Outside, Remote};

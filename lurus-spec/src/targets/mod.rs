@@ -34,7 +34,7 @@ use std::borrow::Cow;
 use crate::component::{Check, Rule};
 use crate::file_tree::FileTree;
 use crate::model::Upgrade;
-use crate::plan::{Act, Cost, Member, Plan, Platform, Text};
+use crate::plan::{Act, Cost, Member, Plan, Platform, Text, ir};
 use crate::report::Report;
 use crate::words::Words;
 
@@ -112,6 +112,18 @@ pub trait Target: Platform {
 
     /// Writes the files of a plan that passed every check.
     fn render(&self, plan: &Plan) -> FileTree;
+
+    /// [`check`](Self::check), for a target that reads the details of a plan.
+    #[doc(hidden)]
+    fn check_ir(&self, plan: &ir::Plan) -> Report {
+        self.check(plan)
+    }
+
+    /// [`render`](Self::render), for a target that reads the details of a plan.
+    #[doc(hidden)]
+    fn render_ir(&self, plan: &ir::Plan) -> FileTree {
+        self.render(plan)
+    }
 
     /// Reads from one of its generated files where a running cluster keeps its data. `path` is below the target's folder. `gen`
     /// uses this to refuse new files that would leave data behind.

@@ -8,9 +8,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lurus_spec::Compiled;
+use lurus_spec::ir::{Compiled, Plan};
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Build, Plan};
+use lurus_spec::plan::Build;
 use lurus_spec::record::{Change, NAME, Record, Subject};
 use lurus_spec::targets::TARGETS;
 

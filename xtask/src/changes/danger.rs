@@ -6,8 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lurus_spec::Compiled;
 use lurus_spec::file_tree::{FileTree, TreePath};
+use lurus_spec::ir::Compiled;
 use lurus_spec::literal::{Duration, Size};
 use lurus_spec::model::OptionCost;
 use lurus_spec::plan::Cost;

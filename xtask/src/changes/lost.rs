@@ -2,7 +2,7 @@
 //! members that come or go, and a danger for all other data that would no longer be found. This module must not depend on any
 //! product.
 
-use lurus_spec::Compiled;
+use lurus_spec::ir::Compiled;
 use lurus_spec::record::Record;
 use lurus_spec::targets::{Kept, Target};
 
@@ -48,9 +48,10 @@ mod tests {
 
     use lurus_spec::component::Rule;
     use lurus_spec::file_tree::FileTree;
+    use lurus_spec::ir::Plan;
     use lurus_spec::literal::{Cidr, Name};
     use lurus_spec::model::{Identity, Inventory, TargetFeature};
-    use lurus_spec::plan::{Act, Member, Plan, Platform};
+    use lurus_spec::plan::{Act, Member, Platform};
     use lurus_spec::targets;
     use lurus_spec::words::Words;
 

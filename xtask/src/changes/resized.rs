@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use lurus_spec::Compiled;
-use lurus_spec::plan::{Cost, Plan, Workload};
+use lurus_spec::ir::{Compiled, Plan};
+use lurus_spec::plan::{Cost, Workload};
 use lurus_spec::record::{NAME, Record};
 use lurus_spec::targets::Kept;
 
@@ -104,7 +104,7 @@ mod tests {
     fn steps(said: &[(&str, &str)], before: &[&str], after: &[&str]) -> (Vec<String>, usize) {
         let mut clusters = released::clusters();
         clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-        let compiled = lurus_spec::compile(&clusters[0]).unwrap();
+        let compiled = lurus_spec::ir::compile(&clusters[0]).unwrap();
         let text = said
             .iter()
             .fold(compiled.record.to_string(), |text, (now, before)| {

@@ -1,7 +1,7 @@
 //! The members of one component that a change adds or recreates, host by host. This module must not depend on any product.
 
+use lurus_spec::ir::Plan;
 use lurus_spec::literal::Name;
-use lurus_spec::plan::Plan;
 
 /// A component whose members a change adds or recreates.
 #[derive(Debug, PartialEq, Eq)]

@@ -3,8 +3,8 @@
 use std::process::Stdio;
 
 use clap::{Args, ValueEnum};
-use lurus_spec::Compiled;
 use lurus_spec::check::check_accepted;
+use lurus_spec::ir::Compiled;
 use lurus_spec::model::Accepted;
 use lurus_spec::report::json::{Package, messages};
 use lurus_spec::report::{Code, Diagnostic};

@@ -3,7 +3,7 @@
 
 use anstyle::{AnsiColor, Style};
 use clap::Args;
-use lurus_spec::Compiled;
+use lurus_spec::ir::Compiled;
 
 use crate::changes::{Summary, fits, renamed, sealed};
 use crate::commit::Commit;

@@ -7,8 +7,9 @@ use camino::Utf8Path;
 use clap::Args;
 use lurus_spec::component::Cluster;
 use lurus_spec::file_tree::{File, TextImpact, TreePath};
+use lurus_spec::ir::Plan;
 use lurus_spec::model::SettingRecord;
-use lurus_spec::plan::{Cost, Member, Plan, Workload};
+use lurus_spec::plan::{Cost, Member, Workload};
 use lurus_spec::report::nearest;
 
 use crate::changes::key::of_key;

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Args;
 use lurus_spec::component::Cluster;
+use lurus_spec::ir::Plan;
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Kind, Plan, Workload};
+use lurus_spec::plan::{Kind, Workload};
 
 use crate::description::{self, Warnings};
 use crate::outcome::{Failure, Verdict};

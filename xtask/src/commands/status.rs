@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use clap::{Args, ValueEnum};
-use lurus_spec::Compiled;
+use lurus_spec::ir::Compiled;
 
 use crate::description::{self, Warnings};
 use crate::drift::{self, Finding, Kind, text};

@@ -2,8 +2,9 @@
 //!
 //! In: a plan and a component. Out: calls of `awaits`, a function of `functions.sh`.
 
+use lurus_spec::ir::Plan;
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Index, Plan};
+use lurus_spec::plan::Index;
 use lurus_spec::targets::Target;
 
 use crate::expected::ExpectedOutput;
@@ -169,7 +170,7 @@ mod tests {
 
     #[test]
     fn a_check_says_in_words_what_it_waits_for() {
-        let compiled = lurus_spec::compile(&released::clusters()[0]).unwrap();
+        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
         let lines = health_check(
             &Hosts,
             &compiled.plans["hosts"],
@@ -195,7 +196,7 @@ mod tests {
 
     #[test]
     fn an_older_member_need_not_tell_its_lag() {
-        let compiled = lurus_spec::compile(&released::clusters()[0]).unwrap();
+        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
         let (plan, pg) = (&compiled.plans["hosts"], "pg".parse().unwrap());
         let table = "| pg-1 | a | Leader | running | 1 | |\n| pg-2 | a | Sync Standby | streaming | 1 | unknown |\n| pg-3 | a | Replica | streaming | 1 | 0 |";
         let is_whole = |lines: Vec<String>| {
@@ -212,7 +213,7 @@ mod tests {
 
     #[test]
     fn a_pending_restart_does_not_stop_the_restarts_that_clear_it() {
-        let compiled = lurus_spec::compile(&released::clusters()[0]).unwrap();
+        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
         let (plan, pg) = (&compiled.plans["hosts"], "pg".parse().unwrap());
         let pending = When {
             settings_pending: true,

@@ -4,8 +4,9 @@
 
 use std::collections::BTreeSet;
 
+use lurus_spec::ir::Plan;
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Draining, Member, Plan, Text, Workload};
+use lurus_spec::plan::{Draining, Member, Text, Workload};
 use lurus_spec::targets::Target;
 use lurus_spec::targets::hosts::quoted;
 

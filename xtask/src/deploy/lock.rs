@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use lurus_spec::plan::Plan;
+use lurus_spec::ir::Plan;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::runner::Shell;

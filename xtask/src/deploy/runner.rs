@@ -12,7 +12,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use camino::Utf8Path;
-use lurus_spec::plan::Plan;
+use lurus_spec::ir::Plan;
 use lurus_spec::targets::hosts::quoted;
 
 use super::pause::{Pauses, watching};

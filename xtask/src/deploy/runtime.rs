@@ -9,7 +9,8 @@ mod local;
 
 use std::collections::BTreeMap;
 
-use lurus_spec::plan::{Plan, Workload};
+use lurus_spec::ir::Plan;
+use lurus_spec::plan::Workload;
 use lurus_spec::targets::Target;
 
 pub(crate) use self::docker::{ANY, ready, serves};

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use lurus_spec::ir::Plan;
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Member, Plan, Workload};
+use lurus_spec::plan::{Member, Workload};
 use lurus_spec::targets::Target;
 use lurus_spec::targets::hosts::quoted;
 

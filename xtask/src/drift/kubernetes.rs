@@ -13,8 +13,8 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use camino::Utf8Path;
-use lurus_spec::Compiled;
-use lurus_spec::plan::{self, Act, Member, Plan, Platform as _, Workload};
+use lurus_spec::ir::{Compiled, Plan};
+use lurus_spec::plan::{self, Act, Member, Platform as _, Workload};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::k3s::{Given, K3s, Objects, listed, objects, versions};
 use serde_json::Value;

@@ -9,7 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use camino::Utf8PathBuf;
 use lurus_spec::file_tree::File;
-use lurus_spec::plan::{Act, Plan};
+use lurus_spec::ir::Plan;
+use lurus_spec::plan::Act;
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::compose::{
     ComposeFile, Container, ObservedContainer, answers, digests, shortfalls,

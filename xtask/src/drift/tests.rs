@@ -55,7 +55,7 @@ services:
 ";
 
 fn plan(on: On) -> Plan {
-    let mut compiled = lurus_spec::compile(&cluster("mini")).unwrap();
+    let mut compiled = lurus_spec::ir::compile(&cluster("mini")).unwrap();
     compiled.plans.remove(on.target().name()).unwrap()
 }
 
@@ -173,7 +173,10 @@ fn a_task_that_failed_or_is_paused_is_found() {
     let mut cluster = cluster("mini");
     let report = Service::new("report", images::GATEWAY).on([hosts::NODE_1]);
     cluster.add(report.schedule("03:00"));
-    let plan = lurus_spec::compile(&cluster).unwrap().plans.remove("hosts");
+    let plan = lurus_spec::ir::compile(&cluster)
+        .unwrap()
+        .plans
+        .remove("hosts");
     let plan = plan.unwrap();
     let asked = Hosts::state(&plan, "node-1", &[]);
     assert!(asked.contains("lurus-mini-report.timer"), "{asked}");
@@ -264,7 +267,7 @@ impl Site {
         let generated = Utf8Path::from_path(directory.path())
             .unwrap()
             .join("generated");
-        let compiled = lurus_spec::compile(&cluster("shop")).unwrap();
+        let compiled = lurus_spec::ir::compile(&cluster("shop")).unwrap();
         for (path, file) in compiled.tree.iter() {
             let path = generated.join(path.as_str());
             fs_err::create_dir_all(path.parent().unwrap()).unwrap();

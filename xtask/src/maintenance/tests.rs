@@ -4,7 +4,7 @@ use crate::deploy::runtime;
 fn plan(on: On) -> Plan {
     let mut clusters = released::clusters();
     clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-    lurus_spec::compile(&clusters[0]).unwrap().plans[on.name()].clone()
+    lurus_spec::ir::compile(&clusters[0]).unwrap().plans[on.name()].clone()
 }
 
 /// The stages that reboot three hosts which answer this, while `pg-1` is the primary.

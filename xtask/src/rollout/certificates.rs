@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 
 use camino::{Utf8Path, Utf8PathBuf};
 use lurus_spec::file_tree::digest;
-use lurus_spec::plan::{Content, Cost, Member, Plan, Tls, Workload};
+use lurus_spec::ir::Plan;
+use lurus_spec::plan::{Content, Cost, Member, Tls, Workload};
 use lurus_spec::targets::holders;
 use lurus_spec::targets::hosts::Hosts;
 
@@ -78,7 +79,8 @@ mod tests {
     fn a_newer_certificate_is_read_and_another_authority_refused() {
         let mut clusters = released::clusters();
         clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-        let compiled = lurus_spec::compile(&clusters.remove(0).encryption(Encryption::Required));
+        let compiled =
+            lurus_spec::ir::compile(&clusters.remove(0).encryption(Encryption::Required));
         let plan = &compiled.unwrap().plans["hosts"];
         let (workload, member) = plan.member(&"pgbouncer-1".parse().unwrap()).unwrap();
         let folder = tempfile::tempdir().unwrap();

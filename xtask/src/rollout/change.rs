@@ -5,8 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::file_tree::TreePath;
+use lurus_spec::ir::Plan;
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Cost, Kind, Member, Plan, Platform as _, Steps};
+use lurus_spec::plan::{Cost, Kind, Member, Platform as _, Steps};
 use lurus_spec::record::{NAME, Record};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::compose::ComposeFile;
@@ -454,7 +455,7 @@ mod tests {
     fn one_running_member_gets_every_changed_setting() {
         let mut clusters = released::clusters();
         clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-        let compiled = lurus_spec::compile(&clusters[0]).unwrap();
+        let compiled = lurus_spec::ir::compile(&clusters[0]).unwrap();
         let set = |command: &str| Steps {
             first: Some(command.to_owned()),
             ..Steps::renewed("all".into())

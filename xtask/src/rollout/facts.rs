@@ -8,7 +8,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
-use lurus_spec::plan::Plan;
+use lurus_spec::ir::Plan;
 use lurus_spec::targets::compose::{ComposeFile, ObservedContainer, answers, digests};
 use lurus_spec::targets::encryption;
 use lurus_spec::targets::hosts::{Hosts, quoted};

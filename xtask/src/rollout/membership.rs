@@ -2,8 +2,9 @@
 //!
 //! In: the group's membership, and the members that hosts had. Out: steps. This module must not depend on any product.
 
+use lurus_spec::ir::Plan;
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Act, Joining, Member, Plan, Workload};
+use lurus_spec::plan::{Act, Joining, Member, Workload};
 use lurus_spec::targets::Target;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 

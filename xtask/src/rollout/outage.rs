@@ -4,8 +4,9 @@
 
 use std::collections::BTreeSet;
 
+use lurus_spec::ir::Plan;
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Kind, Member, Plan, Workload};
+use lurus_spec::plan::{Kind, Member, Workload};
 
 use super::change::runs;
 use super::steps::FactsByHost;
@@ -96,7 +97,7 @@ mod tests {
     fn plan() -> Plan {
         let mut clusters = released::clusters();
         clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-        lurus_spec::compile(&clusters[0]).unwrap().plans["hosts"].clone()
+        lurus_spec::ir::compile(&clusters[0]).unwrap().plans["hosts"].clone()
     }
 
     #[test]

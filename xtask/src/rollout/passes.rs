@@ -4,10 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use lurus_spec::Compiled;
+use lurus_spec::ir::{Compiled, Plan};
 use lurus_spec::literal::Name;
 use lurus_spec::model::Encryption;
-use lurus_spec::plan::Plan;
 use lurus_spec::targets::encryption::{clients_before_authentication, states};
 
 use super::encryption::{self, Between, Pass};
@@ -71,7 +70,9 @@ impl Rollout<'_> {
                 lines.collect::<Vec<_>>().join("\n")
             }
         };
-        Ok(clients_before_authentication(self.plan, &running))
+        Ok(self
+            .plan
+            .map(|plan| clients_before_authentication(plan, &running)))
     }
 
     /// The states that an interrupted rollout was on its way to.

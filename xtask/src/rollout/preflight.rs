@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use camino::Utf8Path;
 use fs_err as fs;
-use lurus_spec::plan::Plan;
+use lurus_spec::ir::Plan;
 
 use super::facts::HostFacts;
 use super::problems::{self, problems};

@@ -5,9 +5,9 @@
 use std::collections::BTreeMap;
 
 use lurus_spec::file_tree::digest;
+use lurus_spec::ir::Plan;
 use lurus_spec::literal::Ip;
 use lurus_spec::model::Host;
-use lurus_spec::plan::Plan;
 use lurus_spec::targets::compose::ServiceKind;
 use lurus_spec::targets::hosts::Hosts;
 
@@ -177,7 +177,7 @@ mod tests {
     fn check(change: impl Fn(&mut HostFacts), expected: &[&str]) {
         let mut clusters = released::clusters();
         clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-        let compiled = lurus_spec::compile(&clusters[0]).unwrap();
+        let compiled = lurus_spec::ir::compile(&clusters[0]).unwrap();
         let plan = &compiled.plans[Hosts.name()];
         let mut facts = HostFacts {
             addresses: vec!["10.0.1.11".to_owned()],
@@ -223,7 +223,7 @@ mod tests {
     fn a_firewall_that_would_lock_this_machine_out_is_refused() {
         let mut clusters = released::clusters();
         clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-        let mut plan = lurus_spec::compile(&clusters[0]).unwrap().plans[Hosts.name()].clone();
+        let mut plan = lurus_spec::ir::compile(&clusters[0]).unwrap().plans[Hosts.name()].clone();
         let mut found = |operators: &[&str], from: &str, port| {
             plan.operators = operators.iter().map(|one| one.parse().unwrap()).collect();
             let facts = HostFacts {
@@ -242,7 +242,7 @@ mod tests {
 
     #[test]
     fn images_of_an_arm_laptop_are_not_brought_to_other_hosts() {
-        let compiled = lurus_spec::compile(&released::clusters()[0]).unwrap();
+        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
         let facts = HostFacts {
             machine: "x86_64".to_owned(),
             ..HostFacts::default()

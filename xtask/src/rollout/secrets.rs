@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use lurus_spec::Compiled;
-use lurus_spec::plan::Plan;
+use lurus_spec::ir::{Compiled, Plan};
 
 use super::problems::problems;
 use super::{Options, Rollout, refuse};

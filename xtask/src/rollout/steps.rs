@@ -9,8 +9,9 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lurus_spec::ir::Plan;
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Kind, Member, Plan, Workload};
+use lurus_spec::plan::{Kind, Member, Workload};
 use lurus_spec::record::{NAME, Record};
 use lurus_spec::targets::hosts::Hosts;
 

@@ -15,7 +15,7 @@ use std::process::{Command, Output, Stdio};
 
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
-use lurus_spec::Compiled;
+use lurus_spec::ir::Compiled;
 use lurus_spec::plan::{Content, Platform as _};
 use lurus_spec::targets::local::Local;
 use lurus_spec::targets::{SecretCopies, TARGETS};

@@ -22,7 +22,7 @@ mod readers;
 mod team;
 mod working;
 
-use lurus_spec::Compiled;
+use lurus_spec::ir::Compiled;
 
 use self::folder::Folder;
 pub(super) use self::index::INDEX;

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::file_tree::{File, FileTree, TreePath};
 use crate::literal::{HostName, Name};
-use crate::plan::{Cost, Index, Member, Plan, Symbol, Text, Workload};
+use crate::plan::ir::Plan;
+use crate::plan::{Cost, Index, Member, Symbol, Text, Workload};
 use crate::targets::clients::{CLIENTS, clients};
 use crate::targets::compose::{Delivery, Deployed, Services, write};
 use crate::targets::hosts::firewall::Firewall;

@@ -47,7 +47,7 @@ use crate::component::Rule;
 use crate::file_tree::FileTree;
 use crate::literal::{Cidr, Name};
 use crate::model::{Identity, Inventory, TargetFeature, Upgrade, VersionStep};
-use crate::plan::{Act, Elections, Member, Plan, Platform, PlatformService, Role, Text};
+use crate::plan::{Act, Elections, Member, Plan, Platform, PlatformService, Role, Text, ir};
 use crate::targets::hosts::Hosts;
 use crate::targets::k3s::ranges::Ranges;
 use crate::targets::{Access, BookStep, Kept, Names, SecretCopies, Target};
@@ -185,6 +185,10 @@ impl Target for K3s {
     }
 
     fn render(&self, plan: &Plan) -> FileTree {
+        self.render_ir(&plan.clone().into())
+    }
+
+    fn render_ir(&self, plan: &ir::Plan) -> FileTree {
         render::render(plan)
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::file_tree::{File, FileTree, Impact, header};
 use crate::literal::Name;
-use crate::plan::{Cost, Edge, Plan, Symbol, Workload};
+use crate::plan::{Cost, Edge, Plan, Symbol, Workload, ir};
 use crate::targets::k3s::address::{host_namespace, namespace};
 use crate::targets::k3s::bootstrap::{self, Release};
 use crate::targets::k3s::fill::{Filler, of_files, of_template};
@@ -14,7 +14,7 @@ use crate::targets::k3s::recipe::recipes;
 use crate::targets::k3s::{edge, group, network, node, script, storage};
 use crate::yaml::{Node, document, documents, map, seq};
 
-pub(super) fn render(plan: &Plan) -> FileTree {
+pub(super) fn render(plan: &ir::Plan) -> FileTree {
     let mut tree = FileTree::default();
     let filler = Filler::of(plan);
     let asked = asked(&filler);

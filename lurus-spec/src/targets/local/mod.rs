@@ -15,7 +15,7 @@ use crate::component::Rule;
 use crate::file_tree::FileTree;
 use crate::literal::{Cidr, Name};
 use crate::model::{Identity, Inventory, TargetFeature};
-use crate::plan::{Act, Member, Plan, Platform, Symbol, Text};
+use crate::plan::{Act, Member, Plan, Platform, Symbol, Text, ir};
 use crate::targets::compose::{self, all_at_once, command, of_project};
 use crate::targets::migration::by_hand;
 use crate::targets::{Access, BookStep, Kept, Names, SecretCopies, Target, each};
@@ -155,6 +155,10 @@ impl Target for Local {
     }
 
     fn render(&self, plan: &Plan) -> FileTree {
+        self.render_ir(&plan.clone().into())
+    }
+
+    fn render_ir(&self, plan: &ir::Plan) -> FileTree {
         render::render(plan)
     }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::file_tree::{File, FileTree, header};
 use crate::literal::{Name, Port};
-use crate::plan::{Index, Member, Plan, PortName, Symbol, Workload};
+use crate::plan::{Index, Member, Plan, PortName, Symbol, Workload, ir};
 use crate::targets::clients::{CLIENTS, clients};
 use crate::targets::compose::{Delivery, Deployed, write};
 use crate::targets::local::WHOLE;
@@ -12,7 +12,7 @@ use crate::targets::local::address::{Addresses, addresses, dynamic_range, of_mem
 use crate::targets::referred::port;
 use crate::yaml::{Node, document, map, seq};
 
-pub(super) fn render(plan: &Plan) -> FileTree {
+pub(super) fn render(plan: &ir::Plan) -> FileTree {
     let engine = Engine::of(plan);
     let mut tree = FileTree::default();
     let mut stacks: BTreeMap<&Name, Vec<&Workload>> = BTreeMap::new();

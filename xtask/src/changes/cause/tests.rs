@@ -1,4 +1,5 @@
 use lurus_spec::component::Cluster;
+use lurus_spec::ir::compile;
 use lurus_spec::literal::{HostName, Size};
 use lurus_spec::model::{
     Host, HostRef, ImagePin, Inventory, Network, NetworkRef, OptionCost, TargetFeature,
@@ -7,7 +8,7 @@ use lurus_spec::product::etcd::Etcd;
 use lurus_spec::product::haproxy::HaProxy;
 use lurus_spec::product::nats::Nats;
 use lurus_spec::product::postgres::Patroni;
-use lurus_spec::{cidr, compile, image, ip, name};
+use lurus_spec::{cidr, image, ip, name};
 
 use super::*;
 use crate::fixture::changed_file;

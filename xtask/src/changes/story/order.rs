@@ -6,11 +6,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lurus_spec::Compiled;
 use lurus_spec::file_tree::TreePath;
+use lurus_spec::ir::{Compiled, Plan};
 use lurus_spec::literal::Name;
 use lurus_spec::model::Encryption;
-use lurus_spec::plan::{Cost, Kind, Plan, Platform as _};
+use lurus_spec::plan::{Cost, Kind, Platform as _};
 use lurus_spec::record::{Change, ENCRYPTION, NAME, Record, Subject};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::Hosts;

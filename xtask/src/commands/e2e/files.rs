@@ -12,7 +12,7 @@ use lurus_spec::component::Cluster;
 use lurus_spec::plan::Plan;
 use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::local::Local;
-use lurus_spec::{Compiled, compile};
+use lurus_spec::{Compiled, compile, ir};
 
 use crate::Spec;
 use crate::change::Change;
@@ -96,6 +96,7 @@ impl Files {
     /// # Errors
     /// The machine refuses it.
     pub fn fill_in(&self, compiled: &Compiled) -> Result<(), Refusal> {
+        let compiled = &ir::Compiled::from(compiled);
         let folder = self.0.generated.join(compiled.name.as_str());
         let workloads = compiled.plans.values().flat_map(|plan| &plan.workloads);
         let filled = || {
@@ -126,7 +127,7 @@ impl Files {
         let clusters = std::slice::from_ref(cluster);
         let description = description::of(workspace, clusters, Some(name), Warnings::Hidden);
         let description = &description.map_err(Refusal)?;
-        let plan_of = |compiled: &Compiled| {
+        let plan_of = |compiled: &ir::Compiled| {
             let mut plan = compiled.plans[On::Hosts.name()].clone();
             narrow(&mut plan);
             plan

@@ -1,4 +1,4 @@
-use lurus_spec::Compiled;
+use lurus_spec::ir::Compiled;
 
 use super::*;
 use crate::deploy::runtime;
@@ -10,7 +10,7 @@ const REASONS: [Reason; 3] = [Reason::Changed, Reason::Secrets, Reason::Certific
 fn compiled() -> Compiled {
     let mut clusters = released::clusters();
     clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-    lurus_spec::compile(&clusters[0]).unwrap()
+    lurus_spec::ir::compile(&clusters[0]).unwrap()
 }
 
 /// A restart of all members of a group.

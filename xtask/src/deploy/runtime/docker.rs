@@ -1,6 +1,7 @@
 //! What `hosts` and `local` share: Docker's answer about its containers, and the waits for them.
 
-use lurus_spec::plan::{Kind, Member, Plan, Workload};
+use lurus_spec::ir::Plan;
+use lurus_spec::plan::{Kind, Member, Workload};
 use lurus_spec::targets::compose::{
     ComposeFile, Container, ObservedContainer, ServiceKind, answers, digests,
 };

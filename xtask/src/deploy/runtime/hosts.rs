@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
-use lurus_spec::plan::{Act, Plan};
+use lurus_spec::ir::Plan;
+use lurus_spec::plan::Act;
 use lurus_spec::targets::Target;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 

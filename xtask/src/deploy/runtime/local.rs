@@ -1,6 +1,7 @@
 //! Docker on this machine.
 
-use lurus_spec::plan::{Act, Plan};
+use lurus_spec::ir::Plan;
+use lurus_spec::plan::Act;
 use lurus_spec::targets::Target;
 use lurus_spec::targets::compose::ComposeFile;
 use lurus_spec::targets::hosts::quoted;

@@ -2,7 +2,7 @@
 //!
 //! The one in `kubeconfig` stands for all of them: it is as old as those of its server, and each rollout fetches it again.
 
-use lurus_spec::plan::Plan;
+use lurus_spec::ir::Plan;
 use lurus_spec::targets::k3s::K3s;
 
 use crate::drift::{Ask, Finding, Kind};
@@ -32,7 +32,7 @@ mod tests {
 
     #[test]
     fn certificates_are_reported_in_their_last_90_days() {
-        let compiled = lurus_spec::compile(&released::clusters()[0]).unwrap();
+        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
         let found = |kubectl: &str| {
             let ask = |line: &str, input: Option<&Utf8Path>| {
                 let line = format!("kubectl() {{ {kubectl}; }}; {line}");

@@ -5,8 +5,7 @@
 use std::collections::BTreeMap;
 
 use camino::Utf8Path;
-use lurus_spec::Compiled;
-use lurus_spec::plan::Plan;
+use lurus_spec::ir::{Compiled, Plan};
 use lurus_spec::targets::k3s::{K3s, listed, versions};
 use serde_json::Value;
 
@@ -151,7 +150,7 @@ mod tests {
 
     #[test]
     fn a_broken_member_is_on_the_node_that_has_its_pod() {
-        let compiled = lurus_spec::compile(&released::clusters()[0]).unwrap();
+        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
         let host = |spec: Value| {
             let metadata = json!({"name": "pgbouncer-1", "labels": {GROUP: "pgbouncer"}});
             let pod = json!({"metadata": metadata, "spec": spec, "status": {"phase": "Failed"}});

@@ -9,7 +9,7 @@ use super::*;
 
 static COMPILED: LazyLock<Compiled> = LazyLock::new(|| {
     let clusters = released::clusters();
-    lurus_spec::compile(&clusters[0]).unwrap()
+    lurus_spec::ir::compile(&clusters[0]).unwrap()
 });
 
 /// A server and a task.

@@ -6,10 +6,10 @@
 
 use std::collections::BTreeSet;
 
-use lurus_spec::Compiled;
 use lurus_spec::file_tree::{Impact, TreePath};
+use lurus_spec::ir::{Compiled, Plan};
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{About, Act, Kind, Member, Plan, Steps, Workload};
+use lurus_spec::plan::{About, Act, Kind, Member, Steps, Workload};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::k3s::K3s;

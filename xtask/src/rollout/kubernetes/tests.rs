@@ -2,8 +2,8 @@ mod hosts;
 
 use std::process::Command;
 
-use lurus_spec::Compiled;
-use lurus_spec::plan::{Plan, Platform as _};
+use lurus_spec::ir::{Compiled, Plan};
+use lurus_spec::plan::Platform as _;
 use serde_json::{Value, json};
 
 use super::*;
@@ -14,7 +14,7 @@ use crate::rollout::encryption::Pass;
 fn compiled() -> Compiled {
     let mut clusters = released::clusters();
     clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-    lurus_spec::compile(&clusters[0]).unwrap()
+    lurus_spec::ir::compile(&clusters[0]).unwrap()
 }
 
 /// What each stage with a line says. A shell has to understand every line.

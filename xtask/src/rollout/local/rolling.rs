@@ -2,8 +2,9 @@
 //!
 //! All others are left to Compose, which starts the whole cluster afterwards.
 
+use lurus_spec::ir::Plan;
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Kind, Plan, Workload};
+use lurus_spec::plan::{Kind, Workload};
 use lurus_spec::targets::compose::ComposeFile;
 use lurus_spec::targets::encryption::{clients_before_authentication, of_containers};
 use lurus_spec::targets::local::Local;
@@ -37,7 +38,7 @@ pub(super) fn stages(
         true => String::new(),
         false => project.answer(&of_containers(plan.identity()))?.out,
     };
-    let plan = &clients_before_authentication(plan, &running);
+    let plan = &plan.map(|plan| clients_before_authentication(plan, &running));
     let runtime = OnLocal::with_files(plan, project.file.as_str(), files);
     let states = runtime.observe(&[], &|line| shell.ask(line));
     let states = states.map_err(|why| Failure::Machine(why.concat()))?;
@@ -143,7 +144,7 @@ mod tests {
     #[test]
     fn running_members_with_older_files_are_replaced_in_the_order_of_the_plan() {
         let clusters = released::clusters();
-        let compiled = lurus_spec::compile(&clusters[0]).unwrap();
+        let compiled = lurus_spec::ir::compile(&clusters[0]).unwrap();
         let plan = &compiled.plans[Local.name()];
         let mut files = ComposeFile::default();
         for (path, file) in compiled.tree.iter() {

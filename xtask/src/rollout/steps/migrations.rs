@@ -1,7 +1,8 @@
 //! The stages of migrations on hosts.
 
+use lurus_spec::ir::Plan;
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Kind, Member, Plan};
+use lurus_spec::plan::{Kind, Member};
 use lurus_spec::targets::compose::ServiceKind;
 use lurus_spec::targets::hosts::Hosts;
 

@@ -1,4 +1,4 @@
-use lurus_spec::Compiled;
+use lurus_spec::ir::Compiled;
 use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::compose::ObservedContainer;
 
@@ -8,7 +8,7 @@ use crate::changes::Round;
 fn compiled() -> Compiled {
     let mut clusters = released::clusters();
     clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-    lurus_spec::compile(&clusters[0]).unwrap()
+    lurus_spec::ir::compile(&clusters[0]).unwrap()
 }
 
 fn known<'t>(leaders: &[&str], images: &'t SavedImages) -> Known<'t> {
@@ -292,7 +292,7 @@ fn a_saved_image_comes_from_its_file() {
 fn a_host_is_done_only_after_its_renewed_certificates_are_verified() {
     let cluster = released::clusters().remove(0);
     let cluster = cluster.encryption(lurus_spec::model::Encryption::Required);
-    let compiled = lurus_spec::compile(&cluster).unwrap();
+    let compiled = lurus_spec::ir::compile(&cluster).unwrap();
     let plan = &compiled.plans[Hosts.name()];
     let directory = tempfile::tempdir().unwrap();
     let folder = camino::Utf8Path::from_path(directory.path()).unwrap();
@@ -338,7 +338,7 @@ fn with_services() -> Compiled {
     };
     cluster.add(service("web").on(nodes).migrate(["migrate"]));
     cluster.add(service("cron").on(nodes).schedule("03:00"));
-    lurus_spec::compile(&cluster).unwrap()
+    lurus_spec::ir::compile(&cluster).unwrap()
 }
 
 /// The titles of the stages that restart these members of a cluster whose `web` has a migration.

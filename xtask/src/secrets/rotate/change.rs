@@ -5,7 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use camino::Utf8Path;
-use lurus_spec::plan::{Kind, Plan, Secret};
+use lurus_spec::ir::Plan;
+use lurus_spec::plan::{Kind, Secret};
 
 use super::super::store::Old;
 use super::super::value::{random, variable};

@@ -7,10 +7,10 @@ use std::time::Instant;
 
 use camino::Utf8Path;
 use fs_err as fs;
-use lurus_spec::Compiled;
 use lurus_spec::file_tree::digest;
+use lurus_spec::ir::{Compiled, Plan};
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Act, Member, Plan, Platform as _};
+use lurus_spec::plan::{Act, Member, Platform as _};
 use lurus_spec::targets::compose::answers;
 use lurus_spec::targets::hosts::Hosts;
 

@@ -1,6 +1,7 @@
 //! Which values of the secrets Kubernetes and its pods have.
 
-use lurus_spec::plan::{Member, Plan, Workload};
+use lurus_spec::ir::Plan;
+use lurus_spec::plan::{Member, Workload};
 use lurus_spec::targets::k3s::{Given, K3s};
 use serde_json::Value;
 
@@ -61,7 +62,7 @@ mod tests {
     #[test]
     fn a_pod_that_is_newer_than_the_secret_is_left_alone() {
         let clusters = released::clusters();
-        let compiled = lurus_spec::compile(&clusters[0]).unwrap();
+        let compiled = lurus_spec::ir::compile(&clusters[0]).unwrap();
         let plan = &compiled.plans[K3s.name()];
         let (workload, member) = plan.member(&"pg-2".parse().unwrap()).unwrap();
         let has_values = |made: &str, metadata: &str| {
@@ -87,7 +88,7 @@ mod tests {
     #[test]
     fn a_task_runs_again_and_nothing_else_is_applied() {
         let clusters = released::clusters();
-        let compiled = lurus_spec::compile(&clusters[0]).unwrap();
+        let compiled = lurus_spec::ir::compile(&clusters[0]).unwrap();
         let plan = &compiled.plans[K3s.name()];
         let mut tasks = plan.workloads.iter();
         let task = tasks.find(|workload| workload.name.as_str() == "nats-streams");

@@ -5,8 +5,8 @@ use std::thread;
 use std::time::Duration;
 
 use camino::Utf8Path;
-use lurus_spec::Compiled;
 use lurus_spec::file_tree::digest;
+use lurus_spec::ir::Compiled;
 use lurus_spec::prelude::{Cluster, Nats, Service, TargetFeature};
 use released::inventory::{images, minimal};
 
@@ -111,7 +111,7 @@ impl Place {
         let place = Self {
             _directory: directory,
             workspace: Workspace::new(spec, Some(generated)).unwrap(),
-            compiled: lurus_spec::compile(&clusters()[0]).unwrap(),
+            compiled: lurus_spec::ir::compile(&clusters()[0]).unwrap(),
             fails: "nothing",
             ill: Mutex::new(("nobody", "")),
             secrets: None,

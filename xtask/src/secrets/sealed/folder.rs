@@ -5,7 +5,7 @@ use std::process::Command;
 
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
-use lurus_spec::Compiled;
+use lurus_spec::ir::Compiled;
 
 use super::super::file::{files_below, parent, put, read, remove_with_folders};
 use super::age;

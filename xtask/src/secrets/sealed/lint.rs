@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use fs_err as fs;
-use lurus_spec::Compiled;
+use lurus_spec::ir::Compiled;
 
 use super::super::keep::declared;
 use super::super::{Scope, tls};

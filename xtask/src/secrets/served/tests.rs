@@ -98,7 +98,7 @@ fn every_server_is_verified_on_every_target() {
     let mut clusters = released::clusters();
     clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
     let compiled =
-        lurus_spec::compile(&clusters.remove(0).encryption(Encryption::Required)).unwrap();
+        lurus_spec::ir::compile(&clusters.remove(0).encryption(Encryption::Required)).unwrap();
     for (on, from) in [
         (
             On::Local,

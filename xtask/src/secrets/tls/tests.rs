@@ -22,7 +22,7 @@ impl Place {
         let mut place = Self {
             _directory: directory,
             workspace: Workspace::new(Spec::default(), Some(generated)).unwrap(),
-            compiled: lurus_spec::compile(&crate::fixture::cluster("shop")).unwrap(),
+            compiled: lurus_spec::ir::compile(&crate::fixture::cluster("shop")).unwrap(),
         };
         place.give("cache", Some(Tls::client(Cost::Restart)));
         place.serve(&[]);

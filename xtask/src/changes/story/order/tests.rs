@@ -15,7 +15,7 @@ fn order(cluster: &str, older: impl Fn(&str, &str) -> String) -> String {
     let mut clusters = released::clusters();
     clusters.retain(|described| described.name.value.as_str() == cluster);
     let description = Description {
-        compiled: vec![lurus_spec::compile(&clusters[0]).unwrap()],
+        compiled: vec![lurus_spec::ir::compile(&clusters[0]).unwrap()],
         named: [].into(),
         scope: Scope::Whole,
     };
@@ -135,7 +135,7 @@ fn a_change_of_encryption_is_left_to_a_rollout() {
         let mut clusters = released::clusters();
         clusters.retain(|described| described.name.value.as_str() == "minimal");
         Description {
-            compiled: vec![lurus_spec::compile(&clusters.remove(0).encryption(state)).unwrap()],
+            compiled: vec![lurus_spec::ir::compile(&clusters.remove(0).encryption(state)).unwrap()],
             named: [].into(),
             scope: Scope::Whole,
         }
