@@ -48,9 +48,9 @@ mod tests {
 
     use lurus_spec::component::Rule;
     use lurus_spec::file_tree::FileTree;
-    use lurus_spec::ir::Plan;
     use lurus_spec::literal::{Cidr, Name};
     use lurus_spec::model::{Identity, Inventory, TargetFeature};
+    use lurus_spec::plan::Plan;
     use lurus_spec::plan::{Act, Member, Platform};
     use lurus_spec::targets;
     use lurus_spec::words::Words;
