@@ -11,8 +11,8 @@ pub use crate::component::{Cluster, Own, Value};
 #[allow(deprecated)]
 pub use crate::former::model::Ability;
 pub use crate::literal::{
-    AbsPath, Cidr, DomainName, Duration, EnvName, HostName, Image, Ip, Name, Port, SecretName,
-    Size, Url,
+    AbsPath, Cidr, Domain, DomainName, Duration, EnvName, HostName, Image, Ip, Name, Port,
+    SecretName, Size, Url,
 };
 pub use crate::model::{
     Accept as _, Certificate, ComponentRef, Encryption, HostRef, ImageRef, Inventory, Key, Loss,

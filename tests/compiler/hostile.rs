@@ -296,13 +296,14 @@ fn a_setter_takes_a_text_as_it_is_or_refuses_it() {
         let webhook = Receiver::webhook(said, "https://example.com");
         let url = Receiver::webhook("team", said).token();
         let login = mail(one, other, server).login(said);
+        let is_word = !said.is_empty() && said.chars().all(|c| c.is_ascii_graphic() && c != ':');
         for (what, taken, receiver) in [
             ("name", is::<Name>(said), webhook),
             ("url", is::<Url>(said), url),
             ("to", is::<Address>(said), mail(said, one, server)),
             ("sender", is::<Address>(said), mail(one, said, server)),
             ("server", is::<DomainName>(said), mail(one, other, said)),
-            ("login", is::<Address>(said), login),
+            ("login", is_word, login),
         ] {
             let alertmanager = Alertmanager::new("alertmanager").receiver(receiver);
             check(&format!("{what} of a receiver"), taken, &alertmanager);

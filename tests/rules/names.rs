@@ -32,7 +32,7 @@ pub(crate) fn l0102() -> Cluster {
     cluster.add(
         Service::new("web", ImageRef::new("app"))
             .on(NODES)
-            .env("JWT_KEY", "-----BEGIN PRIVATE KEY-----\nhunter2")
+            .env("JWT_KEY", "-----BEGIN PRIVATE KEY-----\r\nhunter2")
             .reaches("app:hunter2@example.com", 443),
     );
     cluster

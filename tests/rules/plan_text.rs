@@ -3,10 +3,10 @@
 use super::lowered;
 use lurus_spec::plan::{Plan, checked};
 
-/// Line breaks and a zero byte in variables and in a command.
+/// A carriage return in a variable, and a zero byte in a command.
 pub(crate) fn l1009() -> Plan {
     lowered::with("nats", |nats| {
-        nats.env.insert(checked("MOTTO"), "two\nlines".into());
+        nats.env.insert(checked("MOTTO"), "two\rlines".into());
         nats.command.push("a\0b".into());
     })
 }

@@ -134,6 +134,7 @@ pub const RULES: &[Rule] = &[
     reference::DECLARED,
     reference::INSIDE,
     reference::SINGLE,
+    reference::WHOLE,
     mirror::MIRRORS,
     version::NEEDS,
     version::FAULTS,

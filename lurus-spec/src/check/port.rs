@@ -18,7 +18,10 @@ Which one is second depends on the order in which the host starts them. Ports th
 cluster bus of a Redis node uses the node's port plus 10000.
 
 Set another port on one of the two components, or place it on other hosts or another network. The finding points at both
-settings. If it points at a component's name instead, the port is the product's default.",
+settings. If it points at a component's name instead, the port is the product's default.
+
+If the image of a service always listens on that port, give the service another `.port(…)`, and declare the image's own with
+`.fixed_port(…)`. Port 22 belongs to the SSH server of each host, unless the host has another `ssh_port`.",
     source: "POSIX, bind(): EADDRINUSE; the Redis Cluster specification for the bus",
     check: Check::Described(one_listener),
 };
@@ -71,6 +74,11 @@ fn one_listener(view: &View<'_>, report: &mut Report) {
     for ((port, listeners), hosts) in clashes {
         let (times, hosts) = (listeners.len(), listed(hosts));
         let finding = ONE_LISTENER.error(format!("port {port} is used {times} times on {hosts}"));
+        let mut help = "set another port on one of them, or place it on other hosts".to_owned();
+        let mapped = listeners
+            .iter()
+            .find_map(|(_, group, name)| mapping(view, group, name, port));
+        help.extend(mapped);
         let mut labels: BTreeMap<Listener<'_>, usize> = BTreeMap::new();
         for listener in listeners {
             *labels.entry(listener).or_default() += 1;
@@ -82,8 +90,58 @@ fn one_listener(view: &View<'_>, report: &mut Report) {
             };
             (origin, text)
         });
-        let help = "set another port on one of them, or place it on other hosts";
         report.push(at_each(finding, labels).help(help));
+    }
+    default_ssh_port(view, report);
+}
+
+/// More help for a component whose image may be unable to listen on another port.
+fn mapping(view: &View<'_>, group: &Name, name: &PortName, port: Port) -> Option<String> {
+    let (component, own) = view.groups().find(|(_, own)| own.name == *group)?;
+    let can_map = component
+        .manual()
+        .options
+        .iter()
+        .any(|it| it.name == "fixed_port");
+    if !can_map || own.inside.iter().any(|(fixed, _)| fixed == name) {
+        return None;
+    }
+    let ports = view.members().flat_map(|(_, _, member)| &member.ports);
+    let taken: BTreeSet<u16> = ports.flat_map(|it| &it.port).map(|it| it.get()).collect();
+    let free = (8000..30_000).step_by(100).find(|it| !taken.contains(it))?;
+    Some(format!(
+        "; if the image of `{group}` always listens on {port}, write `.port(\"{name}\", {free}).fixed_port(\"{name}\", {port})`"
+    ))
+}
+
+/// A warning, because sshd may listen on another address. [`LEFT_OPEN`] covers hosts that name their `ssh_port`.
+fn default_ssh_port(view: &View<'_>, report: &mut Report) {
+    const SSH: Port = Port::constant(22);
+    for (_, group, member) in view.members() {
+        let Some(port) = member.ports.iter().find(|it| it.port == Ok(SSH)) else {
+            continue;
+        };
+        if view
+            .site
+            .host(member.host)
+            .is_some_and(|host| host.ssh_port.is_none())
+        {
+            let group = &group.name;
+            let mapped = mapping(view, group, &port.name, SSH).unwrap_or_default();
+            report.push(
+                ONE_LISTENER
+                    .warning(format!(
+                        "`{group}` listens on port 22, like the SSH server of its host"
+                    ))
+                    .primary(
+                        port.origin.clone(),
+                        "only one of them can start, and rollouts need SSH",
+                    )
+                    .help(format!(
+                        "set another port, or move sshd and set the host's `ssh_port`{mapped}"
+                    )),
+            );
+        }
     }
 }
 

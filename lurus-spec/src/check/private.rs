@@ -24,7 +24,7 @@ machines cannot.
 and between services, most metrics, alerts, Alertmanager's gossip, and that of components `without_tls`.
 
 If only the hosts of this cluster and the people who run them are on the network, and the links between its parts are
-encrypted or your own, declare it: `cluster.trusts(networks::DATA)`. Otherwise put the members on a private network
+encrypted or your own, declare it on the cluster: `.trusts(networks::LAN)`. Otherwise put the members on a private network
 (`.network(…)`), such as a VPC of their own or WireGuard between the hosts, or place the two sides on one host.",
     source: "PostgreSQL 16, libpq: sslmode; Redis, security: network; NIST SP 800-52r2, section 1",
     check: Check::Described(in_clear),
@@ -39,7 +39,7 @@ rules. Such addresses are scanned all the time, and open services are taken over
 
 Give the hosts an address on a private network and let the component listen there, with `.network(…)`: addresses of
 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16 and 100.64.0.0/10 cannot be reached from outside. If the range only looks
-public and is not routed anywhere, declare that with `cluster.trusts(networks::…)`. Components that serve users, such as
+public and is not routed anywhere, declare that on the cluster, with `.trusts(networks::…)`. Components that serve users, such as
 Nginx, may listen on public addresses.",
     source: "RFC 1918; RFC 6598; CIS Docker Benchmark 5.14: bind incoming traffic to a specific host interface",
     check: Check::Described(public),
@@ -97,7 +97,7 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
             finding = finding.note(format!("these cannot be encrypted: {}", listed(stays)));
         }
         let trusts = format!(
-            "add `cluster.trusts(networks::{handle})` if only hosts of this cluster are on it"
+            "add `.trusts(networks::{handle})` after `Cluster::new(…)` if only hosts of this cluster are on it"
         );
         report.push(finding.help(match said.iter().any(|said| said.avoidable) {
             true => format!("encrypt the stores with `.encryption(Encryption::Required)`, which `cargo xtask rollout` turns on while clients write; or {trusts}"),

@@ -4,6 +4,7 @@ mod cycle;
 mod image;
 mod own;
 mod single;
+mod whole;
 
 use std::collections::BTreeSet;
 
@@ -19,6 +20,7 @@ pub(super) use cycle::NO_CYCLE;
 pub(super) use image::IMAGES;
 pub(super) use own::DECLARED;
 pub(super) use single::SINGLE;
+pub(super) use whole::WHOLE;
 
 pub(super) const NEEDS: Rule = Rule {
     code: "L0401",

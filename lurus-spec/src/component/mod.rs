@@ -57,7 +57,7 @@ pub use outside::{Call, Whereabouts};
 pub use promise::Promise;
 pub use rule::{Check, Rule};
 pub(crate) use rule::{at_each, did_you_mean, ticked};
-pub(crate) use value::optional;
+pub(crate) use value::{FreeText, TextPlace, optional};
 pub use value::{IntoValue, Own, Part, Value};
 pub use view::{Checked, Declarations, View};
 pub(crate) use view::{declaration_of, name_of};

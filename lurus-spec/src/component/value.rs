@@ -3,6 +3,7 @@
 //! In: text and references to endpoints, as an author wrote them. Out: the text for one consumer on one target. This
 //! module knows no product: each product defines its own connection strings.
 
+mod free_text;
 mod join;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,6 +16,7 @@ use crate::model::Refused;
 use crate::plan::{Piece, PortName, Symbol, Text};
 use crate::report::Origin;
 
+pub(crate) use free_text::{FreeText, TextPlace};
 pub use join::IntoValue;
 
 /// A value with placeholders that only a target can fill in.
@@ -480,9 +482,14 @@ pub(crate) fn optional<'v>(values: &[&'v Value]) -> BTreeSet<&'v EndpointRef> {
         .collect()
 }
 
-/// The value for people: plain text, with a description in braces for each placeholder.
+/// The value for people: plain text, with a description in braces for each placeholder. A program cannot use this text, so
+/// join values with `+` and not with `format!` (`L1252`).
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // Alone, this part would vanish from a `format!` unnoticed. Settings record it with `{:#}`, as an empty text.
+        if let ([Part::Transport { endpoint, .. }], false) = (&self.parts[..], f.alternate()) {
+            write!(f, "{{TLS mode of {endpoint}}}")?;
+        }
         self.parts.iter().try_for_each(|part| part.fmt(f))?;
         if self.omits_ca_file {
             f.write_str(" (without CA file)")?;

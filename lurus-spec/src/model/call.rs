@@ -1,6 +1,6 @@
 //! Calls as authors write them, for the manual.
 //!
-//! In: rows of the manual. Out: text that compiles with the prelude in scope: `.port("http", 8000)`. If the call cannot
+//! In: rows of the manual. Out: text that compiles in the template of `lurus new`: `.port("http", 8000)`. If the call cannot
 //! be derived from the type, the option specifies it (`call = "…"`).
 
 use crate::model::{COMMON_OPTIONS, Manual, OptionDoc};
@@ -60,9 +60,9 @@ impl OptionDoc {
             "DomainName" => "\"example.com\"".to_owned(),
             "Url" => "\"https://example.com\"".to_owned(),
             "AbsPath" => "\"/data\"".to_owned(),
-            "HostRef" => "hosts::NODE_1".to_owned(),
-            "NetworkRef" => "networks::DATA".to_owned(),
-            "ImageRef" => "images::APP".to_owned(),
+            "HostRef" => "hosts[0]".to_owned(),
+            "NetworkRef" => "networks::LAN".to_owned(),
+            "ImageRef" => "images::WEB".to_owned(),
             ty => match self.values {
                 [
                     ValueDoc {
@@ -77,7 +77,7 @@ impl OptionDoc {
 }
 
 impl Manual {
-    /// The constructor's call: `Service::new("service", images::APP)`.
+    /// The constructor's call: `Service::new("service", images::WEB)`.
     pub fn typed_new(&self) -> String {
         let required = self.options.iter().filter(|option| option.is_required());
         let arguments: String = required

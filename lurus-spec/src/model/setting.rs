@@ -383,7 +383,7 @@ pub const COMMON_OPTIONS: [OptionDoc; 6] = [
         cost: OptionCost::Procedure,
         needs: Some(TargetFeature::Hosts),
         entrusted: false,
-        call: Some(".on([hosts::NODE_1, hosts::NODE_2])"),
+        call: Some(".on(on().take(2))"),
         values: &[],
         doc: "The hosts that it runs on, in order: the n-th member runs on the n-th host.",
     },

@@ -25,6 +25,7 @@ pub mod vip;
 mod balancer;
 mod edge;
 mod route;
+mod text;
 mod values;
 
 pub use crate::former::product::*;
@@ -158,7 +159,7 @@ pub const BUILT_IN: &[BuiltIn] = &[
 /// The rules of every built-in component, and those that several products share.
 pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
     let own = BUILT_IN.iter().flat_map(|built_in| built_in.rules);
-    own.chain(values::RULES)
+    own.chain(values::RULES).chain(text::RULES)
 }
 
 /// A network check: `GET` of this path at this port.

@@ -26,7 +26,12 @@ impl Deployed<'_> {
         let variables = self.workload.env.iter();
         let lines: String = variables
             .filter(|(_, text)| !text.is_of_one_member())
-            .map(|(name, text)| format!("{name}={}\n", self.assigned(text)))
+            .map(|(name, text)| match name.is_shell_name() {
+                true => format!("{name}={}\n", self.assigned(text)),
+                false => {
+                    format!("# {name} is only in the YAML file, because a shell cannot set it.\n")
+                }
+            })
             .collect();
         let texts =
             connections.map_strings(&|text: &str| Text::fill(text, |symbol| self.referred(symbol)));

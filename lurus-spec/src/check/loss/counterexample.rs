@@ -287,15 +287,17 @@ fn help<'a>(
             .filter(|name| !hosts.contains(name))
             .take(wanted - hosts.len())
             .collect();
+        let added = listed(&others);
         hosts.extend(others);
         if hosts.len() == wanted {
-            let constants: Vec<String> = hosts
-                .iter()
-                .map(|name| format!("hosts::{}", name.replace('-', "_").to_uppercase()))
-                .collect();
+            // The constant of a host would be wrong in a function that also describes staging.
+            let first = view.site.inventory.hosts().iter().take(wanted);
+            let example = match first.map(|host| host.name.as_str()).eq(hosts) {
+                true => format!(", as in `.on(on().take({wanted}))`"),
+                false => " at the end of its `.on(…)`".to_owned(),
+            };
             return format!(
-                "put `{component}` on {wanted} hosts: `.on([{}])`; or {accept}",
-                constants.join(", ")
+                "put `{component}` on {wanted} hosts: add {added}{example}; or {accept}"
             );
         }
     }

@@ -8,19 +8,19 @@ use crate::report::Report;
 pub(super) const CARRIED: Rule = Rule {
     code: "L1009",
     ensures: "Ensure commands and environment variables contain no control characters.",
-    explain: r"Environment variables and arguments end at a NUL byte, so a text that contains one arrives truncated. In an
-env file, a line break ends the variable, and the rest is read as the next one. Other control characters are dropped by
-some readers and kept by others. A text that readers would understand differently is refused, not changed.
+    explain: r"Environment variables and arguments end at a NUL byte, so a text that contains one arrives truncated. Other
+control characters are dropped by some readers and kept by others. A text that readers would understand differently is
+refused, not changed. Only a variable may have line feeds and tabs.
 
-Remove the character. Put multi-line text into a file for the program, not into a variable.",
+Remove the character. Put a script of several lines into a file, and run that.",
     source: "POSIX, execve(): arguments and environment; YAML 1.2 section 5.1 (character set)",
     check: Check::Planned(carried),
 };
 
 fn carried(plan: &Plan, report: &mut Report) {
     for workload in &plan.workloads {
-        let mut check = |place: String, text: &Text| {
-            if let Some(bad) = control_character(text) {
+        let mut check = |place: String, text: &Text, allowed: &str| {
+            if let Some(bad) = control_character(text, allowed) {
                 let (name, bad) = (&workload.name, bad.escape_default());
                 let title = format!("{place} of `{name}` contains the control character `{bad}`");
                 let finding = broken(&CARRIED, workload, title);
@@ -28,20 +28,22 @@ fn carried(plan: &Plan, report: &mut Report) {
             }
         };
         for text in &workload.command {
-            check("the command".to_owned(), text);
+            check("the command".to_owned(), text, "");
         }
         for text in workload.health.iter().flat_map(|health| &health.command) {
-            check("the health check".to_owned(), text);
+            check("the health check".to_owned(), text, "");
         }
         for (name, text) in &workload.env {
-            check(format!("the variable `{name}`"), text);
+            check(format!("the variable `{name}`"), text, "\n\t");
         }
     }
 }
 
-fn control_character(text: &Text) -> Option<char> {
+fn control_character(text: &Text, allowed: &str) -> Option<char> {
     text.pieces().iter().find_map(|piece| match piece {
-        Piece::Literal(text) => text.chars().find(|c| c.is_control()),
+        Piece::Literal(text) => text
+            .chars()
+            .find(|c| c.is_control() && !allowed.contains(*c)),
         Piece::Hole(_) => None,
     })
 }

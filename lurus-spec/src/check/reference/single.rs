@@ -62,7 +62,7 @@ fn single(view: &View<'_>, report: &mut Report) {
 }
 
 /// The group that clients of an endpoint connect to; `None` if it is outside the cluster, or if the platform routes them.
-fn entry<'v>(view: &'v View<'_>, wanted: &EndpointRef) -> Option<(&'v Group, Reach)> {
+pub(super) fn entry<'v>(view: &'v View<'_>, wanted: &EndpointRef) -> Option<(&'v Group, Reach)> {
     let by_name = view.by_name();
     let endpoint = endpoint_in(&by_name, wanted)?;
     let all = || view.declarations();

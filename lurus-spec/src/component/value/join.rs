@@ -2,13 +2,14 @@
 
 use std::ops::Add;
 
-use crate::component::{Part, Value};
+use crate::component::{EndpointRef, Own, Part, Value};
+use crate::literal::{AbsPath, Cidr, Domain, DomainName, Ip, Port, SecretName, Url};
 
-/// What a variable can be set to: text, a secret, or a value of another component.
+/// What a variable can be set to: text, a whole number, a `bool`, a secret, or a value of another component.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be the value of a variable",
     label = "neither text, nor a secret, nor a value of a component",
-    note = "write a number as text: \"8000\"",
+    note = "write a fraction, a size or a duration as the text that the program expects: \"0.5\"",
     note = "after `cluster.secret(\"mail-token\")`, refer to the secret as `secret!(\"mail-token\")`",
     note = "of a component, take a value such as `.url()`, `.host()` or `.dsn(\"app\")`: `cargo xtask options KIND` lists them"
 )]
@@ -45,10 +46,49 @@ impl<T: IntoValue> Add<T> for Value {
     }
 }
 
-impl Add<Value> for &str {
+impl<T: IntoValue> Add<T> for &Value {
     type Output = Value;
 
-    fn add(self, value: Value) -> Value {
-        Value::from(self) + value
+    fn add(self, other: T) -> Value {
+        self.clone() + other
+    }
+}
+
+// Not for `String`: a second `Add` of `String` breaks `string + &other_string` in every crate that links this one.
+macro_rules! after_text {
+    ($($right:ty),*) => {$(
+        impl Add<$right> for &str {
+            type Output = Value;
+
+            fn add(self, right: $right) -> Value {
+                Value::from(self) + right
+            }
+        }
+    )*};
+}
+after_text!(Value, &Value, EndpointRef, Own);
+
+macro_rules! as_text {
+    ($($plain:ty),*) => {$(
+        impl From<$plain> for Value {
+            fn from(plain: $plain) -> Self {
+                plain.to_string().into()
+            }
+        }
+    )*};
+}
+as_text!(bool, i32, i64, u8, u16, u32, u64, usize, &String);
+as_text!(AbsPath, Cidr, Domain, DomainName, Ip, Port, Url);
+
+/// `&key` can be used any number of times.
+impl From<&Value> for Value {
+    fn from(value: &Value) -> Self {
+        value.clone()
+    }
+}
+
+impl From<&SecretName> for Value {
+    fn from(secret: &SecretName) -> Self {
+        secret.clone().into()
     }
 }

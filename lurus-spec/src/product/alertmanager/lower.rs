@@ -10,7 +10,7 @@ use crate::plan::{
     checked,
 };
 use crate::product::alertmanager::chat::{TEMPLATES, TITLE};
-use crate::product::alertmanager::receiver::{Address, Channel, Receiver, ReceiverSecret};
+use crate::product::alertmanager::receiver::{Channel, Receiver, ReceiverSecret};
 use crate::product::alertmanager::{Alertmanager, CLUSTER, MEMORY, NOBODY, WEB};
 use crate::product::probe;
 use crate::words::Words;
@@ -242,7 +242,7 @@ fn told(alertmanager: &Alertmanager, receiver: &Receiver, lowering: &Lowering<'_
             port,
             user,
         } => {
-            let login = user.as_ref().map(Address::as_str);
+            let login = user.as_deref();
             (
                 "email_configs",
                 map([

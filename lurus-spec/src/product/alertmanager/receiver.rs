@@ -3,10 +3,11 @@
 use std::fmt;
 
 use crate::component::observe::Severity;
-use crate::component::{EndpointRef, Whereabouts};
+use crate::component::{EndpointRef, FreeText, TextPlace, Whereabouts};
 use crate::literal::{DomainName, Input, Literal, LiteralError, Name, Port, Url, literal};
 use crate::model::{Refused, accept_meant};
 use crate::plan::checked;
+use crate::product::alertmanager::Alertmanager;
 use crate::product::alertmanager::chat::{Chat, CompanyId};
 use crate::report::Origin;
 use crate::words::Words;
@@ -37,6 +38,37 @@ fn check_address(text: &str) -> Result<(), LiteralError> {
         text,
         "write one such as `oncall@example.com`",
     ))
+}
+
+literal! {
+    /// The user name at a mail server.
+    struct MailLogin(check_login);
+}
+
+fn check_login(text: &str) -> Result<(), LiteralError> {
+    if !text.is_empty() && text.chars().all(|c| c.is_ascii_graphic() && c != ':') {
+        return Ok(());
+    }
+    let why = "write one word without the password, such as `apikey` or `alerts@example.com`";
+    Err(LiteralError::not_a("a login", text, why))
+}
+
+impl Alertmanager {
+    /// The URLs and paths of its receivers.
+    pub(in crate::product) fn texts(&self) -> impl Iterator<Item = FreeText> {
+        self.receivers.iter().filter_map(|set| {
+            let text = match &set.value.channel {
+                Channel::Webhook { url, .. } => url.as_str(),
+                Channel::Bridge { path, .. } => path,
+                Channel::Chat(_) | Channel::Mail { .. } => return None,
+            };
+            Some(FreeText::new(
+                TextPlace::Option("receiver"),
+                text,
+                &set.origin,
+            ))
+        })
+    }
 }
 
 /// A destination of notifications.
@@ -83,7 +115,7 @@ pub(super) enum Channel {
         sender: Address,
         server: DomainName,
         port: Port,
-        user: Option<Address>,
+        user: Option<String>,
     },
 }
 
@@ -254,14 +286,19 @@ impl Receiver {
         self
     }
 
-    /// Logs in to the mail server as this user, with a password that is a secret. Has no effect on other receivers.
+    /// Logs in to the mail server as this user: an email address, or a word such as `apikey`. The password is a secret.
+    /// Has no effect on other receivers.
     #[track_caller]
     #[must_use]
     pub fn login(mut self, user: impl Into<Input<Address>>) -> Self {
-        let (given, origin) = (user.into(), Origin::caller());
-        let name = taken(&mut self.refused, given, &origin, "unnamed@example.com");
+        // The parameter stays an `Address` for descriptions that pass one.
+        let given = Input::<MailLogin>::from(match user.into() {
+            Input::Valid(address) => address.to_string(),
+            Input::Refused(refusal) => refusal.text,
+        });
+        let name = taken(&mut self.refused, given, &Origin::caller(), "unnamed");
         if let Channel::Mail { user, .. } = &mut self.channel {
-            *user = Some(name);
+            *user = Some(name.as_str().to_owned());
         }
         self
     }

@@ -8,7 +8,16 @@ use crate::product::nginx::Nginx;
 use crate::report::Report;
 
 /// The rules of this product, by code.
-pub const RULES: &[Rule] = &[HTTP, ONCE, PATIENCE, NOTHING, BODY, ALONE, edge::OPTIONS];
+pub const RULES: &[Rule] = &[
+    HTTP,
+    ONCE,
+    PATIENCE,
+    NOTHING,
+    BODY,
+    ALONE,
+    edge::OPTIONS,
+    super::private_name::PRIVATE_NAME,
+];
 
 const HTTP: Rule = Rule {
     code: "L1244",

@@ -9,6 +9,7 @@ mod edge;
 mod lower;
 mod observe;
 mod operations;
+mod private_name;
 
 #[cfg(test)]
 mod tests;

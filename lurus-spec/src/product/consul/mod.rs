@@ -48,7 +48,7 @@ pub struct Consul {
         default = "none",
         cost = "recreate",
         manual,
-        call = ".agents([hosts::NODE_1, hosts::NODE_2])"
+        call = ".agents(on().skip(3))"
     )]
     agents: Vec<Setting<HostRef>>,
     /// The name of the data centre. It is part of the DNS names that Consul answers, and of its data.

@@ -21,8 +21,8 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use crate::component::{
-    Component, Data, Declaration, Endpoint, EndpointRef, Group, Lowering, Need, Reach,
-    SecretDeclaration, Site, Survival, place,
+    Component, Data, Declaration, Endpoint, EndpointRef, FreeText, Group, Lowering, Need, Reach,
+    SecretDeclaration, Site, Survival, TextPlace, place,
 };
 use crate::literal::{Input, Name, Port, Size};
 use crate::model::{Meta, Setting, Upgrade};
@@ -108,6 +108,13 @@ impl Grafana {
                 .push(Setting::new(OwnDashboard { name, text }, origin));
         }
         self
+    }
+
+    /// The JSON of the author's dashboards.
+    pub(in crate::product) fn texts(&self) -> impl Iterator<Item = FreeText> {
+        let dashboards = self.dashboards.iter();
+        dashboards
+            .map(|set| FreeText::new(TextPlace::Option("dashboard"), &set.value.text, &set.origin))
     }
 }
 

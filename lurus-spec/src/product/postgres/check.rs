@@ -168,6 +168,38 @@ pub(in crate::product) fn idle_limit(view: &View<'_>, name: &Name) -> Option<Set
     Some(Setting::new(time, set.origin.clone()))
 }
 
+/// One of these databases and its owner, if none of these users owns any of them. The user `None` is the application's role, and
+/// no databases mean all. Returns `None` too if the description does not tell.
+pub(in crate::product) fn missing_owner(
+    view: &View<'_>,
+    name: &Name,
+    users: &[Option<&str>],
+    databases: &[&str],
+) -> Option<(String, String)> {
+    let mut own = servers(view).into_iter().filter(|it| it.image.is_some());
+    let contents = own
+        .find(|it| it.contents.meta.name.value == *name)?
+        .contents;
+    let users = users
+        .iter()
+        .map(|user| user.unwrap_or(contents.role.as_str()));
+    let users: Vec<SqlName> = users.filter_map(|user| user.parse().ok()).collect();
+    let roles: BTreeSet<_> = users
+        .iter()
+        .flat_map(|user| contents.groups_of(user))
+        .collect();
+    let described = contents.databases.iter().map(|set| &set.value);
+    let mut asked =
+        described.filter(|it| databases.is_empty() || databases.contains(&it.name.as_str()));
+    let first = asked.clone().next()?;
+    let creates = users
+        .iter()
+        .filter_map(|user| contents.user(user))
+        .any(|user| user.creates_databases);
+    let may_own = users.is_empty() || creates || asked.any(|it| roles.contains(contents.owner(it)));
+    (!may_own).then(|| (first.name.to_string(), contents.owner(first).to_string()))
+}
+
 /// Whether a constructor took the name that it was given. If not, the name is `unnamed` for now, and `L0102` reports it.
 fn has_name(refused: &[Refused]) -> bool {
     refused.iter().all(|refused| refused.option != "new")

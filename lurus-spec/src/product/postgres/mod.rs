@@ -27,7 +27,7 @@ pub use patroni::{EtcdAddress, Patroni, PatroniRef};
 pub use streaming::{Streaming, StreamingRef};
 
 pub(super) use check::memory::servers;
-pub(super) use check::{RULES, idle_limit};
+pub(super) use check::{RULES, idle_limit, missing_owner};
 pub(super) use common::image::{
     Base, CITUS, POSTGRES, ProgramImages, backrest, names_backrest, needs_newer_base, of_backups,
     tag_with, with_programs, without_anonymous_volume,

@@ -74,7 +74,7 @@ pub struct Prometheus {
         each = "rule_files",
         cost = "reload",
         manual,
-        call = ".rule_files(alert_rules())"
+        call = ".rule_files(inventory::alert_rules())"
     )]
     rule_files: Vec<Setting<RuleFile>>,
     /// URL of the runbook. Each alert links to an anchor with its name, such as

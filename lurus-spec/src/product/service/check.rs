@@ -1,6 +1,6 @@
 //! Rules for application services.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use crate::component::{Check, Own, Part, Rule, Value, View, name_of, ticked};
 use crate::literal::{AbsPath, EnvName, Name};
@@ -16,7 +16,6 @@ use crate::report::{Origin, Report, nearest};
 pub const RULES: &[Rule] = &[
     SPEAKS,
     ONCE,
-    LITERAL,
     PORTS,
     APART,
     DRAIN,
@@ -27,6 +26,8 @@ pub const RULES: &[Rule] = &[
     LITERAL_ADDRESS,
     PUBLIC,
     super::migration::MIGRATION,
+    super::shell_syntax::SHELL_SYNTAX,
+    super::heap::HEAP,
 ];
 
 const SPEAKS: Rule = Rule {
@@ -41,7 +42,7 @@ requests fail.
 read `REDIS_CONN_STRING` as the URL of one server. Give it a Redis of its own, or leave the variable out if the service
 works without Redis:
 
-    let cache = cluster.add(Redis::new("cache").on([NODE_1]));
+    let cache = cluster.add(Redis::new("cache").on(on().take(1)));
     cluster.add(Service::new("new-api", …).speaks(RedisClient::Single).env("REDIS_CONN_STRING", cache.url()));"#,
     source: "Redis Cluster specification, MOVED redirection; QuantumNous/new-api, common/redis.go: redis.ParseURL(REDIS_CONN_STRING)",
     check: Check::Described(speaks),
@@ -56,24 +57,6 @@ could not tell which one applies. `.env(…)` and `.secret(…)` set the same va
 Remove one of the two settings.",
     source: "POSIX, environment variables: the behaviour is unspecified if two have the same name",
     check: Check::Described(once),
-};
-
-const LITERAL: Rule = Rule {
-    code: "L1213",
-    ensures: "Ensure no environment variable of a service contains a secret in plain text.",
-    explain: r#"Text in `spec/` ends up in the repository, in every file that is generated from it, and in the process list of everyone who
-can inspect containers. All of them would know the secret, and it could not be changed without a commit.
-
-A user and a password in a URL count as a secret. So does any text in a variable whose name ends with `PASSWORD`, `SECRET`,
-`TOKEN` or `_KEY`. Refer to the secret instead. Another component's secret is part of the value that it provides
-(`pg.primary().dsn("billing")`, `nats.url()`). For a secret of the service itself, write
-`.secret("SESSION_SECRET", "session-secret")`. Declare a secret of an outside service with
-`cluster.secret("mail-token")`, and pass it with `.env("MAIL_TOKEN", secret!("mail-token"))`.
-
-The text of a `.file(…)` is committed as well. A private key has several lines, and a secret has one: enter what `base64 -w0 key.pem`
-prints, and let the program or its start script decode it. If a key protects nothing, such as one for tests, accept the warning."#,
-    source: "OWASP, Secrets Management Cheat Sheet; RFC 3986 section 3.2.1: passwords in the userinfo of a URL",
-    check: Check::Described(literal),
 };
 
 const PORTS: Rule = Rule {
@@ -269,24 +252,6 @@ fn files(view: &View<'_>, report: &mut Report) {
                 let why = format!("it has {} KiB, and 512 KiB is the limit", text.len() >> 10);
                 report.push(refuse(why, "put it into the image"));
             }
-            if has_password(text) {
-                let title =
-                    format!("the file `{path}` of `{name}` contains a password in plain text");
-                let finding = LITERAL
-                    .error(title)
-                    .primary(origin.clone(), "a URL in it has a user and a password");
-                report.push(finding.hiding_lines().help("give the program this URL as a variable: `.env(…)` accepts values from other components"));
-            }
-            if has_private_key(text) {
-                let title = format!("the file `{path}` of `{name}` contains a private key");
-                let finding = LITERAL
-                    .warning(title)
-                    .primary(origin.clone(), "this text is committed in `generated/`");
-                report.push(finding.hiding_lines().help(format!(
-                    "write `cluster.secret(\"{name}-key\")`, and here `.env(\"PRIVATE_KEY\", secret!(\"{name}-key\"))`; enter the key as one line of \
-                     base64, which the program decodes"
-                )));
-            }
         }
     }
 }
@@ -342,91 +307,6 @@ fn once(view: &View<'_>, report: &mut Report) {
             }
         }
     }
-}
-
-fn literal(view: &View<'_>, report: &mut Report) {
-    let mut reported = BTreeSet::new();
-    for (service, _) in view.all::<Service>() {
-        for Setting { value, origin } in &service.variables {
-            let (name, variable) = (name_of(service), &value.name);
-            let title = format!("`{variable}` of `{name}` contains a secret in plain text");
-            let finding = match secret_in(variable, &value.value) {
-                Some(why) => LITERAL.error(title).primary(origin.clone(), why),
-                None if value.value.texts().any(has_private_key) => {
-                    let finding = LITERAL.warning(title);
-                    finding.primary(origin.clone(), "this is a private key")
-                }
-                None => continue,
-            };
-            // Services may get their variables from one function.
-            if !reported.insert((origin, variable)) {
-                continue;
-            }
-            let secret = secret_for(variable.as_str());
-            report.push(finding.hiding_lines().help(format!(
-                "if it comes from a third party, write `cluster.secret(\"{secret}\")`, and here `.env(\"{variable}\", secret!(\"{secret}\"))`; \
-                 if Lurus can generate it, write `.secret(\"{variable}\", \"{secret}\")`; if it belongs to another component, use the value \
-                 of that component"
-            )));
-        }
-    }
-}
-
-/// Why a variable seems to contain a secret. The text itself is not repeated in the finding, since it may be the secret.
-fn secret_in(name: &EnvName, value: &Value) -> Option<&'static str> {
-    let in_url = |part: &Part| matches!(part, Part::Text(text) if has_password(text));
-    if value.parts().iter().any(in_url) {
-        return Some("this URL contains a user and a password");
-    }
-    match value.parts() {
-        [Part::Text(text)] if names_secret(name.as_str()) && !is_plain_setting(text) => {
-            Some("the name of the variable says that this is a secret")
-        }
-        _ => None,
-    }
-}
-
-/// Whether the name of a variable says that its value is a secret.
-fn names_secret(variable: &str) -> bool {
-    let mut ends = ["PASSWORD", "SECRET", "TOKEN", "_KEY"].iter();
-    ends.any(|end| variable.ends_with(end))
-}
-
-/// Whether a variable with this text certainly has a secret.
-pub(super) fn is_secret(variable: &str, text: &str) -> bool {
-    names_secret(variable) || has_private_key(text) || has_password(text)
-}
-
-/// A name for the secret that a variable gets.
-pub(super) fn secret_for(variable: &str) -> String {
-    let name = variable.to_lowercase().replace('_', "-");
-    name.trim_matches('-').to_owned()
-}
-
-/// `-----BEGIN RSA PRIVATE KEY-----`
-fn has_private_key(text: &str) -> bool {
-    let mut marks = text.split("-----BEGIN ").skip(1);
-    marks.any(|rest| {
-        let mark = rest.split("-----").next().unwrap_or(rest);
-        mark.contains("PRIVATE KEY")
-    })
-}
-
-/// `scheme://user:password@…`
-fn has_password(text: &str) -> bool {
-    text.split("://").skip(1).any(|rest| {
-        let authority = rest.split(['/', '?', '#', ',']).next().unwrap_or(rest);
-        authority
-            .rsplit_once('@')
-            .and_then(|(login, _)| login.split_once(':'))
-            .is_some_and(|(_, password)| !password.is_empty())
-    })
-}
-
-/// Numbers, switches and file paths are not secrets, even in variables with such names: `MAX_TOKEN=4096`.
-fn is_plain_setting(text: &str) -> bool {
-    let number = text.len() < 8 && text.bytes().all(|byte| byte.is_ascii_digit());
-    number || matches!(text, "true" | "false") || text.starts_with('/')
 }
 
 /// Options that only apply to a service that always runs.

@@ -1,22 +1,21 @@
-//! Finds the address of a store that was typed as text into a variable.
+//! Finds the address of a component that was typed as text.
 
 use std::collections::BTreeSet;
 
-use crate::component::{Check, Declaration, Rule, View, name_of};
-use crate::literal::Name;
-use crate::model::Setting;
+use crate::component::{Check, Component, Declaration, Rule, View, name_of};
 use crate::product::service::Service;
 use crate::report::Report;
 
 pub(super) const LITERAL_ADDRESS: Rule = Rule {
     code: "L1221",
-    ensures: "Warn of a variable that has the address of a store as text.",
+    ensures: "Warn of a variable, a file or a command that has the address of a component as text.",
     explain: r#"The compiler learns what a service connects to from the values in its variables. Of `.env("DB_HOST", "10.0.0.2")` it learns
 nothing: the firewall and the network policies have no rule for the connection, `survives(…)` does not know that the service needs this
 host, and the address is wrong on every other target. A name such as `cache-1` resolves only on the target `local`.
 
-Use the values of the store, and join them with text where the program wants its own form of URL:
+Use the values of the component, and join them with text where the program wants its own form of URL:
 
+    .env("API_URL", api.url())
     .env("DB_HOST", pg.primary().host())
     .env("DB_PORT", pg.primary().port())
     .env("QUEUE", "redis://:" + cache.password() + "@" + cache.host() + ":" + cache.port())"#,
@@ -24,12 +23,15 @@ Use the values of the store, and join them with text where the program wants its
     check: Check::Described(literal_addresses),
 };
 
+const LOOPBACK: [&str; 2] = ["localhost", "127.0.0.1"];
+
 /// A host in a text, and the port after it.
 type Mention<'t> = (&'t str, Option<u16>);
 
 /// The hosts that a variable names: before a port, after `://` or `@`, or alone if the variable's name says that it is one.
 fn mentions<'t>(variable: &str, text: &'t str) -> Vec<Mention<'t>> {
     let is_part = |c: char| c.is_ascii_alphanumeric() || ".-_".contains(c);
+    let variable = variable.to_ascii_uppercase();
     let is_host = variable.ends_with("HOST")
         && variable != "HOST"
         && !["BIND", "LISTEN"].iter().any(|own| variable.contains(own));
@@ -41,7 +43,7 @@ fn mentions<'t>(variable: &str, text: &'t str) -> Vec<Mention<'t>> {
         let port = after.strip_prefix(':');
         let port = port.and_then(|port| port.split(|c| !is_part(c)).next()?.parse::<u16>().ok());
         let in_url = (before.ends_with("://") || before.ends_with('@'))
-            && (after.is_empty() || after.starts_with('/'));
+            && (after.is_empty() || after.starts_with(['/', '"', '\'', ' ', '\n']));
         if port.is_some() || in_url || (is_host && host == text) {
             found.push((host, port));
         }
@@ -56,48 +58,97 @@ fn is_store(declaration: &Declaration) -> bool {
     !declaration.fronts.is_empty() || endpoints.any(|it| it.login.is_some() || it.behind.is_some())
 }
 
-/// The store that has this address or name.
-fn store_at<'v>(view: &View<'v>, (host, port): Mention<'_>) -> Option<&'v Name> {
-    let mut stores = view.declared.iter().filter(|(_, own)| is_store(own));
-    let found = stores.find(|(component, declaration)| {
-        let mut members = declaration.groups.iter().flat_map(|group| &group.members);
-        name_of(*component).as_str() == host
-            || members.any(|member| {
-                let mut ports = member.ports.iter().filter_map(|own| own.port.as_ref().ok());
-                let listens = port.is_none_or(|port| ports.any(|own| own.get() == port));
+/// Whether a mention in this text means the component. Files and commands have many words before a colon, and so need more evidence
+/// than the variables of a store's client.
+fn means(
+    view: &View<'_>,
+    component: &dyn Component,
+    declaration: &Declaration,
+    (host, port): Mention<'_>,
+    text: &str,
+    in_variable: bool,
+) -> bool {
+    let is_likely = in_variable && is_store(declaration);
+    let is_loopback = port.is_some() && LOOPBACK.contains(&host);
+    // The address of an edge may be meant for browsers.
+    let is_internal =
+        is_likely || (port.is_some() && (is_store(declaration) || declaration.ingress.is_empty()));
+    let is_url = || text.contains(&format!("://{host}"));
+    let is_named = name_of(component).as_str() == host;
+    let mut members = declaration.groups.iter().flat_map(|group| &group.members);
+    (is_named && is_likely)
+        || members.any(|member| {
+            let mut ports = member.ports.iter().flat_map(|own| &own.port);
+            let listens = ports.any(|own| port.is_none_or(|port| own.get() == port));
+            if is_named || member.name.as_str() == host {
+                return is_likely || listens || is_url();
+            }
+            let is_there = || {
                 let machine = view.site.host(member.host).into_iter();
                 let mut addresses = machine.flat_map(|machine| &machine.addresses);
-                let is_there = member.host.name() == host
-                    || addresses.any(|address| address.ip.to_string() == host);
-                member.name.as_str() == host || (listens && is_there)
-            })
-    });
-    found.map(|(component, _)| name_of(*component))
+                member.host.name() == host || addresses.any(|it| it.ip.to_string() == host)
+            };
+            listens && ((is_likely && is_loopback) || (is_internal && is_there()))
+        })
+}
+
+fn help(component: &dyn Component, declaration: &Declaration) -> String {
+    let variable = name_of(component).as_str().replace('-', "_");
+    match (component.kind(), declaration.endpoints.first()) {
+        ("service", _) if declaration.endpoint("http").is_some() => {
+            format!("use `{variable}.url()`, or `{variable}.http().host()` and `{variable}.http().port()`")
+        }
+        ("service", Some(first)) => format!("use `{variable}.port(\"{}\")`, which is its host and port", first.name),
+        _ if is_store(declaration) => "use a value of the store, such as `pg.primary().host()`, `cache.port()` or `cache.url()`".to_owned(),
+        (kind, _) => format!("use one of its values, which `cargo xtask options {kind}` lists"),
+    }
 }
 
 fn literal_addresses(view: &View<'_>, report: &mut Report) {
     let mut reported = BTreeSet::new();
     for (service, _) in view.all::<Service>() {
-        for Setting { value, origin } in &service.variables {
-            let variable = value.name.as_str();
-            let mut named = value
-                .value
-                .texts()
-                .flat_map(|text| mentions(variable, text));
-            let found = named.find_map(|mention| Some((mention.0, store_at(view, mention)?)));
-            let Some((host, store)) = found else {
+        let name = name_of(service);
+        let others = view
+            .declared
+            .iter()
+            .filter(|(other, _)| name_of(*other) != name);
+        let is_own_port = |port: u16| {
+            service
+                .ports
+                .iter()
+                .chain(&service.fixed_ports)
+                .any(|set| set.value.port.get() == port)
+        };
+        for typed in service.texts() {
+            let (text, variable, place) = (typed.text(), typed.variable(), &typed.place);
+            let mut named = mentions(variable.unwrap_or_default(), &text);
+            named
+                .retain(|(host, port)| !(LOOPBACK.contains(host) && port.is_some_and(is_own_port)));
+            let found = named.into_iter().find_map(|mention| {
+                let other = others.clone().find(|(other, declaration)| {
+                    means(
+                        view,
+                        *other,
+                        declaration,
+                        mention,
+                        &text,
+                        variable.is_some(),
+                    )
+                });
+                Some((mention.0, other?))
+            });
+            let Some((host, (other, declaration))) = found else {
                 continue;
             };
-            if !reported.insert((origin, variable)) {
+            if !reported.insert((typed.origin.clone(), place.to_string())) {
                 continue;
             }
-            let name = name_of(service);
             report.push(
                 LITERAL_ADDRESS
-                    .warning(format!("`{variable}` of `{name}` has the address of a store as text"))
-                    .primary(origin.clone(), format!("`{host}` is where `{store}` runs"))
+                    .warning(format!("{place} of `{name}` has the address of a component as text"))
+                    .primary(typed.origin.clone(), format!("`{host}` is where `{}` runs", name_of(*other)))
                     .note("the firewall has no rule for this connection, and other targets have other addresses")
-                    .help("use a value of the store, such as `pg.primary().host()`, `cache.port()` or `cache.url()`")
+                    .help(help(*other, declaration))
                     // The line may have a password, too.
                     .hiding_lines(),
             );

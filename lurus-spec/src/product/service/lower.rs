@@ -113,7 +113,13 @@ fn connections(service: &Service, env: &BTreeMap<EnvName, Text>, lowering: &Lowe
         let Some(text) = env.get(variable).filter(|text| !text.is_of_one_member()) else {
             continue;
         };
-        let plain = variable.as_str().to_ascii_lowercase();
+        let is_twin = |other: &EnvName| {
+            other != variable && other.as_str().eq_ignore_ascii_case(variable.as_str())
+        };
+        let plain = match env.keys().any(is_twin) {
+            true => variable.to_string(),
+            false => variable.as_str().to_ascii_lowercase(),
+        };
         let (section, key) = subject(service, &value, lowering)
             .unwrap_or_else(|| ("settings".to_owned(), plain.clone()));
         let section = sections.entry(section).or_default();

@@ -1,9 +1,9 @@
 //! The migration of a service: its setter, its place in the plan, and its rule.
 
-use crate::component::{Check, EndpointRef, Rule, View, name_of};
+use crate::component::{Check, Rule, View, name_of};
 use crate::model::{Refused, Setting};
 use crate::plan::Migration;
-use crate::product::service::{Service, WordList};
+use crate::product::service::{Service, WordList, migration_session};
 use crate::report::{Origin, Report};
 
 impl Service {
@@ -38,7 +38,7 @@ impl Service {
 
 pub(super) const MIGRATION: Rule = Rule {
     code: "L1229",
-    ensures: "Ensure a migration has a command, time to run, and a direct connection to the primary.",
+    ensures: "Ensure a migration has a command, time to run, and a session of the database's owner on the primary.",
     explain: r#"Migration tools take an advisory lock and change settings of their session. Behind a transaction pool, the next transaction
 runs on another connection: the lock protects nothing, and may never be released.
 
@@ -49,22 +49,15 @@ A migration has the variables of its service. Add one with the address of the pr
         .env("DIRECT_URL", pg.primary().dsn("app"))
         .migrate(["sh", "-c", "DATABASE_URL=$DIRECT_URL exec python manage.py migrate"])
 
-`.migrate_timeout(…)` limits the command of `.migrate(…)`, so it needs one, and cannot be zero."#,
+`.migrate_timeout(…)` limits the command of `.migrate(…)`, so it needs one, and cannot be zero. HAProxy counts a running
+statement as idle time, so its `.session_timeout(…)` has to be at least as long.
+
+A replica is read-only. A user with `.writes(…)` may change rows, but only the owner of a database may create tables."#,
     source: "PgBouncer, Features: SET and session-level advisory locks do not work with transaction pooling",
     check: Check::Described(check),
 };
 
 fn check(view: &View<'_>, report: &mut Report) {
-    let declared = view.by_name();
-    let pooled = |wanted: &EndpointRef| {
-        let endpoint = declared
-            .get(&wanted.component)?
-            .endpoint(&wanted.endpoint)?;
-        endpoint
-            .behind
-            .clone()
-            .filter(|_| endpoint.pools_transactions)
-    };
     for (service, _) in view.all::<Service>() {
         let name = name_of(service);
         if let Some(timeout) = &service.migrate_timeout {
@@ -87,29 +80,7 @@ fn check(view: &View<'_>, report: &mut Report) {
                 );
             }
         }
-        let Some(migrate) = &service.migrate else {
-            continue;
-        };
-        let needs = service.needs();
-        let only_pooled = needs.iter().find_map(|need| {
-            let server = pooled(&need.endpoint)?;
-            let mut all = needs.iter();
-            let is_direct = all.any(|other| other.endpoint.component == server.component);
-            (!is_direct).then_some((need, server.component))
-        });
-        if let Some((need, server)) = only_pooled {
-            report.push(
-                MIGRATION
-                    .warning(format!(
-                        "the migration of `{name}` reaches `{server}` only through a transaction pool"
-                    ))
-                    .primary(migrate.origin.clone(), "its locks and settings need a session")
-                    .secondary(need.origin.clone(), "the address of the pool")
-                    .help(format!(
-                        "add a variable with `.primary().dsn(…)` of `{server}`, and let the command use it"
-                    )),
-            );
-        }
+        report.extend(migration_session::findings(&MIGRATION, view, service));
     }
 }
 

@@ -29,13 +29,17 @@
 //! host listens on the service's port plus k − 1.
 
 mod check;
+mod heap;
 mod literal_address;
 mod lower;
 mod migration;
+mod migration_session;
 mod observe;
 mod operations;
 mod probe;
 mod public;
+mod shell_syntax;
+mod texts;
 mod variable;
 mod volume;
 
@@ -161,7 +165,7 @@ pub struct Service {
         call = ".user(10001)"
     )]
     user: Option<Setting<u32>>,
-    /// An environment variable: text, `secret!("name")`, a value of another component, or several of these joined with `+`. The
+    /// An environment variable: text, a number, `secret!("name")`, a value of another component, or several of these joined with `+`. The
     /// service then depends on the component that the value refers to. The options of each component end with its values.
     #[option(
         each = "env",
@@ -430,7 +434,7 @@ impl Service {
             Ok(name) => name.to_string(),
             Err(refusal) => refusal.text.clone(),
         };
-        if let Some(why) = value.texts().find_map(|text| unfit(&variable, text)) {
+        if let Some(why) = value.texts().find_map(unfit) {
             self.meta.refused.push(Refused {
                 option: "env",
                 text: variable,
@@ -689,20 +693,10 @@ impl Service {
 }
 
 /// Why a variable cannot have this text; `None` if it can. The text is not repeated.
-fn unfit(variable: &str, text: &str) -> Option<String> {
-    if text.contains(char::is_control) {
-        const WHY: &str =
-            "its value has several lines or control characters, which no variable can have";
-        let secret = check::secret_for(variable);
-        let declared = format!(
-            "`cluster.secret(\"{secret}\")`, write `secret!(\"{secret}\")` here, and enter it as one line of base64"
-        );
-        return Some(match check::is_secret(variable, text) {
-            true => format!("{WHY}: declare this secret with {declared}"),
-            false => format!(
-                "{WHY}: put the text into a file, with `.file(\"/etc/app/app.conf\", …)`; if it is a secret, declare it with {declared}"
-            ),
-        });
+fn unfit(text: &str) -> Option<String> {
+    if text.contains(|c: char| c.is_control() && !matches!(c, '\n' | '\t')) {
+        let why = "its value has a control character other than a line feed or a tab, such as the carriage return of a Windows file; remove it";
+        return Some(why.to_owned());
     }
     has_token_characters(text).then(|| {
         "its value contains characters of a Unicode private use area, which mean nothing outside of one program; leave them out"

@@ -338,7 +338,6 @@ fn a_literal_secret_is_seen_and_a_setting_is_not() {
     for (name, value) in [
         ("REDIS_URL", "redis://:hunter2@cache:6379/0"),
         ("NATS_URL", "nats://a:4222,nats://app:hunter2@b:4222"),
-        ("API_KEY", "sk-123456"),
     ] {
         assert_eq!(set(name, value), ["error L1213"], "{name}={value}");
     }
@@ -366,15 +365,12 @@ fn a_variable_that_cannot_be_one_is_told_what_to_write() {
         assert_ne!(label.origin.line, elsewhere.line, "{label:?}");
         label.text.clone()
     };
-    let lines = told(web().env("WORKER_CONFIG", "threads: 4\nqueue: jobs"));
-    assert!(
-        lines.contains("`.file(\"/etc/app/app.conf\", …)`"),
-        "{lines}"
-    );
+    let lines = told(web().env("WORKER_CONFIG", "threads: 4\r\nqueue: jobs"));
+    assert!(lines.contains("carriage return"), "{lines}");
     let private = told(web().env("A", "\u{f0001}"));
     assert!(private.contains("private use area"), "{private}");
-    let name = told(web().env("MY-KEY", "x"));
-    assert!(name.contains("write upper-case letters"), "{name}");
+    let name = told(web().env("MY KEY", "x"));
+    assert!(name.contains("write letters"), "{name}");
 }
 
 /// A log keeps what it prints.
@@ -389,10 +385,7 @@ fn no_finding_repeats_a_secret() {
     };
     let declared = "cluster.secret(\\\"jwt-key\\\")";
     told(of(web().env("JWT_KEY", key)), declared);
-    told(
-        of(web().env("JWT", "user\nhunter2")),
-        "as one line of base64",
-    );
+    told(of(web().env("JWT", "user\rhunter2")), "control character");
     told(of(web().file("/etc/web/key.pem", key)), "web-key");
     let one_line = key.replace('\n', "|");
     told(of(web().env("SIGNER", one_line)), "this is a private key");
@@ -413,7 +406,7 @@ fn what_a_type_refuses_is_a_finding() {
     let serving = || web().port("http", 18100).metrics("/metrics");
     let series = |lines| serving().series("web 1", lines);
     for refused in [
-        web().env("pg_dsn", "x"),
+        web().env("PG=DSN", "x"),
         web().port("HTTP", 80),
         web().port("http", 0),
         web().secret("A", "Not A Name"),

@@ -146,7 +146,8 @@ impl Series {
 
 impl fmt::Display for Variable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}={}", self.name, self.value)
+        let one_line = format!("{:#}", self.value).replace('\n', "\\n");
+        write!(f, "{}={one_line}", self.name)
     }
 }
 

@@ -21,8 +21,8 @@ that happen to reach the same host. Keep such files in an S3 bucket; most applic
 So the service with `.volume(…)` has one instance and no schedule. Other services on its host mount the volume with `.shares(…)`, and
 they may have several instances or a schedule. A backup reads the files as the service's user, so it needs `.user(…)`.
 
-    let web = cluster.add(Service::new("web", …).on([NODE_1]).user(1000).volume("uploads", "/app/uploads", "10GiB"));
-    cluster.add(Service::new("worker", …).on([NODE_1]).user(1000).shares(&web, "uploads", "/app/uploads"));"#,
+    let web = cluster.add(Service::new("web", …).on(on().take(1)).user(1000).volume("uploads", "/app/uploads", "10GiB"));
+    cluster.add(Service::new("worker", …).on(on().take(1)).user(1000).shares(&web, "uploads", "/app/uploads"));"#,
     source: "The Twelve-Factor App, VI: processes share nothing",
     check: Check::Described(volumes),
 };

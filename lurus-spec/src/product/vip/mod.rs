@@ -60,7 +60,7 @@ pub struct Vip {
         default = "none",
         cost = "procedure",
         manual,
-        call = ".leads_to(&nginx)"
+        call = ".leads_to(&edge)"
     )]
     leads_to: Option<Setting<NginxRef>>,
     /// The network interface that carries the address, the same on each host.

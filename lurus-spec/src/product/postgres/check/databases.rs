@@ -1,9 +1,12 @@
 //! Checks that a server can do what the locale and the source of a database ask for.
 
-use crate::component::{Check, Rule, View};
+use crate::component::{Check, Rule, View, name_of};
+use crate::literal::Name;
+use crate::model::Setting;
 use crate::product::postgres::citus::Citus;
+use crate::product::postgres::common::SourceUrl;
 use crate::product::postgres::patroni::Patroni;
-use crate::report::{Origin, Report};
+use crate::report::{Diagnostic, Origin, Report};
 
 pub(super) const POSSIBLE: Rule = Rule {
     code: "L1418",
@@ -16,6 +19,7 @@ pub(super) const POSSIBLE: Rule = Rule {
             .source("postgresql://mover@old.example.com/shop"),
     )
 
+Every member has to reach the source, so it cannot be `localhost`, or have the address and port of a member.
 `.source_ca(…)` verifies the certificate of that source, so it needs one that uses TLS.
 
 Every locale except `C` needs the encoding `UTF8`. The database of `Citus` is created by Patroni, always with `C.UTF-8`."#,
@@ -24,6 +28,10 @@ Every locale except `C` needs the encoding `UTF8`. The database of `Citus` is cr
 };
 
 fn possible(view: &View<'_>, report: &mut Report) {
+    for (patroni, _) in view.all::<Patroni>() {
+        let sources = patroni.databases.iter().flat_map(|set| &set.value.source);
+        report.extend(sources.filter_map(|source| own_address(view, name_of(patroni), source)));
+    }
     let mut refuse = |origin: &Origin, title: String, help: &str| {
         let finding = POSSIBLE.error(title).primary(origin.clone(), "set here");
         report.push(finding.help(help));
@@ -70,4 +78,43 @@ fn possible(view: &View<'_>, report: &mut Report) {
             }
         }
     }
+}
+
+/// A source at which the members would reach themselves, directly or through their load balancer.
+fn own_address(view: &View<'_>, server: &Name, set: &Setting<SourceUrl>) -> Option<Diagnostic> {
+    let source = set.value.parts();
+    let host = source.host.as_str();
+    let is_loopback = host == "localhost" || host.starts_with("127.");
+    let fronts = view.declarations().flat_map(|own| &own.fronts);
+    let fronts = fronts.filter(|front| front.endpoint.component == *server);
+    let groups: Vec<&Name> = fronts.map(|front| &front.group).chain([server]).collect();
+    let same = view.members().find(|(_, group, member)| {
+        let network = member
+            .network
+            .and_then(|it| view.site.inventory.network(it));
+        let machine = view.site.host(member.host).zip(network);
+        let address = machine.and_then(|(machine, network)| machine.address_on(&network.name));
+        let is_there = address.is_some_and(|it| it.ip.to_string() == host)
+            || (is_loopback && group.members.len() > 1);
+        groups.contains(&&group.name)
+            && is_there
+            && member.ports.iter().any(|it| it.port == Ok(source.port))
+    });
+    let finding = match same {
+        Some((_, _, member)) => POSSIBLE
+            .error(format!("`{server}` would move a database in from itself"))
+            .primary(
+                set.origin.clone(),
+                format!("this is the host and the port of `{}`", member.name),
+            ),
+        // A tunnel on each host would work.
+        None if is_loopback => POSSIBLE
+            .warning(format!("`{server}` may not reach a source at `{host}`"))
+            .primary(
+                set.origin.clone(),
+                "for each member, this is its own host or container",
+            ),
+        None => return None,
+    };
+    Some(finding.help("write the address at which all hosts reach the old server; on a host of the cluster, that server needs another port"))
 }

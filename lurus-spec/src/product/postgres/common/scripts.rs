@@ -198,7 +198,9 @@ const FOR_BACKUPS: [&str; 3] = ["pg_checkpoint", "pg_read_all_settings", "pg_rea
 fn of_user(user: &SqlUser) -> Node {
     let groups = user.member_of.iter().map(|set| set.value.to_string());
     let copies = user.replicates.then_some(FOR_BACKUPS).into_iter().flatten();
-    let groups = groups.chain(copies.map(str::to_owned));
+    let copies = copies.filter(|role| !user.predefined.contains(role));
+    let predefined = user.predefined.iter().copied().chain(copies);
+    let groups = groups.chain(predefined.map(str::to_owned));
     map([
         ("name", Node::str(user.name.as_str())),
         ("login", Node::Bool(!user.is_group)),

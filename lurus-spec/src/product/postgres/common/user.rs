@@ -5,6 +5,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use crate::component::ticked;
 use crate::literal::{Input, Literal, LiteralError, literal};
 use crate::model::{Refused, Setting, accept, accept_meant};
 use crate::plan::checked;
@@ -53,6 +54,17 @@ fn check_day(text: &str) -> Result<(), LiteralError> {
     Err(LiteralError::not_a("a day", text, why))
 }
 
+/// The predefined roles that every supported version has, without those that reach the server's files, and so its superuser.
+const PREDEFINED: [&str; 7] = [
+    "pg_monitor",
+    "pg_read_all_data",
+    "pg_read_all_settings",
+    "pg_read_all_stats",
+    "pg_signal_backend",
+    "pg_stat_scan_tables",
+    "pg_write_all_data",
+];
+
 /// What a user may do in one schema of a database.
 #[derive(Clone, Debug)]
 pub(in crate::product) struct InSchema {
@@ -79,6 +91,8 @@ pub struct SqlUser {
     pub(in crate::product) writes: Vec<Setting<SqlName>>,
     pub(in crate::product) schemas: Vec<InSchema>,
     pub(in crate::product) member_of: Vec<Setting<SqlName>>,
+    /// Those of [`PREDEFINED`] that it is a member of.
+    pub(in crate::product) predefined: Vec<&'static str>,
     pub(in crate::product) connections: Option<u32>,
     pub(in crate::product) until: Option<Day>,
     /// Whether it may copy all data, and follow all changes.
@@ -98,6 +112,7 @@ impl SqlUser {
             writes: Vec::new(),
             schemas: Vec::new(),
             member_of: Vec::new(),
+            predefined: Vec::new(),
             connections: None,
             until: None,
             replicates: false,
@@ -209,12 +224,26 @@ impl SqlUser {
         self.in_schema(true, database.into(), schema.into(), Origin::caller())
     }
 
-    /// Inherits the privileges of this group. Each call adds one.
+    /// Inherits the privileges of this group, or of a predefined role such as `pg_monitor`. Each call adds one.
     #[must_use]
     #[track_caller]
     pub fn member_of(mut self, group: impl Into<Input<SqlName>>) -> Self {
         let origin = Origin::caller();
-        let group = accept(&mut self.refused, "member_of", group.into(), origin.clone());
+        let mut group = group.into();
+        // No described role may begin with `pg_`, so these arrive as refused names.
+        if let Input::Refused(refusal) = &mut group
+            && refusal.text.starts_with("pg_")
+        {
+            if let Some(role) = PREDEFINED.into_iter().find(|role| *role == refusal.text) {
+                self.predefined.push(role);
+                return self;
+            }
+            refusal.why = format!(
+                "of the predefined roles, Lurus grants {}",
+                ticked(PREDEFINED)
+            );
+        }
+        let group = accept(&mut self.refused, "member_of", group, origin.clone());
         self.member_of
             .extend(group.map(|name| Setting::new(name, origin)));
         self
@@ -290,6 +319,11 @@ impl fmt::Display for SqlUser {
             .chain(each("reads", &self.reads))
             .chain(schemas)
             .chain(each("member of", &self.member_of))
+            .chain(
+                self.predefined
+                    .iter()
+                    .map(|role| format!("member of {role}")),
+            )
             .chain(rights)
             .chain(connections)
             .chain(until);

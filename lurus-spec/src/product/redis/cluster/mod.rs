@@ -57,7 +57,7 @@ pub struct RedisCluster {
         default = "none",
         cost = "procedure",
         manual,
-        call = ".further_shards([hosts::NODE_2, hosts::NODE_3])"
+        call = ".further_shards(on().skip(3))"
     )]
     further_shards: Vec<Setting<HostRef>>,
     /// Number of shards, counted from the last one, whose keys move to the other shards, without downtime. Their members
@@ -70,7 +70,7 @@ pub struct RedisCluster {
         default = "the compiler's choice",
         cost = "procedure",
         manual,
-        call = ".place(2, [hosts::NODE_3, hosts::NODE_1])"
+        call = ".place(2, [hosts[2], hosts[0]])"
     )]
     placements: Vec<Setting<Placement>>,
     /// Memory for the data of one member (`maxmemory`). The container's memory limit defaults to

@@ -1,0 +1,131 @@
+//! Checks that the parts in a component's values make whole addresses.
+
+use crate::check::reference::single::entry;
+use crate::component::{
+    Check, Declaration, EndpointRef, Need, Part, Reach, Rule, Value, View, name_of,
+};
+use crate::literal::Name;
+use crate::report::{Diagnostic, Report};
+
+pub(in crate::check) const WHOLE: Rule = Rule {
+    code: "L0420",
+    ensures: "Ensure a host comes with its port, and no path is joined to a list of addresses.",
+    explain: r#"`pg.primary().host()` is the host of a load balancer, which has a port of its own. A driver that gets no port uses its default,
+and reaches the local database server: a read-only standby on most hosts. A staging cluster of one host hides this. Ports also
+differ between targets, and with TLS. Pass both parts; libpq reads `PGPORT` if the program has no setting for it:
+
+    .env("DB_HOST", pg.primary().host())
+    .env("DB_PORT", pg.primary().port())
+
+`api.url()` is a list of URLs unless each host of the client runs an instance, so `api.url() + "/v1"` adds the path only to
+the last one. Run the service on each host of the client, or put a load balancer there:
+
+    let haproxy = cluster.add(HaProxy::new("haproxy").on(on()).balances(&api, "http", 8001));
+    service.env("API_URL", haproxy.url("http", "http") + "/v1")"#,
+    source: "RFC 3986 section 3.2: a URL has one host, and without a port the default of its scheme",
+    check: Check::Described(whole),
+};
+
+fn whole(view: &View<'_>, report: &mut Report) {
+    for (component, declaration) in &view.declared {
+        let (name, values) = (name_of(*component), component.values());
+        for need in &declaration.needs {
+            report.extend(half(name, &values, need));
+            for pair in values.iter().flat_map(|value| value.parts().windows(2)) {
+                report.extend(joined_list(view, name, declaration, need, pair));
+            }
+        }
+    }
+}
+
+fn half(name: &Name, values: &[&Value], need: &Need) -> Option<Diagnostic> {
+    let (wanted, store) = (&need.endpoint, &need.endpoint.component);
+    let parts = || values.iter().flat_map(|value| value.parts());
+    // Beside a whole address, a host is usually the name to verify.
+    if parts().any(|part| addresses(part) == Some(wanted)) {
+        return None;
+    }
+    let has_host = parts().any(|part| matches!(part, Part::Host(of) if of == wanted));
+    let has_port = parts().any(|part| matches!(part, Part::Port(of) if of == wanted));
+    let (has, lacks, why) = match (has_host, has_port) {
+        (true, false) => (
+            "host",
+            "port",
+            "at the default port, another server or none may answer",
+        ),
+        (false, true) => ("port", "host", "the host differs between targets"),
+        (true, true) | (false, false) => return None,
+    };
+    Some(
+        WHOLE
+            .warning(format!(
+                "`{name}` gets the {has} of `{store}`, but not its {lacks}"
+            ))
+            .primary(need.origin.clone(), why)
+            .help(format!(
+                "pass `.{lacks}()` of the same endpoint too, in the variable that the program reads"
+            )),
+    )
+}
+
+fn addresses(part: &Part) -> Option<&EndpointRef> {
+    let (Part::Addresses(endpoint) | Part::Urls { endpoint, .. }) = part else {
+        return None;
+    };
+    Some(endpoint)
+}
+
+/// Two adjacent parts that treat a list as one URL. Schemes of stores allow several hosts; HTTP does not.
+fn joined_list(
+    view: &View<'_>,
+    name: &Name,
+    declaration: &Declaration,
+    need: &Need,
+    pair: &[Part],
+) -> Option<Diagnostic> {
+    let (endpoint, is_path) = match pair {
+        [Part::Urls { endpoint, scheme }, Part::Text(text)]
+            if text.starts_with(['/', '?', ':']) =>
+        {
+            (
+                endpoint,
+                *scheme == "http" && text.starts_with('/') && text.len() > 1,
+            )
+        }
+        [Part::Text(text), Part::Addresses(endpoint)]
+            if text.ends_with("http://") || text.ends_with("https://") =>
+        {
+            (endpoint, false)
+        }
+        _ => return None,
+    };
+    let (servers, reach) = entry(view, endpoint).filter(|_| *endpoint == need.endpoint)?;
+    let is_beside = declaration
+        .group(&need.group)?
+        .hosts()
+        .is_subset(&servers.hosts());
+    let (count, other) = (servers.members.len(), &endpoint.component);
+    if count < 2 || (is_beside && reach != Reach::Each) {
+        return None;
+    }
+    let title = format!("`{name}` joins text to a list of {count} addresses of `{other}`");
+    let finding = match is_path && reach != Reach::Each {
+        true => WHOLE.error(title),
+        false => WHOLE.warning(title),
+    };
+    let (variable, port) = (other.as_str().replace('-', "_"), &endpoint.endpoint);
+    let help = match reach {
+        Reach::Each => "pass the list alone, and the rest in another variable".to_owned(),
+        Reach::Any | Reach::Role => format!(
+            "run `{other}` on each host of `{name}`; or add `.balances(&{variable}, \"{port}\", 8001)` to an `HaProxy` on those hosts, and use `haproxy.url(\"http\", \"{port}\")`"
+        ),
+    };
+    Some(
+        finding
+            .primary(
+                need.origin.clone(),
+                "only one address of the list gets the text",
+            )
+            .help(help),
+    )
+}

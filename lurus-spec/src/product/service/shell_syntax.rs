@@ -1,0 +1,153 @@
+//! Finds text that was written for a shell, or for a tool that substitutes variables.
+
+use crate::component::{Check, Rule, View, name_of};
+use crate::product::service::Service;
+use crate::report::Report;
+
+pub(super) const SHELL_SYNTAX: Rule = Rule {
+    code: "L1253",
+    ensures: "Warn of a variable or a command that expects a shell or variable substitution.",
+    explain: r#"A program gets its variables and arguments exactly as the description has them. Nothing replaces `${TZ:-UTC}`, `$$` stays two
+dollar signs, and `&&` is an argument like any other, so the command after it never runs.
+
+In a variable, write the value itself, or join values with `+`. Run a command in a shell if it needs one:
+
+    .env("TZ", "UTC")
+    .migrate(["sh", "-c", "shop migrate --database \"$DATABASE_URL\" && shop seed"])
+
+Some programs, such as those built on Spring, substitute variables themselves. Then add `.accept("L1253", "the reason")`."#,
+    source: "POSIX, execve(): arguments and environment are passed unchanged",
+    check: Check::Described(check),
+};
+
+fn check(view: &View<'_>, report: &mut Report) {
+    for (service, _) in view.all::<Service>() {
+        let name = name_of(service);
+        let variables = service.variables.iter().filter_map(|set| {
+            let mistake = set.value.value.texts().find_map(in_variable)?;
+            let title = format!("nothing is substituted in `{}` of `{name}`", set.value.name);
+            Some((title, set.origin.clone(), mistake))
+        });
+        let commands = service
+            .command_lines()
+            .into_iter()
+            .filter_map(|(option, set)| {
+                let mistake = in_command(&set.value)?;
+                Some((
+                    format!("`.{option}` of `{name}` may not run as intended"),
+                    set.origin,
+                    mistake,
+                ))
+            });
+        for (title, origin, (why, help)) in variables.chain(commands) {
+            let finding = SHELL_SYNTAX.warning(title).primary(origin, why);
+            // The default of a variable may be a password.
+            report.push(finding.help(help).hiding_lines());
+        }
+    }
+}
+
+/// What goes wrong, and what to write.
+type Mistake = (&'static str, &'static str);
+
+const DOUBLED: Mistake = (
+    "`$$` stays two dollar signs",
+    "write one `$`: nothing needs an escape here",
+);
+
+fn in_variable(text: &str) -> Option<Mistake> {
+    if has_doubled_dollar(text) {
+        return Some(DOUBLED);
+    }
+    has_reference(text).then_some((
+        "the program gets the dollar sign and the name as text",
+        "write the value itself, or a value such as `pg.primary().dsn(\"app\")`; if the program substitutes it, add `.accept(\"L1253\", \"the reason\")`",
+    ))
+}
+
+fn in_command(words: &[String]) -> Option<Mistake> {
+    const OPERATORS: [&str; 10] = [
+        "&&",
+        "||",
+        "|",
+        ";",
+        "&",
+        ">",
+        ">>",
+        "<",
+        "2>&1",
+        ">/dev/null",
+    ];
+    const USE_SHELL: &str =
+        "run it in a shell, with the whole command as one text: `[\"sh\", \"-c\", \"…\"]`";
+    let first = words.first()?;
+    let why = if matches!(first.as_str(), "CMD" | "CMD-SHELL") {
+        return Some((
+            "the first word is taken for the program",
+            "leave `CMD` out; for `CMD-SHELL`, write `[\"sh\", \"-c\", \"…\"]`",
+        ));
+    } else if words.iter().any(|word| OPERATORS.contains(&word.as_str())) {
+        "no shell reads it, so operators such as `&&` and `>` are plain arguments"
+    } else if runs_shell(words) {
+        return words
+            .iter()
+            .any(|word| has_doubled_dollar(word))
+            .then_some(DOUBLED);
+    } else if words.iter().any(|word| has_reference(word)) {
+        "no shell reads it, so the program gets the name of the variable and not its value"
+    } else if first.contains(' ') {
+        "no shell splits its first word at the spaces"
+    } else if first
+        .split_once('=')
+        .is_some_and(|(name, _)| is_upper_case_name(name))
+    {
+        "no shell reads it, so its first word sets no variable"
+    } else {
+        return None;
+    };
+    Some((why, USE_SHELL))
+}
+
+/// `sh -c`, `/bin/bash -ec`, or a leading `-c` for an image whose entrypoint is a shell.
+fn runs_shell(words: &[String]) -> bool {
+    let is_shell = |word: &String| {
+        matches!(
+            word.rsplit('/').next(),
+            Some("sh" | "ash" | "bash" | "dash" | "zsh" | "su")
+        )
+    };
+    let takes_script =
+        |word: &String| word.starts_with('-') && !word.starts_with("--") && word.contains('c');
+    words.first().is_some_and(|first| first == "-c")
+        || words
+            .iter()
+            .skip_while(|word| !is_shell(word))
+            .any(takes_script)
+}
+
+fn is_upper_case_name(name: &str) -> bool {
+    name.len() > 1
+        && name.starts_with(|c: char| c.is_ascii_uppercase())
+        && name
+            .chars()
+            .all(|c| matches!(c, 'A'..='Z' | '0'..='9' | '_'))
+}
+
+/// `${name}`, `$(command)` or `$NAME`, but not a password hash or the `$` of a regular expression.
+fn has_reference(text: &str) -> bool {
+    text.split('$')
+        .skip(1)
+        .any(|rest| match rest.strip_prefix(['{', '(']) {
+            Some(inside) => inside.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_'),
+            None => rest
+                .split(|c: char| !c.is_ascii_alphanumeric() && c != '_')
+                .next()
+                .is_some_and(is_upper_case_name),
+        })
+}
+
+/// `$$HOME`, but not a shell's own `$$`.
+fn has_doubled_dollar(text: &str) -> bool {
+    let mut rests = text.split("$$").skip(1);
+    rests.any(|rest| rest.starts_with(|c: char| c.is_ascii_alphanumeric() || "{(".contains(c)))
+}
