@@ -41,8 +41,8 @@ fn a_host_gets_only_the_passwords_of_the_images_that_it_pulls() {
     cluster.add(Redis::new("cache").on([NODES[0]]));
     let compiled = compiled(&cluster);
     let line = |member| Hosts::images(&compiled.plans["hosts"], "node-1", &[member]);
-    assert!(line("web-1").starts_with("grep -e '^APP_REGISTRY=' generated/test/.env | ssh "));
-    assert!(line("cache-1").starts_with("grep -e '^HUB=' generated/test/.env | ssh "));
+    assert!(line("web-1").contains("APP_REGISTRY=") && !line("web-1").contains("HUB"));
+    assert!(line("cache-1").contains("HUB=") && !line("cache-1").contains("APP_REGISTRY"));
 }
 
 #[test]

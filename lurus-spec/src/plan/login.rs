@@ -52,6 +52,14 @@ impl Plan {
     }
 }
 
+impl RegistryLogin {
+    /// The environment variables that take the place of the stored password: one with the password, and one with a command that prints it.
+    #[doc(hidden)]
+    pub fn variables(&self) -> [String; 2] {
+        ["", "_COMMAND"].map(|end| format!("LURUS_LOGIN_{}{end}", self.password.env_name()))
+    }
+}
+
 impl Build {
     /// The images that its Dockerfile reads. The names of its stages have no tag, and so are no images.
     pub fn bases(&self) -> Vec<Image> {

@@ -4,6 +4,8 @@
 
 use std::borrow::Cow;
 
+use crate::model::RegistryLogin;
+
 /// A command line. Words that a shell would change are quoted.
 pub(super) fn line<T: AsRef<str>>(words: impl IntoIterator<Item = T>) -> String {
     let mut line = String::new();
@@ -81,6 +83,22 @@ fn is_plain(word: &str) -> bool {
         && word
             .bytes()
             .all(|byte| byte.is_ascii_alphanumeric() || b"_-./:=,@%+".contains(&byte))
+}
+
+/// The command that prints the password of a login, and fails without one. It is no argument of any process.
+pub(super) fn password(login: &RegistryLogin, file: &str) -> String {
+    let [direct, command] = login.variables();
+    let stored = line([
+        "sed",
+        "-n",
+        &format!("s/^{}=//p", login.password.env_name()),
+        file,
+    ]);
+    format!(
+        "if [ -n \"${{{direct}-}}\" ]; then printenv {direct}; \
+         elif [ -n \"${{{command}-}}\" ]; then sh -c \"${command}\" </dev/null; \
+         else {stored}; fi | tr -d '\\r\\n' | grep ."
+    )
 }
 
 #[cfg(test)]

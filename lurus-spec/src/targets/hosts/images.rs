@@ -52,10 +52,14 @@ fn logged_in(plan: &Plan, host: &str, word: &str, members: &[&str]) -> String {
     let named = plan.members();
     let named = named.filter(|(_, member)| members.contains(&member.name.as_str()));
     let logins = named.flat_map(|(workload, _)| plan.logins_of(workload));
-    let lines = logins.map(|login| format!("-e '^{}=' ", login.password.env_name()));
+    let file = format!("generated/{}/.env", plan.folder);
+    let lines = logins.map(|login| {
+        let (print, name) = (shell::password(login, &file), login.password.env_name());
+        format!("{print} | sed 's/^/{name}=/'; ")
+    });
     let lines: String = lines.collect::<BTreeSet<_>>().into_iter().collect();
     match lines.is_empty() {
         true => call,
-        false => format!("grep {lines}generated/{}/.env | {call}", plan.folder),
+        false => format!("{{ {lines}}} | {call}"),
     }
 }

@@ -1,6 +1,6 @@
 //! Logins to private registries: the pull secret of the pods, and the pull before a rollout.
 //!
-//! In: a plan. Out: shell lines that read passwords from the cluster's `.env`. Only pipes, variables and the shell's own `printf`
+//! In: a plan. Out: shell lines that read passwords from the environment or the cluster's `.env`. Only pipes, variables and the shell's own `printf`
 //! carry them, so that no process has one among its arguments.
 
 use std::collections::BTreeSet;
@@ -50,8 +50,7 @@ pub(super) fn creations(plan: &Plan, folder: &str) -> Vec<(String, String)> {
 fn configuration(plan: &Plan, file: &str) -> String {
     let (mut guards, mut entries, mut values) = (String::new(), Vec::new(), String::new());
     for login in &plan.logins {
-        let entered = format!("^{}=.", login.password.env_name());
-        guards += &format!("{} && ", shell::line(["grep", "-q", &entered, file]));
+        guards += &format!("{} >/dev/null && ", shell::password(login, file));
         let server = match login.registry.as_str() {
             "docker.io" => "https://index.docker.io/v1/",
             other => other,
@@ -70,10 +69,8 @@ fn configuration(plan: &Plan, file: &str) -> String {
 
 /// The command that prints `USER:PASSWORD`.
 fn credentials(login: &RegistryLogin, file: &str) -> String {
-    let (user, variable) = (&login.user, login.password.env_name());
-    let program = format!("s/^{variable}=/{user}:/p");
-    let read = shell::line(["sed", "-n", &program, file]);
-    format!("{read} | tr -d '\\r\\n'")
+    let user = shell::line(["sed", &format!("s/^/{}:/", login.user)]);
+    format!("{} | {user} | tr -d '\\n'", shell::password(login, file))
 }
 
 impl K3s {

@@ -90,6 +90,16 @@ impl K3s {
         shell::line(get.iter().chain(&["--show-managed-fields", "-o", times]))
     }
 
+    /// The line that prints the secrets that Kubernetes has, as `NAME=value`.
+    #[doc(hidden)]
+    pub fn variables(plan: &Plan) -> String {
+        let lines = r#"go-template={{range $name, $value := .data}}{{$name}}={{base64decode $value}}{{"\n"}}{{end}}"#;
+        let space = namespace(plan.identity());
+        shell::line([
+            "kubectl", "-n", &space, "get", "secret", SECRETS, "-o", lines,
+        ])
+    }
+
     /// The line that gives Kubernetes all manifests of a cluster.
     pub fn apply(plan: &Plan) -> String {
         format!("kubectl apply -k generated/{}/k3s", plan.folder)
