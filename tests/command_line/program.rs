@@ -30,6 +30,26 @@ fn team(name: &str) -> Cluster {
     let key = cluster.key("data-key", Key::any().never_rotated());
     let web = Service::new("web", released::inventory::images::GATEWAY).on([hosts::NODE_1]);
     cluster.add(web.env("KEY", key).env("TOKEN", secret!("mail-token")));
+    for feature in std::env::var("FEATURES")
+        .unwrap_or_default()
+        .split_whitespace()
+    {
+        let service =
+            Service::new(feature, released::inventory::images::GATEWAY).on([hosts::NODE_1]);
+        match feature {
+            "forum" => drop(cluster.add(service.secret("SESSION", "session"))),
+            "vault" => {
+                let key = cluster.key("files-key", Key::any().never_rotated());
+                cluster.add(service.env("KEY", key));
+            }
+            "queue" => drop(cluster.add(Redis::new("queue").on([hosts::NODE_2]))),
+            "moved-queue" => drop(cluster.add(Redis::new("queue").on([hosts::NODE_3]))),
+            "registry" => {
+                cluster.registry_login("docker.io", "deploy", "hub-token");
+            }
+            other => panic!("there is no feature {other}"),
+        }
+    }
     cluster
 }
 

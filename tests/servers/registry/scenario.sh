@@ -60,7 +60,12 @@ enter "$password"
 refused "cannot pull $app:missing" pull missing
 has 1 "nothing was pulled"
 
-for tag in 2 3 4; do release $tag; done
+enter expired
+LURUS_LOGIN_APP_REGISTRY=$password release 2
+TOKEN=$password LURUS_LOGIN_APP_REGISTRY_COMMAND='printenv TOKEN' release 3
+[ "$(LURUS_LOGIN_APP_REGISTRY=$password sh k3s-pull.sh)" = "robot\$pull:$password" ] || fail "crictl does not get the variable"
+enter "$password"
+release 4
 has "1 2 3 4" "three of the rollouts' images stay"
 pull 5
 pull 6
