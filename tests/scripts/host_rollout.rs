@@ -401,6 +401,66 @@ fn an_image_that_cannot_be_had_ends_the_rollout() {
     assert!(!Home::new(&engine("exit 1")).does(&["images", "web-1"]));
 }
 
+#[test]
+fn an_image_that_a_rebuild_has_replaced_is_removed_once_it_is_unused() {
+    let home = Home::new(
+        r#"cd "$ROOT"; case $* in
+            'image inspect'*) cat built ;;
+            *dangling*) printf '%s\n' sha256:old sha256:foreign ;;
+            'image rm'*) [ ! -s used ] && echo "$3" >>removed ;;
+        esac"#,
+    );
+    for id in ["sha256:old", "sha256:new"] {
+        home.write("built", id);
+        assert!(home.does(&["note-image", "app:1"]));
+    }
+    for (used, removed) in [("yes", None), ("", Some("sha256:old\n"))] {
+        home.write("used", used);
+        home.receives();
+        home.says("put");
+        assert_eq!(home.text("removed").as_deref(), removed);
+    }
+}
+
+#[test]
+fn a_newer_compose_outdates_no_container_and_hides_no_change() {
+    let home = Home::new(
+        r#"case $* in
+            *--hash*) echo web-1 new ;;
+            *config-hash*) echo web-1 old 2.26.1 ;;
+            *version*) cat "$ROOT/version" ;;
+        esac"#,
+    );
+    let put = |limit: &str, secrets: &str| {
+        home.receives();
+        let web = format!("  web-1:\n    mem_limit: {limit}\n    command: \"${{A:?hint}}\"\n");
+        let file = format!("services:\n{web}  other:\n    command: {secrets:?}\n");
+        home.write(&format!("{NEXT}/docker-compose.yml"), &file);
+        home.write(&format!("{NEXT}/.env"), secrets);
+        home.says("put");
+    };
+    let is_current = || {
+        let functions = include_str!("../../lurus-spec/src/targets/hosts/hashes.sh");
+        let script = format!("{functions}service_hashes lurus-test {HOME} {STATE}");
+        home.write(&format!("{NEXT}/rollout.sh"), &script);
+        home.says("") == "web-1 old\n"
+    };
+    put("1g", "A=1\nB=1\n");
+    home.write("version", "2.26.1-4");
+    assert!(!is_current());
+    home.write("version", "5.0.2");
+    assert!(is_current());
+    for (limit, secrets, expected) in [
+        ("1g", "A=1\nB=2\n", true),
+        ("1g", "A=2\nB=2\n", false),
+        ("2g", "A=1\nB=2\n", false),
+        ("1g", "A=1\nB=3\n", true),
+    ] {
+        put(limit, secrets);
+        assert_eq!(is_current(), expected, "{limit} {secrets}");
+    }
+}
+
 /// A cluster with a service on each of so many hosts.
 fn on_hosts(hosts: u16) -> Cluster {
     let (inventory, hosts) = crate::compiler::scale::site(hosts);

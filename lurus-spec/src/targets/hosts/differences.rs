@@ -13,7 +13,7 @@ use serde::Serialize;
 use crate::file_tree::{File, header};
 use crate::literal::{HostName, Name};
 use crate::plan::{Act, Comparison, Content, Cost, Index, Plan, Symbol, Tls, told_by_tasks};
-use crate::targets::compose::{Sudo, command, of_project};
+use crate::targets::compose::{ObservedContainer, Sudo, command};
 use crate::targets::hosts::{Hosts, state, task};
 use crate::targets::{copied, shell};
 use crate::template;
@@ -39,6 +39,7 @@ struct Script {
     /// What prints the containers, and the services from which they are made.
     containers: String,
     services: String,
+    hashes: &'static str,
 }
 
 /// The hosts with a member that collects what its host writes down: its command names the folder.
@@ -85,16 +86,15 @@ pub(super) fn scripts<'p>(plan: &'p Plan, index: &Index<'p>) -> BTreeMap<&'p Hos
 /// The part that is the same on every host.
 fn common(plan: &Plan) -> String {
     let [described, loaded] = state::packet_filters(plan);
-    let file = format!("{}/docker-compose.yml", plan.cluster);
-    let [(_, containers), (_, services)] = of_project(plan, &file);
     let script = Script {
         header: header(&plan.cluster),
         cluster: plan.cluster.to_string(),
         left_alone: Hosts::left_alone(plan),
         described,
         loaded,
-        containers,
-        services,
+        containers: ObservedContainer::list(plan.identity()),
+        services: state::service_hashes(plan, plan.cluster.as_str()),
+        hashes: state::HASHES,
     };
     template::render(SCRIPT, TEMPLATE, &script)
 }

@@ -280,7 +280,12 @@ impl Hosts {
             format!("{}/put", Hosts::state_folder(plan)),
             rollout::UNPACK,
         );
-        let moved = format!("find . -type f | xargs -I FILE mv FILE {home}/FILE");
+        let mut moved = format!("find . -type f | xargs -I FILE mv FILE {home}/FILE");
+        if path == ".env" {
+            // The script of release 0.3 has neither this file nor this word.
+            let script = rollout::SCRIPT;
+            moved = format!("test ! -e ../hashes || sh {home}/{script} note-hashes; {moved}");
+        }
         format!(
             "tar -cf - -C generated/{folder}/hosts/{host} {path} | ssh {host} 'sudo sh -ec \"rm -rf {new}; install -d -m 700 {new}; cd {new}; {unpack}; {moved}\"'"
         )
@@ -305,9 +310,12 @@ impl Hosts {
         format!("ssh {host} {compose} up -d --no-deps --remove-orphans {members}")
     }
 
-    /// The command at the end of a change: it removes containers that are no longer described.
+    /// The command at the end of a change: it removes containers that are no longer described. A newer Compose would recreate all others.
     pub fn rest(plan: &Plan, host: &str) -> String {
-        format!("ssh {host} {} up -d --remove-orphans", compose(plan))
+        format!(
+            "ssh {host} {} up -d --no-recreate --remove-orphans",
+            compose(plan)
+        )
     }
 
     /// The command that waits until every member on the host is ready. It fails if it cannot find out.

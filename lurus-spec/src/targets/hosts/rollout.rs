@@ -71,6 +71,7 @@ struct Common {
     folder: String,
     state: String,
     find_folder: String,
+    hashes: &'static str,
     /// The digest of Docker's settings.
     daemon: String,
     firewall_unit: String,
@@ -180,6 +181,7 @@ fn common(plan: &Plan, names: &str) -> Common {
             .lines()
             .flat_map(|line| ["    ", line, "\n"])
             .collect(),
+        hashes: state::HASHES,
         daemon: digest(baseline::engine(plan).as_bytes()),
         firewall_unit: packet_filter::unit_path(plan.identity()),
         described,

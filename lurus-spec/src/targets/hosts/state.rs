@@ -17,6 +17,15 @@ secrets() {
 }
 "#;
 
+/// Functions that tell whether containers are up to date, whichever version of Compose has made them.
+pub(super) const HASHES: &str = include_str!("hashes.sh");
+
+/// The call of [`HASHES`] that prints the hash of each service in a folder, which is a word of a shell.
+pub(super) fn service_hashes(plan: &Plan, folder: &str) -> String {
+    let (project, state) = (plan.identity().project(), Hosts::state_folder(plan));
+    format!("service_hashes {project} {folder} {state}")
+}
+
 /// A function that prints the files with secrets in `$folder`.
 const CONTENTS: &str = r#"contents() {
     for file in "$folder"/.env "$folder"/provided/*/tls.* "$folder"/provided/tls.d/*/*; do
@@ -44,7 +53,6 @@ impl Hosts {
     pub fn state(plan: &Plan, host: &str, system: &[&str]) -> String {
         let [described, loaded] = packet_filters(plan);
         let state = Hosts::state_folder(plan);
-        let services = r#"docker compose -f "$folder/docker-compose.yml" config --hash '*'"#;
         let mut commands = vec![
             // The first, because it reads the input.
             ("described", described),
@@ -66,8 +74,8 @@ impl Hosts {
         ];
         commands.extend(task::question(plan, host).map(|question| ("tasks", question)));
         commands.push(("containers", ObservedContainer::list(plan.identity())));
-        commands.push(("services", services.to_owned()));
-        as_root(plan, host, READERS, &commands)
+        commands.push(("services", service_hashes(plan, r#""$folder""#)));
+        as_root(plan, host, &format!("{READERS}{HASHES}"), &commands)
     }
 
     /// The line that prints a host's `.env`, certificates and keys. Its answer `contents` has a line for each file: the bytes in

@@ -83,7 +83,7 @@ fn the_script_asks_what_status_asks() {
     let script = scripts.into_values().next().expect("one host tells");
     for part in [
         " < test/system/etc/nftables.conf > ",
-        "docker compose -f test/docker-compose.yml config --hash '*' > ",
+        "service_hashes lurus-test test /opt/lurus/test.state > ",
         "
 said=$(timeout 60 docker compose -p lurus-test exec -T web-1 compare 'all users') ||
     said=$(timeout 60 docker compose -p lurus-test exec -T web-2 compare 'all users') ||
