@@ -17,7 +17,9 @@ use super::facts::HostFacts;
 use super::steps::{FactsByHost, Known, stages};
 use super::{Options, Rollout, certificates, membership, outage, refuse};
 use crate::changes::danger::dangers;
-use crate::changes::{Action, Round, Stale, Turn, by_hand, by_program, compose_files, order};
+use crate::changes::{
+    Action, Round, Stale, Turn, by_hand, by_program, compose_files, forced_restarts, order,
+};
 use crate::deploy::drain;
 use crate::deploy::runtime::serves;
 use crate::deploy::stage::Stage;
@@ -75,6 +77,12 @@ impl Rollout<'_> {
             .iter()
             .filter(|(_, steps)| steps.iter().any(|steps| steps.renews));
         let mut forced: BTreeSet<&str> = forced.map(|(member, _)| member.as_str()).collect();
+        forced.extend(forced_restarts(
+            self.compiled,
+            self.plan,
+            &compose,
+            comparison,
+        ));
         let blank = self
             .plan
             .members()

@@ -172,6 +172,21 @@ pub(crate) fn order<'p>(
     ordered(plan, &hosts, &changes(compiled, comparison))
 }
 
+/// The members whose restart has to be forced, because their Compose service stays the same.
+pub(crate) fn forced_restarts<'p>(
+    compiled: &Compiled,
+    plan: &'p Plan,
+    compose: &BTreeMap<TreePath, Compose>,
+    comparison: &Comparison,
+) -> Vec<&'p str> {
+    let hosts = hosts(compiled, plan, compose, comparison);
+    let forced = plan.members().filter_map(|(_, member)| {
+        let (name, host) = (member.name.as_str(), hosts.get(member.host.as_str())?);
+        host.needs_force(name).then_some(name)
+    });
+    forced.collect()
+}
+
 /// What changes on each host.
 fn hosts<'c>(
     compiled: &Compiled,
@@ -365,10 +380,15 @@ fn started<'p>(
     if let Some(round) = restarted {
         let is_built = is_built(&round);
         let build = is_built.then(|| Hosts::build(plan, "HOST", "MEMBERS"));
+        let is_forced = round.hosts.iter().any(|(name, members)| {
+            let host = &hosts[name.as_str()];
+            members.iter().any(|member| host.needs_force(member))
+        });
+        let force = is_forced.then(|| Hosts::up(plan, "HOST", "--force-recreate MEMBERS"));
         turns.push(Turn {
             component: Some(component),
             says: round.line(),
-            types: build.into_iter().collect(),
+            types: build.or(force).into_iter().collect(),
             action: Action::Start(component, round, is_built),
         });
     }

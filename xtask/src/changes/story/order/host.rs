@@ -39,9 +39,30 @@ impl<'c> Host<'c> {
     }
 
     pub(super) fn recreates(&self, member: &str) -> bool {
+        self.redefines(member) || self.stale.contains(member) || self.needs_force(member)
+    }
+
+    fn redefines(&self, member: &str) -> bool {
         let project = self.project;
-        let is_changed = project.is_some_and(|(before, after)| after.recreates(before, member));
-        is_changed || self.builds(member) || self.stale.contains(member)
+        project.is_some_and(|(before, after)| after.recreates(before, member))
+            || self.builds(member)
+    }
+
+    /// Whether a member has to restart although Compose sees no change: its label has no digest of the files that it can reload, but
+    /// one of them is deleted, or has a changed key that is read only at start.
+    pub(super) fn needs_force(&self, member: &str) -> bool {
+        let folder = format!("config/{member}/");
+        let mut own = self
+            .files
+            .iter()
+            .filter(|(path, _)| path.starts_with(&folder));
+        !self.redefines(member)
+            && own.any(|(_, diff)| match &diff.impact {
+                Some(impact) => costs(diff, impact).iter().any(|(cost, keys)| {
+                    matches!(cost, Cost::Restart | Cost::Recreate) && !keys.is_empty()
+                }),
+                None => diff.after.is_none(),
+            })
     }
 
     /// Whether the image of a member is built from another recipe. An engine that has an image with its tag keeps that one.

@@ -168,3 +168,15 @@ fn a_change_of_encryption_is_left_to_a_rollout() {
     );
     assert!(!order.contains("goes in this order"), "{order}");
 }
+
+#[test]
+fn a_key_that_is_read_only_at_start_gets_a_forced_restart() {
+    let order = order("minimal", |path, text| {
+        match path.ends_with("/patroni.yml") {
+            true => text.replace(":2379", ":2378"),
+            false => text.to_owned(),
+        }
+    });
+    let step = at(&order, "pg: node-1 (pg-1), node-2 (pg-2), node-3 (pg-3)");
+    assert_eq!(at(&order, "--force-recreate MEMBERS"), step + 1);
+}
