@@ -7,6 +7,7 @@ pub(crate) mod exec;
 pub(crate) mod explain;
 pub(crate) mod r#gen;
 pub(crate) mod graph;
+pub(crate) mod history;
 pub(crate) mod images;
 pub(crate) mod local;
 pub(crate) mod logs;

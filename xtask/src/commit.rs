@@ -2,6 +2,8 @@
 //!
 //! The files come from git's object store. The work tree and the index are neither read nor changed.
 
+mod checkout;
+
 use std::fmt;
 use std::io::{ErrorKind, Write as _};
 use std::process::{Command, Output, Stdio};
@@ -11,6 +13,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use lurus_spec::file_tree::TreePath;
 use lurus_spec::report::nearest;
 
+pub(crate) use self::checkout::{Ancestry, Checkout, Revision};
 use crate::outcome::Failure;
 use crate::terminal::count;
 
@@ -226,6 +229,7 @@ impl Git<'_> {
         let mut git = Command::new("git");
         // Git's error messages are parsed here, so they must be in English.
         git.current_dir(self.0).env("LC_ALL", "C").args(arguments);
+        git.env("GIT_TERMINAL_PROMPT", "0");
         git.stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());

@@ -6,6 +6,7 @@
 pub(crate) mod checks;
 pub(crate) mod drain;
 pub(crate) mod fail_back;
+pub(crate) mod history;
 pub(crate) mod lock;
 pub(crate) mod migration;
 pub(crate) mod pause;

@@ -16,6 +16,7 @@ mod expected;
 #[cfg(test)]
 mod fixture;
 mod images;
+mod interrupt;
 mod maintenance;
 mod members;
 mod neighbours;
@@ -107,6 +108,7 @@ enum Command {
     Images(commands::images::Arguments),
     SetImage(commands::set_image::Arguments),
     Status(status::Arguments),
+    History(commands::history::Arguments),
     Logs(commands::logs::Arguments),
     Exec(commands::exec::Exec),
     Psql(commands::exec::Client),
@@ -140,6 +142,7 @@ pub fn run(spec: Spec, tools: &'static [Tool]) -> ExitCode {
         Command::Images(arguments) => commands::images::run(&workspace, &arguments),
         Command::SetImage(arguments) => commands::set_image::run(&workspace, &arguments),
         Command::Status(arguments) => status::run(&workspace, &arguments),
+        Command::History(arguments) => commands::history::run(&workspace, &arguments),
         Command::Logs(arguments) => commands::logs::run(&workspace, &arguments),
         Command::Exec(arguments) => commands::exec::run(&workspace, &arguments),
         Command::Psql(arguments) => commands::exec::client(&workspace, "psql", &arguments),

@@ -87,11 +87,14 @@ impl Running {
         stages: &[Stage],
     ) -> Result<Verdict, Failure> {
         let (plan, shell, [command, done, advice]) = (&self.plan, &self.deploy_shell(), words);
+        let mut lock = HostLock::new(plan, shell, hosts, command);
+        if consent.may_wait() {
+            lock = lock.planned_now(None)?;
+        }
         let session = Session {
             shell,
-            lock: HostLock { plan, shell, hosts },
+            lock,
             consent,
-            command,
             question: format!("begin the {command}?"),
             done,
             advice,

@@ -3,6 +3,7 @@
 //! What the hosts run is read from them and not from the last commit: they may be behind it, and not all equally. Steps may be repeated, so
 //! the same command finishes an interrupted rollout.
 
+mod capacity;
 mod certificates;
 mod change;
 mod compare;
@@ -19,8 +20,10 @@ mod preflight;
 mod problems;
 mod secrets;
 mod steps;
+mod summary;
 mod survey;
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use camino::Utf8PathBuf;
@@ -31,6 +34,8 @@ use lurus_spec::targets::hosts::Hosts;
 pub(crate) use self::encryption::Pass;
 use self::facts::HostFacts;
 pub(crate) use self::preflight::{must_be_committed, saved_images};
+use crate::commit::Checkout;
+use crate::deploy::history::{Deployment, ROLLOUT};
 use crate::deploy::lock::HostLock;
 use crate::deploy::runner::Shell;
 use crate::deploy::session::{Consent, Session, refuse};
@@ -49,6 +54,10 @@ pub(crate) struct Options {
     pub(crate) consent: Consent,
     /// Whether the operator accepts unhealthy members, manual steps and an outage.
     pub(crate) anyway: bool,
+    /// The operator's own, also while a pass deploys files from elsewhere.
+    pub(crate) checkout: Checkout,
+    /// Whether it may lack the commit that the hosts run.
+    pub(crate) rolls_back: bool,
 }
 
 /// One cluster on its way to the files of a description.
@@ -79,13 +88,20 @@ impl Rollout<'_> {
         plan_of: &dyn Fn(&Compiled) -> Plan,
     ) -> Result<(), Failure> {
         let (_copies, hosts) = self.gather_facts(options.on)?;
+        self.check_commits(options, &hosts)?;
         self.check_hosts(&hosts, options.anyway)?;
+        self.warn_of_small_hosts(&hosts);
         let passes = self.plan_passes(options, &hosts)?;
         if passes.is_empty() {
             return self.apply(options, &hosts);
         }
+        let planned = Cell::new(Some(&hosts));
         self.in_passes(options, &passes, plan_of, |rollout, options| {
             let (_copies, hosts) = rollout.gather_facts(options.on)?;
+            match planned.take() {
+                Some(planned) => preflight::must_be_unchanged(planned, &hosts)?,
+                None => rollout.check_commits(options, &hosts)?,
+            }
             rollout.check_hosts(&hosts, options.anyway)?;
             rollout.apply(options, &hosts)
         })
@@ -110,7 +126,15 @@ impl Rollout<'_> {
         stages: &[Stage],
     ) -> Result<(), Failure> {
         let cluster = self.compiled.name.as_str();
+        let lock = self.lock(hosts).deploying(Deployment {
+            commit: options.checkout.head.clone(),
+            changes: self.summary(options, hosts),
+        });
         if stages.is_empty() {
+            // Otherwise the next rollout would need the flag again.
+            if options.rolls_back && options.consent.plan.is_none() {
+                lock.during(|| Ok(()))?;
+            }
             let hosts = count(hosts.len(), "host");
             return print(&format!(
                 "{GOOD}nothing to do:{GOOD:#} {hosts} of {cluster} run as described\n"
@@ -126,9 +150,8 @@ impl Rollout<'_> {
         let is_first = |facts: &HostFacts| !was_running(facts) || facts.marks.contains("first");
         let session = Session {
             shell: self.shell,
-            lock: self.lock(hosts),
+            lock,
             consent: &options.consent,
-            command: "rollout",
             question: format!("deploy {cluster}?"),
             done: "rolled out",
             advice: match hosts.values().all(is_first) {
@@ -136,7 +159,7 @@ impl Rollout<'_> {
                     "the cluster is not fully started yet: fix the cause and run the command again"
                 }
                 false => {
-                    "the steps before it are done, and later members run as before\nto resume, fix the cause and run the command again; to roll back, revert the change of spec/, run `gen`, and roll out with `--anyway`, unless `diff` has said `no way back`"
+                    "the steps before it are done, and later members run as before\nto resume, fix the cause and run the command again; to roll back, revert the change of spec/, run `gen`, commit and roll out, unless `diff` has said `no way back`"
                 }
             },
         };
@@ -146,8 +169,7 @@ impl Rollout<'_> {
     /// Removes the lock of an interrupted command.
     pub(crate) fn unlock(&self, on: On) -> Result<(), Failure> {
         let (_copies, hosts) = self.gather_facts(on)?;
-        let lock = self.lock(&hosts);
-        lock.release(&lock.hosts);
+        self.lock(&hosts).force_release()?;
         let holders = hosts.values().map(|facts| facts.lock.as_str());
         let holders: BTreeSet<&str> = holders.filter(|by| !by.is_empty()).collect();
         print(&match holders.first() {
@@ -157,11 +179,9 @@ impl Rollout<'_> {
     }
 
     fn lock<'h>(&'h self, hosts: &'h BTreeMap<String, HostFacts>) -> HostLock<'h> {
-        HostLock {
-            plan: self.plan,
-            shell: self.shell,
-            hosts: hosts.keys().map(String::as_str).collect(),
-        }
+        let names = hosts.keys().map(String::as_str).collect();
+        let histories = hosts.values().map(|facts| &facts.history);
+        HostLock::new(self.plan, self.shell, names, ROLLOUT).planned_at(histories)
     }
 
     /// The generated folder of a host.

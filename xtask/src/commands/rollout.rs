@@ -3,6 +3,7 @@
 use camino::Utf8PathBuf;
 use clap::Args;
 
+use crate::commit::Checkout;
 use crate::deploy::runner::Shell;
 use crate::deploy::runtime::PATIENCE;
 use crate::deploy::session::Consent;
@@ -52,6 +53,9 @@ pub(crate) struct Arguments {
     /// while a host is down, or `generated/` is not committed
     #[arg(long)]
     anyway: bool,
+    /// Deploy this checkout although it lacks the commit that the hosts run, and so undo that commit's changes
+    #[arg(long)]
+    roll_back: bool,
     /// Run no migration, as when you go back to a release whose migration tool refuses the newer schema
     #[arg(long)]
     skip_migrations: bool,
@@ -87,6 +91,8 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         on: *on,
         consent: consent.clone(),
         anyway: *anyway,
+        checkout: Checkout::of(workspace, cluster),
+        rolls_back: arguments.roll_back,
     };
     for compiled in &description.compiled {
         let target = on.name();
@@ -127,6 +133,7 @@ impl Arguments {
         let (is_local, on_hosts) = (self.on == On::Local, self.on == On::Hosts);
         let unused = [
             ("--images", is_local && self.images.is_some()),
+            ("--roll-back", is_local && self.roll_back),
             ("--unlock", is_local && self.unlock),
             ("--plan FILE", is_local && self.consent.script().is_some()),
             ("--without", !on_hosts && !self.without.is_empty()),

@@ -3,8 +3,11 @@
 use std::collections::BTreeSet;
 
 use clap::{Args, ValueEnum};
-use lurus_spec::ir::Compiled;
+use lurus_spec::ir::{Compiled, Plan};
 
+use crate::commit::Checkout;
+use crate::deploy::history::{History, missing_commits};
+use crate::deploy::runner::Shell;
 use crate::description::{self, Warnings};
 use crate::drift::{self, Finding, Kind, text};
 use crate::outcome::{Failure, Verdict};
@@ -104,6 +107,11 @@ fn compared(
         let workspace = scratch.as_ref().map_or(clone, |copy| &copy.workspace);
         let (members, found) = drift::find(workspace, compiled, plan, arguments.on)?;
         let mut findings = unfinished(workspace, compiled, arguments.on)?;
+        // Only drift is worth another question, and not while a host would keep it waiting.
+        let has = |kind| found.iter().any(|finding| finding.kind == kind);
+        if arguments.on == On::Hosts && has(Kind::Differs) && !has(Kind::Unknown) {
+            findings.extend(behind(clone, plan));
+        }
         findings.extend(found);
         let ending = secrets::tls::ending(workspace, arguments.on.target(), plan)?;
         findings.extend(ending.map(|(says, command)| Finding {
@@ -130,6 +138,21 @@ fn compared(
         }));
     }
     Ok(compared)
+}
+
+/// Says if the hosts differ because this checkout is older than they are.
+fn behind(workspace: &Workspace, plan: &Plan) -> Vec<Finding> {
+    let hosts: BTreeSet<&str> = plan.members().map(|(_, one)| one.host.as_str()).collect();
+    let (cluster, shell) = (plan.folder.as_str(), Shell::new(&workspace.root, plan));
+    let answers = History::ask(plan, &shell, &Vec::from_iter(hosts), 1);
+    let checkout = Checkout::of(workspace, cluster);
+    let missing = missing_commits(cluster, &checkout, answers.iter().flatten());
+    let finding = |says| Finding {
+        kind: Kind::Differs,
+        says,
+        types: Vec::new(),
+    };
+    missing.into_iter().map(finding).collect()
 }
 
 /// The changes of secrets that were interrupted. Whoever copies files instead gives the new values to everybody at once.

@@ -1,76 +1,174 @@
 //! The lock on each host that keeps two people from changing a cluster at the same time. It is a file, so it outlives a reboot.
+//!
+//! It is taken after the operator has agreed, so that an open prompt blocks nobody. The host's [history](super::history) then tells
+//! whether the plan still holds.
 
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
+use std::time::SystemTime;
 
+use lurus_spec::file_tree::digest;
 use lurus_spec::ir::Plan;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
+use super::history::{Deployment, History, missing_commits};
 use super::runner::Shell;
 use super::session::refuse;
+use crate::commit::Checkout;
+use crate::interrupt::{self, Deferred};
 use crate::outcome::Failure;
 use crate::remote::each;
 use crate::terminal::{WARNING, eprint};
 
+/// Shell words for the time, the account, and the person who started a CI job.
+const NOW: &str = "$(date -u '+%F %T')";
+const ACCOUNT: &str = "$(id -un) on $(uname -n)";
+const PERSON: &str = "${GITHUB_ACTOR:-${GITLAB_USER_LOGIN:-$(id -un)}} on $(uname -n)";
+
 pub(crate) struct HostLock<'a> {
-    pub(crate) plan: &'a Plan,
-    pub(crate) shell: &'a Shell<'a>,
+    pub(super) plan: &'a Plan,
+    shell: &'a Shell<'a>,
     /// None for `local`.
-    pub(crate) hosts: Vec<&'a str>,
+    hosts: Vec<&'a str>,
+    /// The command that holds it: `rollout`.
+    pub(super) command: &'a str,
+    pub(super) deployment: Deployment,
+    /// The ID of its entry in the history.
+    id: String,
+    /// The last entry of each host when the plan was made.
+    seen: BTreeMap<&'a str, String>,
 }
 
-impl HostLock<'_> {
-    /// Does the work while this process has the lock on all hosts.
+impl<'a> HostLock<'a> {
+    pub(crate) fn new(
+        plan: &'a Plan,
+        shell: &'a Shell<'a>,
+        hosts: Vec<&'a str>,
+        command: &'a str,
+    ) -> Self {
+        let unique = format!("{} {:?}", std::process::id(), SystemTime::now());
+        Self {
+            plan,
+            shell,
+            hosts,
+            command,
+            deployment: Deployment::default(),
+            id: digest(unique.as_bytes())[..16].to_owned(),
+            seen: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) fn deploying(self, deployment: Deployment) -> Self {
+        Self { deployment, ..self }
+    }
+
+    /// The lock for a plan that holds only while the hosts have these histories.
+    pub(crate) fn planned_at<'h>(self, histories: impl IntoIterator<Item = &'h History>) -> Self {
+        let ids = histories.into_iter().map(|own| own.last_id().to_owned());
+        let seen = self.hosts.iter().copied().zip(ids).collect();
+        Self { seen, ..self }
+    }
+
+    /// The same with the histories that they have now. A command that delivers files names their checkout, which has to contain the
+    /// deployed commit.
+    pub(crate) fn planned_now(self, checkout: Option<&Checkout>) -> Result<Self, Failure> {
+        let answers = History::ask(self.plan, self.shell, &self.hosts, 1);
+        let silent = answers.iter().filter_map(|answer| answer.as_ref().err());
+        refuse(silent.cloned().collect())?;
+        if let Some(checkout) = checkout {
+            let cluster = self.plan.folder.as_str();
+            refuse(missing_commits(cluster, checkout, answers.iter().flatten()))?;
+        }
+        Ok(self.planned_at(answers.iter().flatten()))
+    }
+
+    /// Does the work while this process has the lock on all hosts. A signal stops the work, and not the release.
     pub(crate) fn during<T>(
         &self,
         work: impl FnOnce() -> Result<T, Failure>,
     ) -> Result<T, Failure> {
-        self.take()?;
+        let signals = Deferred::begin()?;
+        let time = expanded(NOW);
+        let holder = self.holder(&me(), &time);
+        if let Err(failure) = self.take(&holder, &time) {
+            // Also where it seems to have failed: only the answer may have been lost.
+            signals.clean_up(|| drop(self.release("unused", &holder)));
+            return Err(failure);
+        }
         let done = work();
-        self.release(&self.hosts);
+        let result = match &done {
+            Ok(_) => "done",
+            Err(_) if interrupt::is_requested() => "interrupted",
+            Err(_) => "failed",
+        };
+        let was_interrupted = signals.clean_up(|| {
+            for kept in self.release(result, &holder) {
+                eprint(&format!("{WARNING}warning:{WARNING:#} {kept}\n"));
+            }
+        });
+        if was_interrupted && done.is_ok() {
+            // The command may have another pass to begin.
+            let why = "interrupted: the same command does whatever is left";
+            return Err(Failure::Machine(why.to_owned()));
+        }
         done
     }
 
-    fn take(&self) -> Result<(), Failure> {
+    fn take(&self, holder: &str, time: &str) -> Result<(), Failure> {
         let (state, cluster) = (Hosts::state_folder(self.plan), &self.plan.folder);
-        let by = format!("{}{}", me(), self.commit());
-        let taken = each(&self.hosts, |host| {
-            let lock = quoted(&["lock", &state, host, &by]);
-            match self.shell.ask(&lock) {
-                Err(holder) if is_abandoned(&holder) => {
-                    self.shell.ask(&format!("unlock {state} {host} && {lock}"))
-                }
-                other => other,
+        let entry = [
+            &self.id,
+            self.command,
+            time,
+            &expanded(PERSON),
+            &self.json(),
+        ]
+        .join("\t");
+        let refused = each(&self.hosts, |host| {
+            let lock = quoted(&["lock", &state, host, holder, &entry, self.seen(host)]);
+            let mut why = self.shell.ask(&lock).err()?.to_string();
+            if is_abandoned(&why) {
+                let unlock = quoted(&["unlock", &state, host, "interrupted", &why]);
+                why = self
+                    .shell
+                    .ask(&format!("{unlock} && {lock}"))
+                    .err()?
+                    .to_string();
             }
+            Some(if why.starts_with("the plan is out of date") {
+                why
+            } else if why.contains(" (process ") {
+                format!(
+                    "{host} is locked by {why}; if that has ended, `cargo xtask rollout {cluster} --unlock` removes the lock"
+                )
+            } else {
+                format!("{host} cannot be locked: {why}")
+            })
         });
-        let (mut own, mut refused) = (Vec::new(), Vec::new());
-        for (host, taken) in self.hosts.iter().zip(taken) {
-            match taken {
-                Ok(_) => own.push(*host),
-                Err(by) if by.contains(" (process ") => refused.push(format!(
-                    "{host} is locked by {by}; if that has ended, `cargo xtask rollout {cluster} --unlock` removes the lock"
-                )),
-                Err(why) => refused.push(format!("{host} cannot be locked: {why}")),
-            }
-        }
-        if !refused.is_empty() {
-            self.release(&own);
-        }
-        refuse(refused)
+        let refused: BTreeSet<String> = refused.into_iter().flatten().collect();
+        refuse(refused.into_iter().collect())
     }
 
-    /// Removes the lock from these hosts, whoever has it.
-    pub(crate) fn release(&self, hosts: &[&str]) {
-        let state = Hosts::state_folder(self.plan);
-        let freed = each(hosts, |host| {
-            self.shell.ask(&format!("unlock {state} {host}"))
-        });
-        for (host, freed) in hosts.iter().zip(freed) {
-            if let Err(why) = freed {
-                eprint(&format!(
-                    "{WARNING}warning:{WARNING:#} {host} keeps its lock, {state}/lock: {why}\n"
-                ));
-            }
+    /// Removes the lock, whoever has it.
+    pub(crate) fn force_release(&self) -> Result<(), Failure> {
+        match self.release("interrupted", "").as_slice() {
+            [] => Ok(()),
+            kept => Err(Failure::Machine(kept.join("\n"))),
         }
+    }
+
+    /// Returns a message for each host that keeps the lock.
+    fn release(&self, result: &str, holder: &str) -> Vec<String> {
+        let state = Hosts::state_folder(self.plan);
+        let kept = each(&self.hosts, |host| {
+            let unlock = quoted(&["unlock", &state, host, result, holder]);
+            let why = self.shell.ask(&unlock).err()?;
+            Some(format!("{host} keeps its lock, {state}/lock: {why}"))
+        });
+        kept.into_iter().flatten().collect()
     }
 
     /// The lines with which a script takes the same lock, and releases it however it ends.
@@ -79,27 +177,43 @@ impl HostLock<'_> {
             return String::new();
         }
         let (state, cluster) = (Hosts::state_folder(self.plan), &self.plan.folder);
-        let (hosts, commit) = (self.hosts.join(" "), self.commit());
+        let hosts = self.hosts.iter();
+        let hosts = hosts.map(|host| quoted(&[&format!("{host}:{}", self.seen(host))]));
+        let hosts = hosts.collect::<Vec<_>>().join(" ");
+        let holder = self.holder(&format!("{ACCOUNT} (process $$)"), "$lock_time");
+        let (head, json) = (quoted(&[&self.id, self.command]), quoted(&[&self.json()]));
         format!(
-            r#"locked=
-trap 'for host in $locked; do unlock {state} "$host" || true; done' EXIT
-trap 'exit 1' HUP INT TERM
-for host in {hosts}; do
-    lock {state} "$host" "$(id -un) on $(uname -n) (process $$){commit}" || {{
-        echo "nothing was changed: $host cannot be locked; if the rollout named above has ended, run: cargo xtask rollout {cluster} --unlock" >&2
+            r#"locked='' lock_result=unused lock_time={NOW}
+lock_holder="{holder}"
+lock_entry=$(printf '%s\t%s\t%s\t%s\t%s' {head} "$lock_time" "{PERSON}" {json})
+trap '[ $? != 0 ] || lock_result="done"; for host in $locked; do unlock {state} "$host" "$lock_result" "$lock_holder" || true; done' EXIT
+trap '[ "$lock_result" = unused ] || lock_result=interrupted; exit 1' HUP INT TERM
+for planned in {hosts}; do
+    host=${{planned%%:*}}
+    locked="$locked $host"
+    lock {state} "$host" "$lock_holder" "$lock_entry" "${{planned#*:}}" || {{
+        echo "nothing was changed: $host cannot be locked; if a command that has ended holds the lock, run: cargo xtask rollout {cluster} --unlock" >&2
         exit 1
     }}
-    locked="$locked $host"
 done
+lock_result=failed
 "#
         )
     }
 
-    /// What is deployed, for whoever finds the lock.
-    fn commit(&self) -> String {
-        let commit = self.shell.ask("git rev-parse --short HEAD");
-        let commit = commit.map(|commit| format!(", with commit {},", commit.trim()));
-        commit.unwrap_or_default()
+    fn seen(&self, host: &str) -> &str {
+        self.seen.get(host).map_or("any", String::as_str)
+    }
+
+    fn json(&self) -> String {
+        serde_json::json!(self.deployment).to_string()
+    }
+
+    /// What others are told when they find the lock.
+    fn holder(&self, process: &str, time: &str) -> String {
+        let commit = self.deployment.commit.as_ref();
+        let commit = commit.map(|commit| format!(", with commit {},", commit.short()));
+        format!("{process}{} since {time} UTC", commit.unwrap_or_default())
     }
 }
 
@@ -110,35 +224,22 @@ fn here(line: &str) -> Option<String> {
     output.status.success().then_some(printed)
 }
 
-/// Who takes the lock, for whoever finds it.
+fn expanded(words: &str) -> String {
+    let text = here(&format!(r#"printf %s "{words}""#));
+    text.as_deref()
+        .unwrap_or("unknown")
+        .replace(char::is_control, " ")
+}
+
+/// This process, for whoever finds its lock.
 fn me() -> String {
-    let who = here(r#"echo "$(id -un) on $(uname -n)""#);
-    let who = who.unwrap_or_else(|| "somebody".to_owned());
-    format!("{who} (process {})", std::process::id())
+    format!("{} (process {})", expanded(ACCOUNT), std::process::id())
 }
 
 /// Whether a lock is of this user and machine, and its process has ended.
 pub(crate) fn is_abandoned(lock: &str) -> bool {
-    let me = me();
     let (who, process) = lock.split_once(" (process ").unwrap_or((lock, ""));
-    let is_same = me
-        .rsplit_once(" (process ")
-        .is_some_and(|(me, _)| me == who);
     let process = process.split(')').next().unwrap_or_default();
     let has_ended = |process: u32| here(&format!("! kill -0 {process}")).is_some();
-    is_same && process.parse().is_ok_and(has_ended)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_a_lock_whose_process_has_ended_here_is_taken_over() {
-        let lock = format!("{}, with commit 1f2e3d4, since 2026-12-25 23:00 UTC", me());
-        let other = format!("process {}", here("echo $$").unwrap());
-        let ended = lock.replace(&format!("process {}", std::process::id()), &other);
-        assert!(!is_abandoned(&lock) && is_abandoned(&ended));
-        assert!(!is_abandoned(&format!("other-{ended}")));
-    }
+    who == expanded(ACCOUNT) && process.parse().is_ok_and(has_ended)
 }

@@ -22,7 +22,11 @@ use crate::remote::{self, each, last_line};
 use crate::terminal::{ERROR, eprint};
 
 /// Functions that lines call.
-pub(crate) const FUNCTIONS: &str = concat!(include_str!("functions.sh"), include_str!("served.sh"));
+pub(crate) const FUNCTIONS: &str = concat!(
+    include_str!("functions.sh"),
+    include_str!("lock.sh"),
+    include_str!("served.sh")
+);
 
 /// How lines run.
 pub(crate) struct Shell<'a> {

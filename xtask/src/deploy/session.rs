@@ -45,6 +45,11 @@ impl Consent {
         self.plan.as_deref().filter(|file| *file != TERMINAL)
     }
 
+    /// Whether the steps may run long after they were planned: after a question, or from a script.
+    pub(crate) fn may_wait(&self) -> bool {
+        self.script().is_some() || (self.plan.is_none() && !self.yes)
+    }
+
     /// Whether to begin, after the steps were shown. Fails if the operator declines.
     pub(crate) fn confirm(&self, question: &str) -> Result<bool, Failure> {
         if self.plan.is_some() {
@@ -65,8 +70,6 @@ pub(crate) struct Session<'a> {
     pub(crate) shell: &'a Shell<'a>,
     pub(crate) lock: HostLock<'a>,
     pub(crate) consent: &'a Consent,
-    /// The command, for the head of a script: `rollout`.
-    pub(crate) command: &'a str,
     /// What the operator is asked: `deploy shop?`
     pub(crate) question: String,
     /// What is printed before the seconds at the end: `rolled out`.
@@ -78,11 +81,22 @@ pub(crate) struct Session<'a> {
 impl Session<'_> {
     pub(crate) fn run(&self, stages: &[Stage]) -> Result<(), Failure> {
         let cluster = self.lock.plan.folder.as_str();
+        let changes = &self.lock.deployment.changes;
+        if !changes.is_empty() {
+            let changes = changes.join("\n  ");
+            print(&format!(
+                "{HEADING}{cluster}{HEADING:#} changes\n  {changes}\n"
+            ))?;
+        }
         if let Some(file) = self.consent.script() {
             let prelude = format!("{}\n{}", self.shell.prelude, self.lock.script());
             fs::write(
                 file,
-                script(&format!("{} {cluster}", self.command), &prelude, stages),
+                script(
+                    &format!("{} {cluster}", self.lock.command),
+                    &prelude,
+                    stages,
+                ),
             )?;
             let notes = stages.iter().flat_map(|stage| &stage.notes);
             let notes: String = notes.map(|note| format!("{note}\n")).collect();

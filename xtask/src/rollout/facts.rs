@@ -4,15 +4,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
+use std::thread;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 use lurus_spec::ir::Plan;
-use lurus_spec::targets::compose::{ComposeFile, ObservedContainer, answers, digests};
+use lurus_spec::targets::compose::{ComposeFile, ObservedContainer, ServiceKind, answers, digests};
 use lurus_spec::targets::encryption;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
+use super::capacity::Capacity;
+use crate::deploy::history::History;
 use crate::deploy::runner::Shell;
 
 /// The name of the compose file of a host.
@@ -40,10 +43,15 @@ pub(super) struct HostFacts {
     pub(super) drift: Vec<String>,
     /// Whether Docker answers.
     pub(super) has_engine: bool,
+    /// Why a Docker that is installed does not answer.
+    engine_error: Option<String>,
     /// The compose project of the files in the cluster's folder.
     pub(super) project: String,
     /// The free disk space of Docker, in MiB.
     pub(super) room: Option<u64>,
+    pub(super) capacity: Capacity,
+    /// Its last entry, and its last rollout.
+    pub(super) history: History,
     /// Who rolls out at this moment.
     pub(super) lock: String,
     /// Members that the rollout before has recreated, if it was not done.
@@ -77,11 +85,12 @@ impl HostFacts {
     /// The script with which hosts are asked.
     pub(super) fn script(plan: &Plan) -> String {
         format!(
-            "project={} home={} state={} notes={}\n{}{}",
+            "project={} home={} state={} notes={}\nread_history() {{ {}; }}\n{}{}",
             plan.identity().project(),
             Hosts::folder(plan),
             Hosts::state_folder(plan),
             Hosts::rollout_folder(plan),
+            History::query(plan, 1),
             Hosts::find_folder(plan),
             include_str!("look.sh")
         )
@@ -103,10 +112,6 @@ impl HostFacts {
         look: &Utf8Path,
         shell: &Shell<'_>,
     ) -> Result<Self, String> {
-        let mut facts = Self::look(host, look, shell)?;
-        if !facts.sudo.is_empty() {
-            return Ok(facts);
-        }
         let copy = |which: &str| {
             let folder = copies.join(host).join(which);
             fs::create_dir_all(&folder).map_err(|error| error.to_string())?;
@@ -124,7 +129,33 @@ impl HostFacts {
             }
             ComposeFile::read(&fs::read_to_string(&file).map_err(|error| error.to_string())?)
         };
-        let now = copy("now")?;
+        let states = format!("sudo -n {}", encryption::of_containers(plan.identity()));
+        let (facts, now, answer, states) = thread::scope(|scope| {
+            let now = scope.spawn(|| copy("now"));
+            let answer = scope.spawn(|| shell.ask(&Hosts::state(plan, host, &[])));
+            let states = scope.spawn(|| shell.ask(&quoted(&["ssh", host, &states])));
+            (
+                Self::look(host, look, shell),
+                joined(now),
+                joined(answer),
+                joined(states),
+            )
+        });
+        let mut facts = facts?;
+        if !facts.sudo.is_empty() {
+            return Ok(facts);
+        }
+        // With `live-restore`, members run without the daemon, and must not count as stopped.
+        if let Some(why) = facts
+            .engine_error
+            .as_ref()
+            .filter(|_| !facts.project.is_empty())
+        {
+            return Err(format!(
+                "Docker fails there (`ssh {host} sudo systemctl start docker`): {why}"
+            ));
+        }
+        let now = now?;
         facts.described = read(&now)?;
         facts.runs = match facts.is_unfinished {
             true => copy("before")?,
@@ -132,14 +163,25 @@ impl HostFacts {
         };
         facts.before = read(&facts.runs)?;
         if facts.has_engine {
-            let answer = shell.ask(&Hosts::state(plan, host, &[]))?;
-            let states = format!("sudo {}", encryption::of_containers(plan.identity()));
-            let states = quoted(&["ssh", host, &states]);
-            facts.encryption = shell.ask(&states)?;
+            facts.encryption = states?;
+            let answer = answer?;
             let answers = answers(&answer);
-            let answer = |name: &str| answers.get(name).copied().and_then(Result::ok);
-            facts.containers = ObservedContainer::read(answer("containers").unwrap_or_default());
-            let digests = digests(answer("services").unwrap_or_default()).into_iter();
+            let answer = |name: &str| answers.get(name).copied().unwrap_or(Err("no output"));
+            let containers = answer("containers");
+            let containers = containers.map_err(|why| format!("`docker ps` fails: {why}"))?;
+            facts.containers = ObservedContainer::read(containers);
+            // A rollout repairs files that Compose cannot read, but only the hashes say how far an interrupted one has come.
+            let services = match answer("services") {
+                Err(why)
+                    if facts.is_unfinished
+                        && !facts.project.is_empty()
+                        && !why.contains("required variable") =>
+                {
+                    return Err(format!("`docker compose config` fails: {why}"));
+                }
+                services => services.unwrap_or_default(),
+            };
+            let digests = digests(services).into_iter();
             facts.digests = digests
                 .map(|(name, digest)| (name.to_owned(), digest.to_owned()))
                 .collect();
@@ -198,6 +240,15 @@ impl HostFacts {
                 && part("engine").starts_with(|first: char| first.is_ascii_digit()),
             project: part("project").to_owned(),
             room: part("room").parse().ok().map(|kib: u64| kib / 1024),
+            capacity: Capacity {
+                cores: part("cores").parse().ok(),
+                memory: part("memory").parse().ok().map(|kib: u64| kib * 1024),
+                disk: part("disk").parse().ok().map(|kib: u64| kib * 1024),
+            },
+            history: History::read(part("history")),
+            engine_error: Some(part("engine"))
+                .filter(|said| !part("compose").is_empty() && !said.starts_with(char::is_numeric))
+                .map(str::to_owned),
             lock: part("lock").to_owned(),
             k3s: part("k3s").to_owned(),
             images: part("images").lines().map(str::to_owned).collect(),
@@ -219,6 +270,16 @@ impl HostFacts {
             let digest = self.digests.get(member).map(String::as_str);
             let is_ready = made.container.shortfall(service.kind()).is_none();
             is_ready && made.differs(service, digest).is_none()
+        })
+    }
+
+    /// The containers that should run and do not work, each with its state.
+    pub(super) fn broken(&self) -> impl Iterator<Item = (&ObservedContainer, String)> {
+        self.containers.iter().filter_map(|made| {
+            let own = &made.container;
+            let how = own.shortfall(ServiceKind::Server)?;
+            // An interrupted rollout leaves one that is on its way, and the next one waits for it.
+            (own.state != "exited" && own.health != "starting").then_some((made, how))
         })
     }
 
@@ -253,6 +314,12 @@ impl HostFacts {
     }
 }
 
+fn joined<T>(thread: thread::ScopedJoinHandle<'_, T>) -> T {
+    thread
+        .join()
+        .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -270,6 +337,27 @@ mod tests {
         assert_eq!(facts.secrets["A"], "0a");
         let cut = said.split_once("@room").unwrap().0;
         assert!(HostFacts::read(cut).unwrap_err().contains("early"));
+    }
+
+    #[test]
+    fn free_space_is_that_of_the_fuller_disk_of_docker_and_containerd() {
+        let doubles = r#"
+docker() { [ "$1" != info ] || echo "/docker|[[driver-type $driver]]"; }
+containerd() { echo "root = '/images'"; }
+k3s() { :; }
+df() { for path; do case $path in -*) echo head ;; /images) echo a 2048 0 1024 ;; *) echo b 9999 0 8192 ;; esac; done; }
+home=/nowhere state=/nowhere folder=/nowhere
+"#;
+        for (driver, room) in [("overlay2", 8), ("io.containerd.snapshotter.v1", 1)] {
+            let script = format!("driver={driver}{doubles}{}", include_str!("look.sh"));
+            let mut shell = std::process::Command::new("sh");
+            let output = shell.args(["-c", &script, "sh", "look"]).output().unwrap();
+            let facts = HostFacts::read(&String::from_utf8_lossy(&output.stdout)).unwrap();
+            assert_eq!(
+                (facts.room, facts.capacity.disk),
+                (Some(room), Some(9999 * 1024))
+            );
+        }
     }
 
     #[test]

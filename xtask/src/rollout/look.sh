@@ -1,5 +1,5 @@
 # What a rollout has to know about a host before it begins. Runs as root, and changes nothing. Whoever sends it sets `project`, `home`,
-# `state`, `notes` and `folder` first.
+# `state`, `notes` and `folder`, and defines `read_history`, first.
 say() { printf '@%s\n' "$1"; }
 
 # The files that the members were made from, while a rollout is not done. Release 0.2 kept them beside the folder.
@@ -24,9 +24,18 @@ look() {
     say engine; docker version --format '{{.Server.Version}}' 2>&1
     say compose; docker compose version --short 2>/dev/null
     say project; sed -n 's/^name: "\{0,1\}\([^"]*\).*/\1/p' "$home/docker-compose.yml" 2>/dev/null
-    say room
-    root=$(docker info --format '{{.DockerRootDir}}' 2>/dev/null)
-    df -Pk "${root:-/var}" | awk 'NR > 1 { print $4 }'
+    info=$(docker info --format '{{.DockerRootDir}}|{{.DriverStatus}}' 2>/dev/null)
+    volumes=${info%%|*} images=
+    # Since Docker 29, a new installation keeps its images in containerd's folder, which may be on another disk.
+    case $info in *io.containerd.snapshotter*)
+        images=$(containerd config dump 2>/dev/null | sed -n 's/^root = .\(.*\).$/\1/p')
+        images=${images:-/var/lib/containerd} ;;
+    esac
+    say room; df -Pk "${volumes:-/var}" ${images:+"$images"} 2>/dev/null | awk 'NR > 1 { print $4 }' | sort -n | head -n 1
+    say disk; df -Pk "${volumes:-/var/lib/docker}/volumes" "${volumes:-/var/lib/docker}" /var/lib 2>/dev/null | awk 'NR == 2 { print $2 }'
+    say memory; awk '$1 == "MemTotal:" { print $2 }' /proc/meminfo
+    say cores; nproc
+    say history; read_history
     say lock; cat "$state/lock/by" 2>/dev/null
     say marks; ls "$state" 2>/dev/null
     say before; [ ! -d "$before" ] || echo yes

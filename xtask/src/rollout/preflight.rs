@@ -5,17 +5,45 @@ use std::collections::{BTreeMap, BTreeSet};
 use camino::Utf8Path;
 use fs_err as fs;
 use lurus_spec::ir::Plan;
+use lurus_spec::targets::compose::ComposeFile;
 
 use super::facts::HostFacts;
 use super::problems::{self, problems};
-use super::{Rollout, certificates, refuse};
+use super::{Options, Rollout, certificates, refuse};
 use crate::commit::uncommitted;
+use crate::deploy::history::missing_commits;
 use crate::deploy::lock;
 use crate::images::SavedImages;
 use crate::outcome::Failure;
+use crate::terminal::{WARNING, eprint};
 use crate::workspace::Workspace;
 
 impl Rollout<'_> {
+    /// Refuses a checkout that would undo what the hosts run, unless the operator means to.
+    pub(super) fn check_commits(
+        &self,
+        options: &Options,
+        hosts: &BTreeMap<String, HostFacts>,
+    ) -> Result<(), Failure> {
+        if options.rolls_back {
+            return Ok(());
+        }
+        let histories = hosts.values().map(|facts| &facts.history);
+        let missing = missing_commits(self.plan.folder.as_str(), &options.checkout, histories);
+        let advice = "to go back on purpose, or if that commit was amended, add `--roll-back`";
+        refuse(missing).map_err(|failure| failure.then(advice))
+    }
+
+    /// Only a warning: the cluster may have run on these hosts for years, and this release may be urgent.
+    pub(super) fn warn_of_small_hosts(&self, hosts: &BTreeMap<String, HostFacts>) {
+        for host in self.plan.inventory.hosts() {
+            let facts = hosts.get(host.name.as_str());
+            if let Some(text) = facts.and_then(|facts| facts.capacity.shortfall(host)) {
+                eprint(&format!("{WARNING}warning:{WARNING:#} {text}\n"));
+            }
+        }
+    }
+
     /// Refuses to begin while anything speaks against it.
     pub(super) fn check_hosts(
         &self,
@@ -31,7 +59,12 @@ impl Rollout<'_> {
             } else {
                 String::new()
             };
-            found.extend(problems(self.plan, host, facts, &secrets, anyway));
+            found.extend(problems(self.plan, host, facts, &secrets));
+            if !anyway && facts.broken().next().is_some() {
+                let new = fs::read_to_string(self.folder(host).join("docker-compose.yml"));
+                let new = ComposeFile::read(&new.unwrap_or_default()).unwrap_or_default();
+                found.extend(problems::broken(self.plan, host, facts, &new));
+            }
             if certificates::has_other_authority(&self.folder(host), facts) {
                 found.push(format!(
                     "{host} trusts another CA than this clone has: run `git pull`; if the secrets are not sealed, `cargo xtask secrets fetch {0}` gets the certificates of the hosts",
@@ -56,6 +89,17 @@ impl Rollout<'_> {
         }));
         refuse(found)
     }
+}
+
+/// Refuses passes that were planned before another command changed the hosts.
+pub(super) fn must_be_unchanged(
+    planned: &BTreeMap<String, HostFacts>,
+    now: &BTreeMap<String, HostFacts>,
+) -> Result<(), Failure> {
+    let mut both = planned.values().zip(now.values());
+    let has_changed = both.any(|(old, new)| old.history.last_id() != new.history.last_id());
+    let why = "the plan is out of date, because another command ran meanwhile: make it again";
+    refuse(Vec::from_iter(has_changed.then(|| why.to_owned())))
 }
 
 /// Refuses files that nobody else can see: whoever rolls out next would take them back.

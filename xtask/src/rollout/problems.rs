@@ -8,7 +8,7 @@ use lurus_spec::file_tree::digest;
 use lurus_spec::ir::Plan;
 use lurus_spec::literal::Ip;
 use lurus_spec::model::Host;
-use lurus_spec::targets::compose::ServiceKind;
+use lurus_spec::targets::compose::ComposeFile;
 use lurus_spec::targets::hosts::Hosts;
 
 use super::facts::HostFacts;
@@ -18,14 +18,8 @@ const OFF: i64 = 30;
 /// Less room than this, in MiB, is not enough for a new image.
 const ROOM: u64 = 2048;
 
-/// What speaks against a change of this host. `secrets` is the text that it would get. Members that do not work count unless `anyway`.
-pub(super) fn problems(
-    plan: &Plan,
-    host: &str,
-    facts: &HostFacts,
-    secrets: &str,
-    anyway: bool,
-) -> Vec<String> {
+/// What speaks against a change of this host. `secrets` is the text that it would get.
+pub(super) fn problems(plan: &Plan, host: &str, facts: &HostFacts, secrets: &str) -> Vec<String> {
     // Nothing else is known of such a host.
     if !facts.sudo.is_empty() {
         return vec![format!(
@@ -89,9 +83,6 @@ pub(super) fn problems(
             folder = plan.folder
         ));
     }
-    if !anyway {
-        problems.extend(broken(host, facts));
-    }
     problems
 }
 
@@ -150,18 +141,21 @@ fn others<'t>(facts: &'t HostFacts, secrets: &str) -> Vec<&'t str> {
     others.map(|(name, _)| name.as_str()).collect()
 }
 
-/// Members that run and do not work.
-fn broken(host: &str, facts: &HostFacts) -> Vec<String> {
-    let made = facts.containers.iter();
-    // An interrupted rollout leaves one that is on its way, and the next one waits for it.
-    let running =
-        made.filter(|made| made.container.state != "exited" && made.container.health != "starting");
-    let broken = running.filter_map(|made| {
-        let how = made.container.shortfall(ServiceKind::Server)?;
+/// Members that do not work. An instance of an application does not count if the host's `new` Compose file replaces it: that is how a
+/// bad release ends.
+pub(super) fn broken(plan: &Plan, host: &str, facts: &HostFacts, new: &ComposeFile) -> Vec<String> {
+    let broken = facts.broken().filter_map(|(made, how)| {
         let name = &made.container.service;
-        Some(format!(
-            "{name} on {host} is {how}: fix that first, or add `--anyway` if this rollout is the fix"
-        ))
+        let mut members = plan.members();
+        let is_application =
+            members.any(|(group, one)| one.name.as_str() == name && group.connections.is_some());
+        let is_replaced = new.services.get(name).is_some_and(|service| {
+            let digest = facts.digests.get(name).map(String::as_str);
+            facts.described.services.get(name) != Some(service) || made.differs(service, digest).is_some()
+        });
+        (!is_application || !is_replaced).then(|| {
+            format!("{name} on {host} is {how}: fix that first, or add `--anyway` if this rollout is the fix")
+        })
     });
     broken.collect()
 }
@@ -187,7 +181,7 @@ mod tests {
             ..HostFacts::default()
         };
         change(&mut facts);
-        let found = problems(plan, "node-1", &facts, "A=1\nB=2\n", false);
+        let found = problems(plan, "node-1", &facts, "A=1\nB=2\n");
         let fits = found
             .iter()
             .zip(expected)
@@ -257,13 +251,22 @@ mod tests {
     }
 
     #[test]
-    fn a_member_that_does_not_work_is_a_problem() {
-        let line = "1\tpg-1\trunning\tUp 2 hours (unhealthy)\timage\tdigest\tfiles";
-        let made = || ObservedContainer::read(line);
-        assert_eq!(made().len(), 1);
-        check(
-            |facts| facts.containers = made(),
-            &["pg-1 on node-1 is unhealthy: fix that first"],
-        );
+    fn a_broken_member_stops_the_rollout_unless_it_is_an_application_that_is_replaced() {
+        let compiled = crate::fixture::moving_in();
+        let found = |name: &str, image: &str| {
+            let file = |image| {
+                ComposeFile::read(&format!("services: {{{name}: {{image: {image}}}}}")).unwrap()
+            };
+            let line = format!("1\t{name}\trestarting\tRestarting (1) 2 seconds ago\tbad\thash\t");
+            let facts = HostFacts {
+                containers: ObservedContainer::read(&line),
+                described: file("bad"),
+                ..HostFacts::default()
+            };
+            broken(&compiled.plans["hosts"], "node-1", &facts, &file(image)).concat()
+        };
+        assert_eq!(found("shop-1", "good"), "");
+        assert!(found("shop-1", "bad").contains("shop-1 on node-1 is restarting: fix that first"));
+        assert!(found("pg-1", "good").contains("pg-1 on node-1 is restarting"));
     }
 }

@@ -114,7 +114,7 @@ impl Rollout<'_> {
         };
         let closed = hosts.iter().filter(|(_, facts)| !facts.sudo.is_empty());
         let mut found: Vec<String> = closed
-            .flat_map(|(host, facts)| problems(self.plan, host, facts, "", true))
+            .flat_map(|(host, facts)| problems(self.plan, host, facts, ""))
             .collect();
         if !running.is_empty() {
             found.push(format!(

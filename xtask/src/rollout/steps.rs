@@ -294,11 +294,15 @@ impl<'p> Builder<'p, '_> {
             let (workload, member) = self.member(name)?;
             let exists = facts.is_some_and(|facts| facts.has_container(name));
             let is_forced = exists && self.known.forced.contains(name);
+            // Broken instances go first, so that the healthy ones serve meanwhile.
+            let mut broken = facts.into_iter().flat_map(|facts| facts.broken());
+            let is_down = workload.connections.is_some()
+                && broken.any(|(made, _)| made.container.service == *name);
             Some(Restart {
                 workload,
                 member,
                 reason: if is_forced { Reason::Forced } else { reason },
-                is_running: facts.is_some_and(|facts| facts.runs(name)),
+                is_running: !is_down && facts.is_some_and(|facts| facts.runs(name)),
             })
         });
         restarts.collect()

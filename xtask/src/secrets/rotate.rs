@@ -201,20 +201,21 @@ impl Rotation<'_> {
             (false, []) => format!("no rotation is unfinished; start a new rotation of {what}?"),
             (false, _) => format!("rotate {what}?"),
         };
+        let members = changes.iter().flat_map(Change::tasks);
+        let lock = self
+            .cluster
+            .lock(self.workspace, members.map(|task| task.member))?;
         if !agree(&question)? {
             return Ok(());
         }
-        let members = changes.iter().flat_map(Change::tasks);
-        self.cluster
-            .lock(members.map(|task| task.member))
-            .during(|| {
-                let begun = self.begin(&changes, &text, &olds, &go_on);
-                begun.map_err(|failure| {
-                    failure.then("no member was changed: run the same command again")
-                })?;
-                eprint(&format!("if this is interrupted, `{go_on}` resumes it\n"));
-                self.carry_out(&changes, has_begun, &go_on)
+        lock.during(|| {
+            let begun = self.begin(&changes, &text, &olds, &go_on);
+            begun.map_err(|failure| {
+                failure.then("no member was changed: run the same command again")
             })?;
+            eprint(&format!("if this is interrupted, `{go_on}` resumes it\n"));
+            self.carry_out(&changes, has_begun, &go_on)
+        })?;
         let names: Vec<&str> = changes.iter().map(|change| change.name.as_str()).collect();
         self.tell_of_others(&names)
     }

@@ -16,6 +16,7 @@ use lurus_spec::{Compiled, compile, ir};
 
 use crate::Spec;
 use crate::change::Change;
+use crate::commit::Checkout;
 use crate::deploy::runner::{FUNCTIONS, Shell};
 use crate::deploy::runtime::PATIENCE;
 use crate::deploy::session::Consent;
@@ -155,6 +156,8 @@ impl Files {
             on: On::Hosts,
             consent: Consent::GIVEN,
             anyway: false,
+            checkout: Checkout::of(workspace, name),
+            rolls_back: false,
         };
         rollout.run(&options, &plan_of).map_err(Refusal)
     }

@@ -113,11 +113,12 @@ impl Rotation<'_> {
             true => format!("resume replacing {what}?"),
             false => format!("replace {what}?"),
         };
+        let members = store.holders.iter().flat_map(|holder| holder.members);
+        let lock = self.cluster.lock(self.workspace, members)?;
         if !agree(&question)? {
             return Ok(());
         }
-        let members = store.holders.iter().flat_map(|holder| holder.members);
-        self.cluster.lock(members).during(|| {
+        lock.during(|| {
             if !run.has_begun {
                 let prepared = self.write(|| store.prepare(first, now()));
                 prepared.map_err(|failure| failure.then("no member was changed"))?;

@@ -17,6 +17,7 @@ use lurus_spec::targets::hosts::Hosts;
 use super::super::{fetch_command, hosts};
 use super::steps::Task;
 use super::{On, pods};
+use crate::commit::Checkout;
 use crate::deploy::checks::When;
 use crate::deploy::lock::HostLock;
 use crate::deploy::pause::Pauses;
@@ -29,6 +30,7 @@ use crate::drift;
 use crate::outcome::Failure;
 use crate::remote::each;
 use crate::terminal::{WARNING, eprint};
+use crate::workspace::Workspace;
 
 pub(super) struct RunningCluster<'a> {
     pub(super) compiled: &'a Compiled,
@@ -137,8 +139,12 @@ impl RunningCluster<'_> {
         all.all(|(path, sum)| sums.get(path) == Some(&sum.as_str()))
     }
 
-    /// The lock on the hosts of these members.
-    pub(super) fn lock<'m>(&'m self, members: impl Iterator<Item = &'m Member>) -> HostLock<'m> {
+    /// The lock on the hosts of these members, for a plan that is made now. Refuses a checkout that is behind them.
+    pub(super) fn lock<'m>(
+        &'m self,
+        workspace: &Workspace,
+        members: impl Iterator<Item = &'m Member>,
+    ) -> Result<HostLock<'m>, Failure> {
         let mut hosts = hosts_of(members);
         match self.on {
             On::Local => hosts.clear(),
@@ -153,11 +159,8 @@ impl RunningCluster<'_> {
                 }
             }
         }
-        HostLock {
-            plan: self.plan,
-            shell: self.shell,
-            hosts,
-        }
+        let checkout = Checkout::of(workspace, self.compiled.name.as_str());
+        HostLock::new(self.plan, self.shell, hosts, "secrets rotate").planned_now(Some(&checkout))
     }
 
     /// Notes the critical alerts that fire before the first step.

@@ -45,6 +45,7 @@ awaits() { echo check >>guards; }
 soon() { :; }
 serves() { :; }
 lock() { echo "lock $2" >>guards; [ ! -e locked ] || { cat locked >&2; return 1; }; }
+read_history() { :; }
 unlock() { echo "unlock $2" >>guards; }
 "#;
 

@@ -25,7 +25,7 @@ did() {
 }
 docker() { did "$*"; }; tar() { echo "$*"; }; ssh() { case $* in *tar*) did "$1 gets $(cat)" ;; *) did "$*" ;; esac; }
 serves_certificate() { did "verify $2 $4"; }
-awaits() { :; }; ready() { :; }; sleep() { :; }; lock() { :; }; unlock() { :; }
+awaits() { :; }; ready() { :; }; sleep() { :; }; lock() { :; }; unlock() { :; }; read_history() { :; }
 "#;
 
 const OWN: &str = "local/provided/tls.d/pg-1";

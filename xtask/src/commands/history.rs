@@ -1,0 +1,94 @@
+//! `history`: who deployed what and when, as the hosts have recorded it.
+
+use std::collections::BTreeSet;
+
+use clap::Args;
+
+use crate::deploy::history::{Entry, History};
+use crate::members::{Running, Where};
+use crate::outcome::{Failure, Verdict};
+use crate::target::On;
+use crate::terminal::{ERROR, GOOD, print};
+use crate::workspace::Workspace;
+
+/// List who deployed what and when, the newest first
+#[derive(Args)]
+#[command(after_help = "\
+Examples:
+  cargo xtask history shop
+  cargo xtask history shop -n 1 --json
+
+The hosts record each rollout, rotation, restart, reboot and maintenance. If a host does not
+answer, the entries of the others are listed, and the exit code is 1.")]
+pub(crate) struct Arguments {
+    #[command(flatten)]
+    place: Where,
+    /// How many entries to list
+    #[arg(long, short = 'n', value_name = "COUNT", default_value_t = 20)]
+    limit: usize,
+    /// Print one line of JSON for each entry
+    #[arg(long)]
+    json: bool,
+}
+
+pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
+    let cluster = Running::open(workspace, &arguments.place)?;
+    if cluster.on == On::Local {
+        let why = "only hosts keep a history: leave out `--on local`";
+        return Err(Failure::Usage(why.to_owned()));
+    }
+    let (plan, limit) = (&cluster.plan, arguments.limit);
+    let hosts: BTreeSet<&str> = plan.members().map(|(_, one)| one.host.as_str()).collect();
+    let answers = History::ask(plan, &cluster.deploy_shell(), &Vec::from_iter(hosts), limit);
+    let entries = merged(answers.iter().flatten());
+    for entry in entries.iter().take(limit) {
+        print(&match arguments.json {
+            true => serde_json::to_string(entry)? + "\n",
+            false => text(entry),
+        })?;
+    }
+    let silent = answers.iter().filter_map(|answer| answer.as_ref().err());
+    let silent: Vec<String> = silent.cloned().collect();
+    if !silent.is_empty() {
+        return Err(Failure::Machine(silent.join("\n")));
+    }
+    if entries.is_empty() && !arguments.json {
+        print("nothing is recorded yet: the history begins with the next rollout\n")?;
+    }
+    Ok(Verdict::Fine)
+}
+
+/// Each entry once, the newest first.
+fn merged<'h>(histories: impl Iterator<Item = &'h History>) -> Vec<&'h Entry> {
+    let mut entries: Vec<&Entry> = histories.flat_map(|own| own.0.iter().rev()).collect();
+    // A host that was unreachable at the end has not learnt the result.
+    entries.sort_by_key(|entry| (entry.result == "running", entry.result == "interrupted"));
+    let mut seen = BTreeSet::new();
+    entries.retain(|entry| seen.insert((&entry.id, &entry.time)));
+    entries.sort_by_key(|entry| std::cmp::Reverse(&entry.time));
+    entries
+}
+
+fn text(entry: &Entry) -> String {
+    let Entry {
+        time,
+        command,
+        result,
+        by,
+        deployment,
+        ..
+    } = entry;
+    let style = if result == "done" { GOOD } else { ERROR };
+    let mut out = format!("{time} UTC  {style}{result:<11}{style:#}  {command} by {by}\n");
+    let commit = deployment.commit.as_ref().map(|commit| {
+        let dirty = if commit.dirty {
+            ", with uncommitted changes"
+        } else {
+            ""
+        };
+        format!("commit {} {:?}{dirty}", commit.short(), commit.subject)
+    });
+    let lines = commit.iter().chain(&deployment.changes);
+    out.extend(lines.map(|line| format!("    {line}\n")));
+    out
+}
