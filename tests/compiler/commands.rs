@@ -46,7 +46,7 @@ fn starting_one_stack_gives_no_advice_to_delete_the_others() {
     let lines = texts.flat_map(|(_, file)| file.text.lines());
     let starts = lines.filter(|line| {
         line.contains("/local/docker-compose.")
-            && line.ends_with(".yml up -d")
+            && line.ends_with(".yml up --wait")
             && !line.contains("docker-compose.distributed.yml")
     });
     let starts: Vec<&str> = starts.collect();

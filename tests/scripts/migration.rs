@@ -57,7 +57,7 @@ fn run(folder: &TempDir) -> (Option<String>, String) {
 fn the_words_of_a_migration_arrive_as_they_are() {
     let (failure, runs) = run(&prepared("5m", &[("outcome", "exited 0")]));
     assert_eq!(failure, None);
-    let words = format!("\nweb-1\n{}\n", WORDS.join("\n"));
+    let words = format!("\nweb_migration\n{}\n", WORDS.join("\n"));
     assert!(runs.ends_with(&words), "{runs}");
 }
 

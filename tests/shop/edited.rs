@@ -3,12 +3,14 @@
 //! In: variables. `SSH_PORT` and `OPEN_PORT` are `ssh_port` and one of `open_ports` of node-3, and `WEB_IMAGE` is the image `web`.
 //! `NATS_IMAGE` adds the applications for drivers that the template has no values for.
 //! `STORE_IMAGE` adds a Django application, and `GALLERY_IMAGE` two services with a volume.
+//! `CACHE_MEMORY` and `RELEASE` make the edits of the tutorial.
 //! Out: the commands, for the edited description.
 
 // The literal macros refer to this name.
 extern crate lurus as lurus_spec;
 
 mod store;
+mod tutorial;
 mod uploads;
 
 use std::process::ExitCode;
@@ -73,6 +75,12 @@ fn edited(mut cluster: Cluster) -> Cluster {
     }
     if let Some(image) = variable("GALLERY_IMAGE").filter(|_| !cluster.development) {
         cluster = uploads::with_uploads(cluster, image);
+    }
+    if let Some(memory) = variable("CACHE_MEMORY") {
+        cluster = tutorial::with_cache(cluster, memory);
+    }
+    if let Some(release) = variable::<String>("RELEASE").filter(|_| !cluster.development) {
+        cluster = tutorial::with_application(cluster, &release);
     }
     let before = &cluster.inventory;
     let hosts = before.hosts().iter().cloned().map(host).collect();

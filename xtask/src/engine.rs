@@ -61,9 +61,18 @@ impl LocalProject {
         ))
     }
 
-    /// Starts services that are not running, and recreates those that have changed. Compose prints its progress.
-    pub(crate) fn up(&self) -> Result<ExitStatus, Failure> {
-        self.with_secrets(&["up", "--detach", "--quiet-pull", "--remove-orphans"])
+    /// Starts services that are not running, and recreates those that have changed. Compose prints its progress. The members
+    /// are named, so that it runs no migration.
+    pub(crate) fn up(&self, files: &ComposeFile) -> Result<ExitStatus, Failure> {
+        let mut up = vec![
+            "up",
+            "--detach",
+            "--quiet-pull",
+            "--remove-orphans",
+            "--no-deps",
+        ];
+        up.extend(files.services.keys().map(String::as_str));
+        self.with_secrets(&up)
     }
 
     /// Builds the images that have a recipe.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use super::container::Container;
+use super::{PortName, Text};
 use crate::literal::Name;
 
 /// Additions to a [`Plan`](super::Plan) and its parts. Authors write those as struct literals, so they cannot get new fields.
@@ -32,6 +33,14 @@ impl Details {
 pub struct WorkloadDetails {
     /// How its container differs from the hardened default.
     pub container: Container,
+    /// For its members, or for those to which it forwards requests, a command that succeeds once that member serves clients. It runs
+    /// in any container with this workload's image and files, which needs `sh`. A start on `local` waits for these.
+    pub serving: BTreeMap<Name, Vec<Text>>,
+    /// The domain names that it serves over HTTPS, each with its port.
+    pub sites: BTreeMap<String, PortName>,
+    /// For a scheduled task, the line that its component's [`Comparison`](super::Comparison) prints until the task has run once.
+    /// `up` runs such a task, because `local` has no scheduler.
+    pub before_first_run: Option<String>,
     /// The headers of its HTTP probes, by name.
     pub probe_headers: BTreeMap<String, String>,
 }

@@ -47,6 +47,11 @@ impl Plan {
         workloads.filter_map(|workload| Some((workload, workload.migration.as_ref()?)))
     }
 
+    /// The components that start before this one, directly or not.
+    pub(crate) fn needs_of(&self, component: &Name) -> BTreeSet<Name> {
+        needs_of(&self.order, component)
+    }
+
     /// The workloads that have to be ready for a migration: all that its workload needs, as far as they start before those that await it.
     pub fn before_migration(&self, migrating: &Workload) -> Vec<&Workload> {
         let needs = needs_of(&self.order, &migrating.component);

@@ -179,11 +179,8 @@ impl Project {
     pub async fn up(&self, bound: Duration) -> Result<()> {
         let start = Instant::now();
         let kinds = self.kinds();
-        // If no service is left out, none is named: this is the command that a user types.
-        let named: Vec<&str> = match self.left_out.is_empty() {
-            true => Vec::new(),
-            false => kinds.keys().map(String::as_str).collect(),
-        };
+        // Without names, Compose would itself wait for the members, and not say which ones are missing.
+        let named: Vec<&str> = kinds.keys().map(String::as_str).collect();
         let arguments = [&["up", "--detach", "--quiet-pull"], named.as_slice()].concat();
         self.compose(&arguments, bound).await?;
         let mut shown = String::new();

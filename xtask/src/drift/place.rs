@@ -179,7 +179,11 @@ impl Place<'_> {
                 // Its start recreates it.
                 Some(_) if stopped.contains(&name) => {}
                 Some(service) => {
-                    let differs = made.differs(service, digests.get(name).copied());
+                    // A service may have several valid digests.
+                    let own = format!("{name} {}", made.service);
+                    let is_listed = services.is_ok_and(|all| all.lines().any(|line| line == own));
+                    let digest = digests.get(name).copied().filter(|_| !is_listed);
+                    let differs = made.differs(service, digest);
                     older.extend(differs.map(|how| (name, format!("{name}{on} {how}"))));
                 }
             }

@@ -164,7 +164,7 @@ fn start(
             .map_err(|failure| failure.then(&advice))?;
         eprint(&pauses.text());
     }
-    if !project.up()?.success() {
+    if !project.up(&files)?.success() {
         explain(&files, &containers(&files)?, values);
         return Err(project.failed(workspace, "up"));
     }

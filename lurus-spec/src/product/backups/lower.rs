@@ -94,7 +94,7 @@ impl Common<'_> {
         let copying = Words::new(format!("backs up {name}"), format!("备份 {name} 的数据"));
         let trying = Words::new(
             format!(
-                "restore test: restores the newest backup of {name} to a scratch directory, reads it and deletes it"
+                "tests a restore: restores the newest backup of {name} to a scratch directory, reads it and deletes it"
             ),
             format!("恢复测试：在真实数据之外恢复 {name} 的最新备份，读取后丢弃"),
         );

@@ -29,7 +29,7 @@ use crate::component::{
 use crate::literal::{Duration, LiteralError, Name, Port, Size, literal};
 use crate::model::{ComponentRef, Described as _, HostRef, Meta, Refused, Setting};
 use crate::plan::{
-    Comparison, Procedure, Rotation, Runs, Schedule, Workload, has_token_characters,
+    Comparison, Details, Procedure, Rotation, Runs, Schedule, Workload, has_token_characters,
 };
 use crate::product::postgres::{Base, CITUS, Citus, POSTGRES};
 use crate::report::Origin;
@@ -313,6 +313,13 @@ impl Component for Backups {
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
         lower::lower(self, lowering)
+    }
+
+    fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        for store in self.stores(&lowering.site) {
+            let task = details.workload_mut(&self.copies_of(store.name));
+            task.before_first_run = Some(format!("{} has no backup yet", store.name));
+        }
     }
 
     fn operations(&self, lowering: &Lowering<'_>) -> Vec<Procedure> {

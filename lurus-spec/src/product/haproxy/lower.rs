@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use crate::component::{Endpoint, Lowering};
-use crate::literal::Duration;
+use crate::literal::{Duration, Name};
 use crate::model::{ComponentRef as _, Encryption};
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Health, PortName, Resources, Stop, Symbol, Text, Tls,
@@ -214,4 +214,21 @@ fn databases(haproxy: &HaProxy, postgres: &PostgresRef, lowering: &Lowering<'_>)
         replicas: serving(false),
         asked: postgres.roles().is_some(),
     }
+}
+
+/// For each instance, the command that succeeds once it routes writes to the primary.
+pub(super) fn serving(haproxy: &HaProxy, lowering: &Lowering<'_>) -> BTreeMap<Name, Vec<Text>> {
+    // A server counts as active before its first check.
+    const ROUTES: &str = "wget -q -T 4 -O - $0 | grep postgres_rw | grep -cE '(active_servers.*|L[47]OK..) 1$' | grep -qx 2";
+    let instances = lowering.peers(&haproxy.meta.name.value, STATS).into_iter();
+    let checks = instances
+        .filter(|_| haproxy.postgres.is_some())
+        .map(|peer| {
+            let page = format!("http://{}:{}/metrics", peer.address, peer.port);
+            (
+                peer.name,
+                ["sh", "-c", ROUTES, &page].map(Text::literal).into(),
+            )
+        });
+    checks.collect()
 }

@@ -36,7 +36,7 @@ use crate::component::{
 };
 use crate::literal::{Duration, Input, Port, Size};
 use crate::model::{ComponentRef, Meta, Setting};
-use crate::plan::{PlatformService, Procedure, Workload};
+use crate::plan::{Details, PlatformService, Procedure, Workload};
 use crate::product::postgres::{Postgres, PostgresRef, Scheme};
 use crate::product::probe;
 use crate::product::redis::RedisRef;
@@ -328,6 +328,10 @@ impl Component for HaProxy {
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
         lower::lower(self, lowering)
+    }
+
+    fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        details.workload_mut(&self.meta.name.value).serving = lower::serving(self, lowering);
     }
 
     fn operations(&self, lowering: &Lowering<'_>) -> Vec<Procedure> {

@@ -10,6 +10,7 @@ mod draining;
 mod lower;
 mod observe;
 mod operations;
+mod serving;
 
 #[cfg(test)]
 mod tests;
@@ -20,7 +21,9 @@ use crate::component::{
 };
 use crate::literal::{Cidr, DomainName, Duration, Port, Size};
 use crate::model::{Certificate, Described, Meta, Refused, Setting};
-use crate::plan::{ClientAccess, Comparison, Ingress, PlatformService, Procedure, Workload};
+use crate::plan::{
+    ClientAccess, Comparison, Details, Ingress, PlatformService, Procedure, Workload,
+};
 use crate::product::balancer::{self, HEALTHY};
 use crate::product::edge::AccessOptions;
 use crate::product::probe;
@@ -393,6 +396,10 @@ impl Component for Nginx {
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
         lower::lower(self, lowering)
+    }
+
+    fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        serving::describe(self, lowering, details.workload_mut(&self.meta.name.value));
     }
 
     fn operations(&self, lowering: &Lowering<'_>) -> Vec<Procedure> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::model::Identity;
-use crate::targets::compose::{ComposeService, ServiceKind};
+use crate::targets::compose::{ComposeService, Helper, ServiceKind};
 use crate::targets::shell;
 
 /// A container, as the engine lists it.
@@ -65,7 +65,9 @@ impl Container {
     /// Parses the output of that command; `None` if it has another format.
     pub fn parse(text: &str) -> Option<Vec<Self>> {
         let lines = text.lines().filter(|line| !line.trim().is_empty());
-        lines.map(Self::line).collect()
+        let mut all: Vec<Self> = lines.map(Self::line).collect::<Option<_>>()?;
+        all.retain(|container| !Helper::is_one(&container.service));
+        Some(all)
     }
 
     fn line(line: &str) -> Option<Self> {
@@ -174,7 +176,7 @@ impl ObservedContainer {
                 image: fields.next()?,
                 service: fields.next()?,
                 files: fields.next()?,
-                container: Container::line(line)?,
+                container: Container::line(line).filter(|own| !Helper::is_one(&own.service))?,
             })
         });
         lines.collect()

@@ -1,9 +1,9 @@
-//! The script that runs a migration in a one-off container of a member's compose service.
+//! The script that runs a migration in a one-off container of a compose service.
 
 use serde::Serialize;
 
 use crate::file_tree::{File, header};
-use crate::plan::{Member, Plan, Workload};
+use crate::plan::{Plan, Workload};
 use crate::targets::migration::MIGRATION;
 use crate::targets::shell;
 use crate::template;
@@ -15,7 +15,8 @@ const TEMPLATE: &str = include_str!("migrate.sh.hbs");
 struct Script {
     header: String,
     service: String,
-    member: String,
+    /// The compose service whose settings the container gets.
+    runs_as: String,
     container: String,
     image: String,
     command: String,
@@ -36,7 +37,7 @@ struct Script {
 pub(in crate::targets) fn script(
     plan: &Plan,
     workload: &Workload,
-    member: &Member,
+    runs_as: &str,
     file: &str,
     state: Option<String>,
 ) -> Option<File> {
@@ -48,7 +49,7 @@ pub(in crate::targets) fn script(
     let script = Script {
         header: header(&plan.cluster),
         service: workload.name.to_string(),
-        member: member.name.to_string(),
+        runs_as: runs_as.to_owned(),
         // No name of a member has an underscore.
         container: format!("{}-{}_{MIGRATION}", identity.project(), workload.name),
         image: shell::line([workload.image.to_string()]),

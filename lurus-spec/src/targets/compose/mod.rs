@@ -4,6 +4,7 @@
 //! files. It knows the compose format and no product.
 
 mod containers;
+mod helper;
 pub(super) mod migration;
 mod questions;
 mod read;
@@ -24,6 +25,7 @@ use crate::yaml::{Form, Node, document, key, map, seq};
 
 pub use crate::former::compose::*;
 pub use containers::{Container, ObservedContainer, shortfalls};
+pub(super) use helper::Helper;
 pub(super) use questions::{all_at_once, of_project};
 pub use questions::{answers, digests};
 pub(super) use read::kept;
@@ -217,12 +219,13 @@ pub(super) type Services = BTreeMap<Name, Form<Text>>;
 
 /// Writes the compose file of these members, each with the entries by which the target connects it, and their own files.
 /// Services are kept in `known` for the next file. Without it, each is printed on its own: the entries of its members differ.
+/// `more` may have `networks`, and `services` that are not members.
 pub(super) fn write(
     tree: &mut FileTree,
     path: &str,
     plan: &Plan,
     members: Vec<(Deployed<'_>, Node)>,
-    networks: Node,
+    more: Node,
     mut known: Option<&mut Services>,
 ) {
     let project = map([("name", plan.identity().project())]);
@@ -271,11 +274,14 @@ pub(super) fn write(
             tree.put_once(path, file);
         }
     }
+    if let Some(helpers) = more.get("services") {
+        helpers.print(&mut text, 2);
+    }
     // A file has to declare the volumes that it mounts, also those whose owner is in another file of the project.
     shared.retain(|name| volumes.iter().all(|(own, _)| own != name));
     volumes.extend(shared.into_iter().map(|name| (name, Node::empty_map())));
     let rest = Node::empty_map()
-        .with_filled("networks", networks)
+        .with_some("networks", more.get("networks").cloned())
         .with_filled("volumes", map(volumes));
     if !rest.is_empty() {
         rest.print(&mut text, 0);
@@ -305,6 +311,10 @@ impl Deployed<'_> {
 
     /// The member as a compose service, with its symbols open and without the digest of its files.
     fn service(&self, network: Node) -> Form<Text> {
+        Form::yaml(&self.definition(network), 4, Text::open)
+    }
+
+    fn definition(&self, network: Node) -> Node {
         let workload = self.workload;
         let is_scheduled = matches!(workload.kind, Kind::Scheduled(_));
         let command = workload.command.iter().map(|text| self.interpolated(text));
@@ -344,7 +354,7 @@ impl Deployed<'_> {
                 service = service.with(key, value);
             }
         }
-        let service = service
+        service
             .with_some("healthcheck", self.healthcheck())
             .with_filled("depends_on", self.depends_on())
             .with("restart", restart)
@@ -361,8 +371,7 @@ impl Deployed<'_> {
             .with_some("shm_size", workload.resources.shared_memory.map(bytes))
             .with("ulimits", map([("nofile", workload.resources.open_files)]))
             .with("logging", logging)
-            .with("labels", self.labels());
-        Form::yaml(&service, 4, Text::open)
+            .with("labels", self.labels())
     }
 
     /// Writes the member's files, in the folder of its compose file. Returns a digest of those that it reads only when it
@@ -405,13 +414,21 @@ impl Deployed<'_> {
             |literal| literal.replace('$', "$$"),
             |symbol| match symbol.whose() {
                 Whose::Secret(secret, spelling) => format!(
-                    "${{{}:?run cargo xtask secrets {}}}",
+                    "${{{}:?run {}}}",
                     spelling.variable(secret),
-                    self.plan.folder
+                    self.creates_secrets()
                 ),
                 Whose::Own | Whose::Named(..) => symbol.token(),
             },
         )
+    }
+
+    /// The command that Compose names if a secret is missing.
+    fn creates_secrets(&self) -> String {
+        match self.delivery {
+            Delivery::InPlace => format!("cargo xtask secrets {}", self.plan.folder),
+            Delivery::Replaced => local_secrets(&self.plan.folder),
+        }
     }
 
     /// Text with the symbols that [`Deployed::interpolated`] left open.
@@ -516,6 +533,11 @@ impl Deployed<'_> {
                 (!fronts.is_empty()).then(|| fronts.join(" ")),
             )
     }
+}
+
+/// The command that creates the secrets of `local`, from the root of the repository.
+pub(super) fn local_secrets(cluster: &Name) -> String {
+    format!("sh generated/{cluster}/local/secrets.sh")
 }
 
 /// The folder with the files that a member reads below this path.

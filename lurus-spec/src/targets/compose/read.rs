@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use crate::model::Encryption;
 use crate::targets::Kept;
+use crate::targets::compose::Helper;
 use crate::yaml;
 
 /// A compose file.
@@ -14,7 +15,7 @@ use crate::yaml;
 pub struct ComposeFile {
     /// The project's name.
     pub name: Option<String>,
-    /// Services by name.
+    /// Services by name, without those that only help Compose to start them.
     pub services: BTreeMap<String, ComposeService>,
     /// Networks by name.
     pub networks: BTreeMap<String, Value>,
@@ -82,6 +83,7 @@ impl ComposeFile {
         Self {
             services: entries("services")
                 .into_iter()
+                .filter(|(name, _)| !Helper::is_one(name))
                 .map(|(name, service)| (name, ComposeService(service)))
                 .collect(),
             networks: entries("networks"),
@@ -192,7 +194,8 @@ impl ComposeService {
     /// The services that are started before it.
     pub fn needs(&self) -> BTreeSet<&str> {
         let needs = self.0["depends_on"].as_object().into_iter().flatten();
-        needs.map(|(name, _)| name.as_str()).collect()
+        let names = needs.map(|(name, _)| name.as_str());
+        names.filter(|name| !Helper::is_one(name)).collect()
     }
 
     /// The component that it belongs to.

@@ -12,7 +12,13 @@ pub(super) fn put(tree: &mut FileTree, plan: &Plan, members: &[(&Workload, &Memb
         let first = members.iter().find(|(own, _)| own.name == workload.name);
         let file = first.and_then(|(_, member)| {
             let state = Some(Hosts::state_folder(plan));
-            compose::migration::script(plan, workload, member, "docker-compose.yml", state)
+            compose::migration::script(
+                plan,
+                workload,
+                member.name.as_str(),
+                "docker-compose.yml",
+                state,
+            )
         });
         if let Some(file) = file {
             tree.put(script(workload), file);

@@ -97,7 +97,8 @@ fn host_tree(
         false => Node::empty_map(),
     };
     let file = "docker-compose.yml";
-    write(&mut tree, file, plan, deployed, networks, Some(services));
+    let more = Node::empty_map().with_filled("networks", networks);
+    write(&mut tree, file, plan, deployed, more, Some(services));
     super::migration::put(&mut tree, plan, members);
     tree
 }

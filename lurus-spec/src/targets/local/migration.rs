@@ -11,9 +11,9 @@ use crate::targets::{compose, shell};
 pub(super) fn put(tree: &mut FileTree, plan: &Plan) {
     let whole = file_name(WHOLE);
     for (workload, _) in plan.migrations() {
-        let first = workload.members.first();
-        let file =
-            first.and_then(|first| compose::migration::script(plan, workload, first, &whole, None));
+        // The service of a member may have a fixed address, which the running member holds.
+        let service = compose::Helper::Migration.of(&workload.name);
+        let file = compose::migration::script(plan, workload, &service, &whole, None);
         if let Some(file) = file {
             tree.put(script(workload), file);
         }

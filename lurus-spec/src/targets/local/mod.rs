@@ -7,18 +7,20 @@ mod address;
 mod check;
 mod migration;
 mod render;
+mod secrets;
+mod startup;
 
 use std::cell::LazyCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::component::Rule;
 use crate::file_tree::FileTree;
-use crate::literal::{Cidr, Name};
+use crate::literal::{Cidr, Name, Port};
 use crate::model::{Identity, Inventory, TargetFeature};
-use crate::plan::{Act, Member, Plan, Platform, Symbol, Text, ir};
+use crate::plan::{Act, Member, Plan, Platform, PortName, Symbol, Text, ir};
 use crate::targets::compose::{self, all_at_once, command, of_project};
 use crate::targets::migration::by_hand;
-use crate::targets::{Access, BookStep, Kept, Names, SecretCopies, Target, each};
+use crate::targets::{Access, BookStep, Kept, Names, SecretCopies, Target, each, shell};
 use crate::words::Words;
 
 use render::Engine;
@@ -76,19 +78,23 @@ impl Target for Local {
     }
 
     fn start(&self, plan: &Plan) -> Vec<BookStep> {
-        let up = |stack: &str| format!("docker compose -f {} up -d", path(plan, stack));
+        let up = |stack: &str| format!("docker compose -f {} up --wait", path(plan, stack));
         // Compose sees the other stacks as leftovers, and would advise to remove them.
         let alone = |stack: &str| format!("COMPOSE_IGNORE_ORPHANS=true {}", up(stack));
         let workloads = plan.workloads.iter();
         let stacks: BTreeSet<&str> = workloads.map(|workload| workload.stack.as_str()).collect();
         let alone: Vec<String> = stacks.into_iter().map(alone).collect();
-        let secrets = format!("cargo xtask secrets {} --on local", plan.folder);
+        let secrets = compose::local_secrets(&plan.folder);
         let mut steps = vec![
             BookStep::new("Create the missing secrets:", "生成缺少的密钥：", secrets),
-            BookStep::new("Start everything:", "启动全部服务：", up(WHOLE)),
             BookStep::new(
-                "Or start only one stack:",
-                "或者只启动某一个 stack：",
+                "Start everything, migrations included:",
+                "启动全部服务，并运行迁移：",
+                up(WHOLE),
+            ),
+            BookStep::new(
+                "Or start only one stack, without migrations:",
+                "或者只启动某一个 stack（不运行迁移）：",
                 alone.join("\n"),
             ),
             BookStep::new(
@@ -176,7 +182,27 @@ impl Local {
     /// The line that asks the engine what runs of a cluster, and what its compose file describes. [`compose::answers`] reads the
     /// output.
     pub fn state(plan: &Plan, file: &str) -> String {
-        all_at_once(&of_project(plan, file))
+        let [containers, (name, mut services)] = of_project(plan, file);
+        // In older releases of Compose, a digest covers `depends_on`, unless the container is created with `--no-deps`. So a member that
+        // waits for a migration has two valid digests. The last is that of `cargo xtask up`, and the file of its stack gives it.
+        let mut stacks: BTreeSet<&Name> = plan.workloads.iter().map(|own| &own.stack).collect();
+        stacks.retain(|stack| startup::after_migrations(plan, stack).is_some());
+        let folder = file.rsplit_once('/').map_or(".", |(folder, _)| folder);
+        for stack in &stacks {
+            let file = format!("{folder}/{}", render::file_name(stack.as_str()));
+            let [_, (_, of_stack)] = of_project(plan, &file);
+            services += &format!(" && {of_stack}");
+        }
+        if !stacks.is_empty() {
+            services = shell::line(["sh", "-c", &services]);
+        }
+        all_at_once(&[containers, (name, services)])
+    }
+
+    /// The number at which each port of a member is published on the loopback address.
+    #[doc(hidden)]
+    pub fn published(plan: &Plan) -> BTreeMap<(Name, PortName), Port> {
+        address::addresses(plan).published
     }
 }
 

@@ -7,8 +7,8 @@ use crate::literal::{Name, Port};
 use crate::plan::{Index, Member, Plan, PortName, Symbol, Workload, ir};
 use crate::targets::clients::{CLIENTS, clients};
 use crate::targets::compose::{Delivery, Deployed, write};
-use crate::targets::local::WHOLE;
 use crate::targets::local::address::{Addresses, addresses, dynamic_range, of_member};
+use crate::targets::local::{WHOLE, secrets, startup};
 use crate::targets::referred::port;
 use crate::yaml::{Node, document, map, seq};
 
@@ -19,13 +19,28 @@ pub(super) fn render(plan: &ir::Plan) -> FileTree {
     for workload in &plan.workloads {
         stacks.entry(&workload.stack).or_default().push(workload);
     }
+    let mut include = Vec::new();
     for (stack, workloads) in &stacks {
-        engine.stack(&mut tree, stack, workloads);
+        engine.stack(&mut tree, plan, stack, workloads);
+        let file = file_name(stack.as_str());
+        include.push(match startup::after_migrations(plan, stack) {
+            Some(order) => {
+                let path = format!("after-migrations.{stack}.yml");
+                tree.put(
+                    path.clone(),
+                    File::text(document(&header(&plan.cluster), &order)),
+                );
+                map([("path", seq([file, path]))])
+            }
+            None => Node::str(file),
+        });
     }
-    let include = stacks.keys().map(|stack| file_name(stack.as_str()));
-    let whole = map([("name", plan.identity().project())]).with("include", seq(include));
+    let whole = map([("name", plan.identity().project())])
+        .with("include", seq(include))
+        .with_filled("services", startup::helpers(&engine, plan, WHOLE));
     let whole = document(&header(&plan.cluster), &whole);
     tree.put(file_name(WHOLE), File::text(whole));
+    tree.put(secrets::SCRIPT, secrets::script(plan));
     super::migration::put(&mut tree, plan);
     let fill = |member: &Member, symbol: &Symbol| engine.fill(member, symbol);
     tree.put(CLIENTS, clients(plan, &engine.index, &fill, &[]));
@@ -48,7 +63,7 @@ impl<'a> Engine<'a> {
         }
     }
 
-    fn stack(&self, tree: &mut FileTree, stack: &Name, workloads: &[&Workload]) {
+    fn stack(&self, tree: &mut FileTree, plan: &ir::Plan, stack: &Name, workloads: &[&Workload]) {
         let fill = |member: &Member, symbol: &Symbol| self.fill(member, symbol);
         let beside = |member: &Member| &self.index.named(&member.name).0.stack == stack;
         let (mut members, mut networks) = (Vec::new(), BTreeSet::new());
@@ -56,7 +71,7 @@ impl<'a> Engine<'a> {
             let joined = self.networks(workload);
             for member in &workload.members {
                 let deployed = Deployed {
-                    plan: self.plan,
+                    plan,
                     workload,
                     member,
                     fill: &fill,
@@ -70,7 +85,24 @@ impl<'a> Engine<'a> {
         let networks = networks.iter();
         let networks = map(networks.map(|name| (name.to_string(), self.network(name))));
         let file = file_name(stack.as_str());
-        write(tree, &file, self.plan, members, networks, None);
+        let more = Node::empty_map()
+            .with_filled("networks", networks)
+            .with_filled("services", startup::helpers(self, plan, stack.as_str()));
+        write(tree, &file, plan, members, more, None);
+    }
+
+    /// A [one-off service](Deployed::one_off) like the first member, without what only one container can have: its address and ports.
+    pub(super) fn one_off(&self, plan: &ir::Plan, workload: &Workload, without: &[&str]) -> Node {
+        let deployed = Deployed {
+            plan,
+            workload,
+            member: &workload.members[0],
+            fill: &|member, symbol| self.fill(member, symbol),
+            beside: &|_| false,
+            delivery: Delivery::Replaced,
+        };
+        let networks = seq(self.networks(workload).iter().map(Name::to_string));
+        deployed.one_off(map([("networks", networks)]), without)
     }
 
     /// A member joins the network on which it listens, and the networks of all members that it connects to.

@@ -40,7 +40,7 @@ pub(super) fn stages(plan: &Plan, file: &str, states: &States, workload: &Worklo
         own.map(|(_, member)| member.name.as_str()).collect()
     };
     let (servers, tasks) = (names(false), names(true));
-    let up = ["docker", "compose", "-f", file, "up", "-d"];
+    let up = ["docker", "compose", "-f", file, "up", "-d", "--no-deps"];
     let up = (!members.is_empty()).then(|| quoted(&[&up[..], &servers, &tasks].concat()));
     let started = members.iter().filter(|(_, member)| {
         let state = states.get(member.name.as_str());

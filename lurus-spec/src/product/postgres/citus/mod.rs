@@ -17,7 +17,7 @@ use crate::component::{
 };
 use crate::literal::{Duration, Input, Name, Port, Size};
 use crate::model::{ChangeCosts, Described, HostRef, Meta, Refused, Setting, Upgrade};
-use crate::plan::{ClientAccess, Comparison, Encrypted, Procedure, Rotation, Workload};
+use crate::plan::{ClientAccess, Comparison, Details, Encrypted, Procedure, Rotation, Workload};
 use crate::product::etcd::EtcdRef;
 use crate::product::postgres::common::image::CITUS;
 use crate::product::postgres::common::{
@@ -292,6 +292,13 @@ impl Component for Citus {
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
         lower::lower(self, lowering)
+    }
+
+    fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        for group in self.numbers().map(|number| self.group(number)) {
+            details.workload_mut(&group).serving =
+                patroni::lower::serving(&self.meta.name.value, &group, lowering);
+        }
     }
 
     fn client_access(&self, lowering: &Lowering<'_>) -> Vec<ClientAccess> {

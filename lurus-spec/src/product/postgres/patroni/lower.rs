@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::component::Lowering;
-use crate::literal::{Duration, EnvName, Size};
+use crate::literal::{Duration, EnvName, Name, Size};
 use crate::model::{Described as _, Encryption};
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Cost, Election, Health, KeyCost, MemberSteps,
@@ -46,6 +46,25 @@ fn asked(state: Encryption, what: &str) -> [String; 7] {
 /// The REST API of the member itself.
 fn rest(state: Encryption) -> String {
     format!("{}://{}", scheme(state), own(&Symbol::OwnAddress, REST))
+}
+
+/// For each member of a group, the command that succeeds once it is the primary or streams from it.
+pub(in crate::product::postgres) fn serving(
+    component: &Name,
+    group: &Name,
+    lowering: &Lowering<'_>,
+) -> BTreeMap<Name, Vec<Text>> {
+    const SERVES: &str =
+        "curl -fs -m 4 -o /dev/null $0/primary || curl -fsS -m 4 $0/replica | grep -q streaming";
+    let scheme = scheme(lowering.site.encryption(component));
+    let checks = lowering.peers(group, REST).into_iter().map(|peer| {
+        let api = format!("{scheme}://{}:{}", peer.address, peer.port);
+        (
+            peer.name,
+            ["sh", "-c", SERVES, &api].map(Text::literal).into(),
+        )
+    });
+    checks.collect()
 }
 
 /// The command that succeeds in the leader. It is asked before a change, when it may still have the scheme of the other state.

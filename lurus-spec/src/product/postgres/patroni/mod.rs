@@ -29,7 +29,7 @@ use crate::component::{
 use crate::literal::{Duration, Input, Name, Port, Size};
 use crate::model::{ChangeCosts, Described, Encryption, Meta, Refused, Setting, Upgrade, accept};
 use crate::plan::{
-    ClientAccess, Comparison, Encrypted, PlatformService, PortName, Procedure, RoleHolder,
+    ClientAccess, Comparison, Details, Encrypted, PlatformService, PortName, Procedure, RoleHolder,
     Rotation, Workload,
 };
 use crate::product::etcd::EtcdRef;
@@ -317,6 +317,11 @@ impl Component for Patroni {
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
         lower::lower(self, lowering)
+    }
+
+    fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        let name = &self.meta.name.value;
+        details.workload_mut(name).serving = lower::serving(name, name, lowering);
     }
 
     fn client_access(&self, lowering: &Lowering<'_>) -> Vec<ClientAccess> {

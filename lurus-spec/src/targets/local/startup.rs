@@ -1,0 +1,155 @@
+//! The [helper services](crate::targets::compose::Helper) with which `docker compose up --wait` starts a cluster without `cargo xtask`.
+//!
+//! Compose refuses a dependency on a service that it has not loaded, and each stack's file has to work alone. So helpers that need
+//! several stacks are in the file of the whole cluster.
+
+use crate::literal::Name;
+use crate::plan::ir::Plan;
+use crate::plan::{self, Kind, Workload};
+use crate::targets::compose::Helper;
+use crate::targets::local::WHOLE;
+use crate::targets::local::render::Engine;
+use crate::targets::shell;
+use crate::yaml::{Node, map, seq};
+
+/// How many seconds a cluster may take to serve, besides its migrations and the start timeouts of its services.
+const PATIENCE: u64 = 300;
+
+const COMPLETED: &str = "service_completed_successfully";
+
+/// The helpers in the file of a stack, or of the whole cluster.
+pub(super) fn helpers(engine: &Engine<'_>, plan: &Plan, file: &str) -> Node {
+    let (mut services, mut awaited) = (Vec::new(), Vec::new());
+    for workload in &plan.workloads {
+        if matches!(workload.kind, Kind::Task { .. }) && workload.stack.as_str() == file {
+            let members = workload.members.iter();
+            awaited.extend(members.map(|member| (member.name.to_string(), workload)));
+        }
+        if has_probe(plan, workload) && file_of_probe(plan, workload) == file {
+            let name = Helper::Ready.of(&workload.name);
+            services.push((name.clone(), probe(engine, plan, workload)));
+            awaited.push((name, workload));
+        }
+    }
+    for (workload, own) in plan.migrations().filter(|_| file == WHOLE) {
+        let service = migration(engine, plan, workload, &own.command);
+        let name = Helper::Migration.of(&workload.name);
+        if !is_guarded(plan, workload) {
+            awaited.push((name.clone(), workload));
+        }
+        services.push((name, service));
+    }
+    if let Some((_, first)) = awaited.first() {
+        let needs = awaited.iter().map(|(name, _)| (name.clone(), COMPLETED));
+        let service = map([("image", first.image.to_string())])
+            .with("pull_policy", "never")
+            .with("scale", 0_u32)
+            .with("network_mode", "none")
+            .with("depends_on", depends_on(needs));
+        services.push((Helper::Wait.of(file), service));
+    }
+    map(services)
+}
+
+/// The override with which the members of a stack wait for their migrations; `None` if none does.
+pub(super) fn after_migrations(plan: &plan::Plan, stack: &Name) -> Option<Node> {
+    let migrating = plan.migrations().map(|(workload, _)| workload);
+    let migrating: Vec<_> = migrating.filter(|own| !is_guarded(plan, own)).collect();
+    let members = plan.members().filter(|(workload, _)| {
+        workload.stack == *stack && !matches!(workload.kind, Kind::Scheduled(_))
+    });
+    let services = map(members.filter_map(|(workload, member)| {
+        let awaited = migrating.iter().filter(|own| workload.awaits(own));
+        let needs = depends_on(awaited.map(|own| (Helper::Migration.of(&own.name), COMPLETED)));
+        (!needs.is_empty()).then(|| (member.name.to_string(), map([("depends_on", needs)])))
+    }));
+    (!services.is_empty()).then(|| map([("services", services)]))
+}
+
+/// Whether a store may refuse the migration. Compose cannot ask the store, so it must not run the migration.
+fn is_guarded(plan: &plan::Plan, migrating: &Workload) -> bool {
+    let mut guards = plan.workloads.iter().flat_map(|own| &own.migration_guards);
+    guards.any(|guard| guard.clients.contains(&migrating.component))
+}
+
+fn migration(engine: &Engine<'_>, plan: &Plan, workload: &Workload, command: &[String]) -> Node {
+    let service = engine.one_off(plan, workload, &[]);
+    let service = service.with("command", verbatim(command));
+    if is_guarded(plan, workload) {
+        return service.with("scale", 0_u32);
+    }
+    let mut needs = Vec::new();
+    for store in plan.before_migration(workload) {
+        let condition = match (&store.kind, &store.health) {
+            (Kind::Scheduled(_), _) => continue,
+            (Kind::Task { .. }, _) => COMPLETED,
+            (Kind::Service, Some(_)) => "service_healthy",
+            (Kind::Service, None) => "service_started",
+        };
+        let members = store.members.iter();
+        needs.extend(members.map(|member| (member.name.to_string(), condition)));
+        if has_probe(plan, store) {
+            needs.push((Helper::Ready.of(&store.name), COMPLETED));
+        }
+    }
+    // Migrations of one image may work on the same tables.
+    let all = plan.migrations().map(|(own, _)| own);
+    let earlier = all.take_while(|own| own.name != workload.name);
+    let earlier = earlier.filter(|own| workload.awaits(own) && !is_guarded(plan, own));
+    needs.extend(earlier.map(|own| (Helper::Migration.of(&own.name), COMPLETED)));
+    service.with_filled("depends_on", depends_on(needs))
+}
+
+fn has_probe(plan: &Plan, workload: &Workload) -> bool {
+    !plan.details_of(workload).serving.is_empty()
+}
+
+/// A stack that is started alone must not wait for what only other stacks can make true.
+fn file_of_probe<'p>(plan: &Plan, workload: &'p Workload) -> &'p str {
+    let needs = plan.needs_of(&workload.component);
+    let mut all = plan.workloads.iter();
+    match all.any(|own| needs.contains(&own.component) && own.stack != workload.stack) {
+        true => WHOLE,
+        false => workload.stack.as_str(),
+    }
+}
+
+fn probe(engine: &Engine<'_>, plan: &Plan, workload: &Workload) -> Node {
+    let checks = &plan.details_of(workload).serving;
+    let checked = || checks.keys().filter_map(|name| Some(plan.member(name)?.0));
+    let start = checked().filter_map(|own| own.start_timeout).max();
+    let migrations = plan
+        .migrations()
+        .filter(|(migrating, _)| checked().any(|own| own.awaits(migrating)));
+    let limit = PATIENCE
+        + start.map_or(0, |time| time.as_secs())
+        + migrations.map(|(_, own)| own.seconds()).sum::<u64>();
+    let mut script = format!("limit={limit}\n{}", include_str!("serves.sh"));
+    for (member, words) in checks {
+        let words = words.iter();
+        let words = words.map(|word| word.resolve(|it| engine.fill(&workload.members[0], it)));
+        script += &format!("serves {member} {}\n", shell::line(words));
+    }
+    // A probe must not hold a member's data. In memory, the image's own volume there leaves nothing behind.
+    let data = workload.volumes.iter().map(|volume| volume.mount.clone());
+    let workload = Workload {
+        scratch: workload.scratch.iter().cloned().chain(data).collect(),
+        volumes: Vec::new(),
+        init: true,
+        ..workload.clone()
+    };
+    engine
+        .one_off(plan, &workload, &["entrypoint", "stop_signal"])
+        .with("entrypoint", seq(["sh", "-c"]))
+        .with("command", seq([Node::block(script.replace('$', "$$"))]))
+}
+
+/// Words in which Compose replaces no variable.
+fn verbatim(words: &[String]) -> Node {
+    seq(words.iter().map(|word| word.replace('$', "$$")))
+}
+
+fn depends_on(needs: impl IntoIterator<Item = (String, &'static str)>) -> Node {
+    let needs = needs.into_iter();
+    map(needs.map(|(name, condition)| (name, map([("condition", condition)]))))
+}
