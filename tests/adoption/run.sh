@@ -71,6 +71,7 @@ expect "clone of Lurus" lurus new other --lurus /
 [[ ! -e other ]]
 lurus new shop
 cd shop
+[[ -e rust-toolchain.toml && -e .gitattributes ]]
 expect "nothing is overwritten" lurus new .
 cargo xtask gen >/dev/null
 cargo test --quiet

@@ -1,6 +1,10 @@
 //! The template's scripts for CI, with real git and ssh, and a double of `cargo`. `adoption/run.sh` releases with the real one.
 
+use serde_json::Value;
+
 use crate::doubles::{folder, shell};
+
+const TEMPLATE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../xtask/lurus/template");
 
 const REPOSITORY: &str = r#"set -eux
 export ROOT=$PWD GIT_CONFIG_GLOBAL=$PWD/gitconfig
@@ -21,9 +25,8 @@ fn check(cargo: &str, scenario: &str) {
         ("age", ""),
         ("scenario", &format!("{REPOSITORY}{scenario}")),
     ]);
-    let template = concat!(env!("CARGO_MANIFEST_DIR"), "/../xtask/lurus/template");
     let output = shell(&folder, "scenario")
-        .env("TEMPLATE", template)
+        .env("TEMPLATE", TEMPLATE)
         .output()
         .unwrap();
     assert!(
@@ -84,4 +87,118 @@ fn a_deployment_checks_host_keys_and_leaves_no_secret() {
         DEPLOY_SSH_KEY= DEPLOY_SSH_KEY_FILE=$ROOT/key ci/deploy.sh shop
         [ -e generated/shop/.env ]"#;
     check(cargo, scenario);
+}
+
+const SET_IMAGE: &str = r#"[ "$2" != set-image ] || echo "$5" > "spec/$4""#;
+
+#[test]
+fn several_images_are_one_release_however_often_others_push_first() {
+    let others = r#"cd ../other
+        [ "$2" = gen ] && [ "$(git rev-list --count HEAD)" -lt 8 ] || exit 0
+        git commit -q --allow-empty -m theirs && git push -q"#;
+    let scenario = r#"
+        ci/push.sh main web,worker 2
+        ci/push.sh main web,worker 3@sha256:0,4
+        for tags in 5,6,7 5, '5, 6' ''; do fails ci/push.sh main web,worker "$tags"; done
+        [ "$(git -C ../origin log -2 --format=%s | xargs)" = 'Release web 3, worker 4 Release web 2, worker 2' ]
+        [ "$(git -C ../origin show main:spec/web main:spec/worker | xargs)" = '3@sha256:0 4' ]"#;
+    check(&format!("{SET_IMAGE}\n{others}"), scenario);
+}
+
+#[test]
+fn the_job_token_of_gitlab_does_not_replace_the_push_token() {
+    let scenario = r#"
+        PUSH_TOKEN=may-push python3 "$TEMPLATE/../../../tests/servers/pipeline/forge.py" .. sh -ec '
+            git config --global "url.http://gitlab-ci-token:job@${FORGE#*//}/origin.insteadOf" "$FORGE/origin"
+            PUSH_URL=$FORGE/origin ci/push.sh main web 2'
+        [ "$(git -C ../origin show main:spec/web)" = 2 ]"#;
+    check(SET_IMAGE, scenario);
+}
+
+const KEYS: &str = r#"ssh-keygen -q -t ed25519 -N '' -f ../key
+echo "node-1 $(cat ../key.pub)" >> ci/known_hosts
+export LURUS_KEY=x DEPLOY_SSH_KEY_FILE=$ROOT/key
+"#;
+
+#[test]
+fn the_options_of_a_manual_job_are_words_and_no_code() {
+    let scenario = r#"ROLLOUT_OPTIONS='--without  node-2 * $(id);' ci/deploy.sh shop
+        grep -xF 'xtask|rollout|shop|--without|node-2|*|$(id);|--yes|' ../called"#;
+    check(
+        r#"printf '%s|' "$@" > ../called"#,
+        &format!("{KEYS}{scenario}"),
+    );
+}
+
+#[test]
+fn a_cancelled_rollout_gets_the_signal_and_keeps_its_key_until_it_ends() {
+    let cargo = r#"unlock() { cp "$(ssh -G node-1 | sed -n 's/^identityfile //p')" ../used; exit 7; }
+        trap unlock TERM
+        echo decrypted > generated/shop/.env
+        kill -TERM $PPID
+        for _ in $(seq 300); do sleep 0.1; done"#;
+    let scenario = r#"ci/deploy.sh shop || code=$?
+        [ "$code" = 7 ]
+        [ -s ../used ]
+        [ ! -e generated/shop/.env ]"#;
+    check(cargo, &format!("{KEYS}{scenario}"));
+}
+
+#[test]
+fn autocrlf_changes_no_byte() {
+    let scenario = r#"cp "$TEMPLATE/gitattributes" .gitattributes
+        printf 'a text of the user\r\n' > generated/shop/page
+        git add . && git commit -qm attributes
+        git clone -q -c core.autocrlf=true . ../windows
+        diff -r -x .git . ../windows"#;
+    check("", scenario);
+}
+
+fn template(name: &str) -> String {
+    std::fs::read_to_string(format!("{TEMPLATE}/{name}")).unwrap()
+}
+
+/// The last YAML document of a file.
+fn workflow(name: &str) -> Value {
+    serde_yaml::from_str(template(name).rsplit("\n---\n").next().unwrap()).unwrap()
+}
+
+/// No local runner has queues, so this reads what the forges are told.
+#[test]
+fn a_rollout_waits_only_for_its_own_cluster_and_is_not_cancelled() {
+    let (github, gitlab) = (workflow("github.yml"), workflow("gitlab.yml"));
+    assert!(github["concurrency"].is_null());
+    assert_eq!(gitlab["workflow"]["auto_cancel"]["on_new_commit"], "none");
+    let manual = workflow("github-rollout.yml");
+    for (file, name) in [
+        (&github, "staging"),
+        (&github, "production"),
+        (&manual, "rollout"),
+    ] {
+        let job = &file["jobs"][name];
+        let environment = job["environment"].as_str().unwrap();
+        assert_eq!(job["concurrency"], format!("deploy-{environment}"));
+        assert_eq!(
+            gitlab[name]["resource_group"],
+            gitlab[name]["environment"].as_str().unwrap()
+        );
+    }
+}
+
+#[test]
+fn every_job_builds_with_the_rust_that_lurus_is_tested_with() {
+    let channel = |text: &str| text.split('"').nth(1).unwrap().to_owned();
+    let rust = channel(include_str!("../../rust-toolchain.toml"));
+    assert_eq!(channel(&template("toolchain.toml")), rust);
+    assert_eq!(
+        workflow("gitlab.yml")["default"]["image"],
+        format!("rust:{rust}")
+    );
+    for file in ["github.yml", "github-release.yml", "github-rollout.yml"] {
+        for (name, job) in workflow(file)["jobs"].as_object().unwrap() {
+            let mut steps = job["steps"].as_array().unwrap().iter();
+            let key = steps.find_map(|step| step["with"]["key"].as_str());
+            assert!(key.unwrap().contains("'rust-toolchain.toml'"), "{name}");
+        }
+    }
 }

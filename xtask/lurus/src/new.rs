@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use crate::source::Source;
 
 /// The files of a new repository, with their text for a repository named [`TEMPLATE`]. `tests/shop` builds it unchanged.
-const FILES: [(&str, &str); 19] = [
+const FILES: [(&str, &str); 22] = [
     (
         ".cargo/config.toml",
         include_str!("../template/cargo-config.toml"),
@@ -29,6 +29,11 @@ const FILES: [(&str, &str); 19] = [
         ".github/workflows/release.yml",
         include_str!("../template/github-release.yml"),
     ),
+    (
+        ".github/workflows/rollout.yml",
+        include_str!("../template/github-rollout.yml"),
+    ),
+    (".gitattributes", include_str!("../template/gitattributes")),
     (".gitignore", include_str!("../template/gitignore")),
     (".gitlab-ci.yml", include_str!("../template/gitlab.yml")),
     ("Cargo.toml", include_str!("../template/manifest.toml")),
@@ -38,6 +43,7 @@ const FILES: [(&str, &str); 19] = [
     ("ci/known_hosts", include_str!("../template/ci/known_hosts")),
     ("ci/push.sh", include_str!("../template/ci/push.sh")),
     ("renovate.json", include_str!("../template/renovate.json")),
+    (TOOLCHAIN, include_str!("../template/toolchain.toml")),
     (
         "spec/images.toml",
         include_str!("../template/spec/images.toml"),
@@ -57,6 +63,8 @@ const FILES: [(&str, &str); 19] = [
         include_str!("../template/tests/description.rs"),
     ),
 ];
+
+const TOOLCHAIN: &str = "rust-toolchain.toml";
 
 /// The cluster's name in the template.
 const TEMPLATE: &str = "shop";
@@ -115,7 +123,11 @@ fn fill(folder: &Path, name: &Name, source: &Source) -> Result<(), String> {
             fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).map_err(failed)?;
         }
     }
+    // With the pin in place, rustup would download a toolchain here without showing progress, or fail offline.
+    let (pin, aside) = (new.path().join(TOOLCHAIN), new.path().join("pin"));
+    fs::rename(&pin, &aside).map_err(failed)?;
     lock(new.path(), source)?;
+    fs::rename(&aside, &pin).map_err(failed)?;
     let mut files: Vec<PathBuf> = FILES.iter().map(|(path, _)| path.into()).collect();
     files.push("Cargo.lock".into());
     for file in files {

@@ -6,12 +6,13 @@ on:
   workflow_dispatch:
     inputs:
       image:
-        description: The image's name in spec/images.toml
+        description: The image's name in spec/images.toml, or several with commas
         required: true
       tag:
-        description: TAG or TAG@sha256:DIGEST
+        description: TAG or TAG@sha256:DIGEST, for all images or one for each
         required: true
 permissions: {}
+# A waiting release gives way only to a newer one of the same images.
 concurrency:
   group: release-${{ inputs.image }}
   cancel-in-progress: false
@@ -31,7 +32,8 @@ jobs:
           path: |
             ~/.cargo/registry
             target
-          key: lurus-${{ hashFiles('Cargo.lock') }}
+          key: lurus-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml') }}
+      - run: rustup toolchain install --no-self-update
       - run: ci/push.sh main "$IMAGE" "$TAG"
         env:
           IMAGE: ${{ inputs.image }}

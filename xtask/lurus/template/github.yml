@@ -5,13 +5,13 @@ on:
   pull_request:
 permissions:
   contents: read
-# One run of a branch at a time. A rollout is never cancelled; of the commits that wait for it, the newest goes next.
-concurrency:
-  group: lurus-${{ github.ref }}
-  cancel-in-progress: false
+# Each job has its own queue, so that an open approval of production stops neither checks nor staging. A running job is never
+# cancelled. Of the commits that wait for it, the newest goes next, and contains the others.
 jobs:
   generated:
     runs-on: ubuntu-latest
+    # Keeps commits in order: an older one that arrived later would take a newer one's place in the next queue.
+    concurrency: check-${{ github.ref }}
     permissions:
       contents: read
       pull-requests: write
@@ -24,7 +24,8 @@ jobs:
           path: |
             ~/.cargo/registry
             target
-          key: lurus-${{ hashFiles('Cargo.lock') }}
+          key: lurus-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml') }}
+      - run: rustup toolchain install --no-self-update
       # Checks every cluster and its sealed secrets, and that generated/ matches spec/. None of this needs a key.
       - run: cargo xtask check
       - run: cargo test
@@ -55,39 +56,61 @@ jobs:
           path: |
             ~/.cargo/registry
             target
-          key: lurus-${{ hashFiles('Cargo.lock') }}
+          key: lurus-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml') }}
+      - run: rustup toolchain install --no-self-update
       - run: ci/push.sh "$GITHUB_HEAD_REF"
 
-  # To deploy, set the repository variable DEPLOY to true. The keys are secrets of the environments `staging` and `production`.
-  # Restrict both environments to the branch main: otherwise a workflow of any branch can read them.
-  staging:
-    if: github.event_name == 'push' && github.ref == 'refs/heads/main' && vars.DEPLOY == 'true'
-    needs: generated
+  # Reports known bugs and ended support. The result changes with the date, so do not make it a required check.
+  pins:
+    if: startsWith(github.head_ref, 'renovate/')
     runs-on: ubuntu-latest
-    environment: staging
-    env:
-      CLUSTER: shop-staging
-    steps: &deploy
+    steps:
       - uses: actions/checkout@v4
-      - name: Refuse to repeat the run of an outdated commit
-        if: github.run_attempt != '1'
-        run: git ls-remote origin "$GITHUB_REF" | grep "^$GITHUB_SHA"
       - uses: actions/cache/restore@v4
         with:
           path: |
             ~/.cargo/registry
             target
-          key: lurus-${{ hashFiles('Cargo.lock') }}
+          key: lurus-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml') }}
+      - run: rustup toolchain install --no-self-update
+      - run: cargo xtask pins
+
+  # To deploy, set the repository variable DEPLOY to `true`, or to `staging` to leave production to rollout.yml.
+  # The keys are secrets of the environments. Restrict both to the branch main: otherwise a workflow of any branch can read them.
+  staging:
+    if: github.event_name == 'push' && github.ref == 'refs/heads/main' && (vars.DEPLOY == 'true' || vars.DEPLOY == 'staging')
+    needs: generated
+    runs-on: ubuntu-latest
+    environment: staging
+    concurrency: deploy-staging
+    env:
+      CLUSTER: shop-staging
+    steps: &deploy
+      - uses: actions/checkout@v4
+        with:
+          # The rollout refuses a commit that does not contain the deployed one.
+          fetch-depth: 0
+      - uses: actions/cache/restore@v4
+        with:
+          path: |
+            ~/.cargo/registry
+            target
+          key: lurus-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml') }}
+      - run: rustup toolchain install --no-self-update
       - run: command -v age || { sudo apt-get update && sudo apt-get install --yes age; }
-      - run: ci/deploy.sh "$CLUSTER"
+      # GitHub signals only the first process of a cancelled step.
+      - run: exec ci/deploy.sh "$CLUSTER"
         env:
+          ROLLOUT_OPTIONS: ${{ vars.ROLLOUT_OPTIONS }}
           LURUS_KEY: ${{ secrets.LURUS_KEY }}
           DEPLOY_SSH_KEY: ${{ secrets.DEPLOY_SSH_KEY }}
 
   production:
+    if: vars.DEPLOY == 'true'
     needs: staging
     runs-on: ubuntu-latest
     environment: production
+    concurrency: deploy-production
     env:
       CLUSTER: shop
     steps: *deploy

@@ -3,6 +3,7 @@
 #
 #   LURUS_KEY, LURUS_KEY_FILE or LURUS_KEY_COMMAND   the private key of a reader in secrets/CLUSTER/readers
 #   DEPLOY_SSH_KEY or DEPLOY_SSH_KEY_FILE            the private key that logs in to the hosts, without a passphrase
+#   ROLLOUT_OPTIONS                                  optional: more options, separated by spaces
 #   ci/known_hosts                                   the hosts' public keys; ssh refuses any other host
 #   ci/ssh_config                                    optional: what the inventory does not say, such as a ProxyJump
 set -euo pipefail
@@ -54,4 +55,12 @@ END
 printf '#!/usr/bin/env bash\nexec %q -F %q "$@"\n' "$(command -v ssh)" "$private/config" >"$private/ssh"
 chmod +x "$private/ssh"
 
-CI=true PATH=$private:$PATH cargo xtask rollout "$@" --yes
+set -f
+# shellcheck disable=SC2086 # Split into words, which are not expanded further.
+set -- "$@" ${ROLLOUT_OPTIONS:-} --yes
+echo "cargo xtask rollout $*"
+# A cancelled rollout unlocks the hosts, for which it still needs the key. A signal interrupts `wait`.
+trap 'kill -TERM $! 2>/dev/null || true' HUP INT TERM
+CI=true PATH=$private:$PATH cargo xtask rollout "$@" &
+while kill -0 $! 2>/dev/null; do wait $! || true; done
+wait $!

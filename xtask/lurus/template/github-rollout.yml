@@ -1,0 +1,41 @@
+# Rolls out main to one cluster by hand, for example past a dead host or a stale lock:
+#   gh workflow run rollout.yml -f environment=production -f options='--without node-2'
+name: rollout
+run-name: Roll out to ${{ inputs.environment }} ${{ inputs.options }}
+on:
+  workflow_dispatch:
+    inputs:
+      environment:
+        description: Where to roll out
+        type: choice
+        options: [staging, production]
+        required: true
+      options:
+        description: Options of `cargo xtask rollout`, such as --without HOST, --unlock or --plan
+permissions:
+  contents: read
+jobs:
+  rollout:
+    if: github.ref == 'refs/heads/main'
+    runs-on: ubuntu-latest
+    environment: ${{ inputs.environment }}
+    # Shared with lurus.yml, so that --unlock cannot take the lock of a running job.
+    concurrency: deploy-${{ inputs.environment }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: actions/cache/restore@v4
+        with:
+          path: |
+            ~/.cargo/registry
+            target
+          key: lurus-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml') }}
+      - run: rustup toolchain install --no-self-update
+      - run: command -v age || { sudo apt-get update && sudo apt-get install --yes age; }
+      - run: exec ci/deploy.sh "$CLUSTER"
+        env:
+          CLUSTER: ${{ inputs.environment == 'production' && 'shop' || 'shop-staging' }}
+          ROLLOUT_OPTIONS: ${{ inputs.options || vars.ROLLOUT_OPTIONS }}
+          LURUS_KEY: ${{ secrets.LURUS_KEY }}
+          DEPLOY_SSH_KEY: ${{ secrets.DEPLOY_SSH_KEY }}
