@@ -36,6 +36,7 @@ pub(crate) mod edge;
 mod encryption;
 mod etcd;
 mod grafana;
+mod habits;
 mod haproxy;
 mod hosts;
 mod k3s;
@@ -79,6 +80,7 @@ pub(crate) mod site;
 mod sketch;
 mod streaming;
 mod target;
+mod text;
 mod values;
 mod version;
 mod vip;
@@ -152,6 +154,7 @@ const CASES: &[(&str, Case)] = &[
     ("L0417", Case::Described(haproxy::l0417)),
     ("L0418", Case::Described(haproxy::l0418)),
     ("L0419", Case::Described(service::l0419)),
+    ("L0420", Case::Described(text::l0420)),
     ("L0501", Case::Described(capacity::l0501)),
     ("L0502", Case::Described(redis_cluster::l0502)),
     ("L0503", Case::Described(haproxy::l0503)),
@@ -269,6 +272,10 @@ const CASES: &[(&str, Case)] = &[
     ("L1249", Case::Described(caddy::l1249)),
     ("L1250", Case::Described(caddy::l1250)),
     ("L1251", Case::Described(caddy::l1251)),
+    ("L1252", Case::Described(text::l1252)),
+    ("L1253", Case::Described(text::l1253)),
+    ("L1254", Case::Described(text::l1254)),
+    ("L1255", Case::Described(text::l1255)),
     ("L1301", Case::Described(backups::l1301)),
     ("L1302", Case::Described(backups::l1302)),
     ("L1303", Case::Described(backups::l1303)),

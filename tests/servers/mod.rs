@@ -12,4 +12,5 @@ mod redis_access;
 mod registry;
 mod release;
 mod store_copies;
+mod variables;
 mod verify;

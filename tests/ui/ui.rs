@@ -3,17 +3,24 @@
 //!
 //! Cases are compiled against the libraries that this test was built with, so that nothing is built twice.
 
+mod advice;
+mod examples;
+
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::LazyLock;
 
-use lurus_spec::product::BUILT_IN;
 use serde_json::Value;
+
+/// The description that `lurus new` writes.
+const TEMPLATE: &str = include_str!("../../xtask/lurus/template/spec/lib.rs");
+
+static RUSTC: LazyLock<Rustc> = LazyLock::new(Rustc::of_this_build);
 
 #[test]
 fn a_refusal_underlines_what_was_typed() {
-    let rustc = Rustc::of_this_build();
     let mut wrong = Vec::new();
     let mut cases = 0;
     for folder in ["literal", "component", "inventory"] {
@@ -25,10 +32,9 @@ fn a_refusal_underlines_what_was_typed() {
         files.sort();
         for file in files {
             cases += 1;
-            wrong.extend(rustc.judge(&file));
+            wrong.extend(RUSTC.judge(&file));
         }
     }
-    wrong.extend(rustc.judge(&calls_of_the_manual()));
     assert!(cases > 25, "only {cases} cases");
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
@@ -36,7 +42,8 @@ fn a_refusal_underlines_what_was_typed() {
 /// rustc, with the libraries that cases name.
 struct Rustc {
     libraries: BTreeMap<&'static str, PathBuf>,
-    out: tempfile::TempDir,
+    /// Where the build script of the template wrote its inventory.
+    template_out: PathBuf,
 }
 
 impl Rustc {
@@ -56,9 +63,22 @@ impl Rustc {
             .output()
             .expect("cargo runs");
         let mut libraries = BTreeMap::new();
+        let mut template_out = None;
         for line in String::from_utf8_lossy(&output.stdout).lines() {
             let message: Value = serde_json::from_str(line).expect("cargo prints JSON");
-            for library in ["lurus_spec", "site"] {
+            let package = message["package_id"].as_str().unwrap_or_default();
+            if let (true, Some(out)) = (
+                package.contains("/tests/shop#"),
+                message["out_dir"].as_str(),
+            ) {
+                template_out = Some(PathBuf::from(out));
+            }
+            // Build scripts have their own `lurus`, without the compiler.
+            let mut features = message["features"].as_array().into_iter().flatten();
+            if message["target"]["name"] == "lurus" && !features.any(|it| it == "compiler") {
+                continue;
+            }
+            for library in ["lurus", "lurus_spec", "site"] {
                 let is_it =
                     message["target"]["name"] == library && message["profile"]["test"] == false;
                 let files = message["filenames"].as_array().into_iter().flatten();
@@ -69,25 +89,52 @@ impl Rustc {
             }
         }
         let said = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(libraries.len(), 2, "{said}");
+        assert_eq!(libraries.len(), 3, "{said}");
         Self {
             libraries,
-            out: tempfile::tempdir().expect("a folder of its own"),
+            template_out: template_out.expect("the template is built"),
         }
+    }
+
+    fn command(&self, source: &Path, out: &Path, libraries: &[&str]) -> Command {
+        let mut command = Command::new("rustc");
+        command.args("--edition 2024 --color never".split(' '));
+        command.arg("--out-dir").arg(out).arg(source);
+        for name in libraries {
+            let library = format!("{name}={}", self.libraries[name].display());
+            command.args(["--extern", &library]);
+        }
+        for file in self.libraries.values() {
+            let folder = file.parent().expect("a library is in a folder");
+            command.args(["-L", &format!("dependency={}", folder.display())]);
+        }
+        command
+    }
+
+    /// Compiles an edited template as the crate `shop`, in this folder.
+    fn compile_template(&self, folder: &Path, source: &str, flags: &[&str]) {
+        let file = folder.join("shop.rs");
+        fs::write(&file, source).expect("it can be written");
+        let mut command = self.command(&file, folder, &["lurus"]);
+        command
+            .args(["--allow", "unused", "--deny", "deprecated"])
+            .args(flags);
+        let output = command
+            .env("OUT_DIR", &self.template_out)
+            .output()
+            .expect("rustc runs");
+        assert!(
+            output.status.success(),
+            "{}",
+            String::from_utf8_lossy(&output.stderr)
+        );
     }
 
     /// Compiles a case; says what is wrong when the end is not as it should be.
     fn judge(&self, case: &Path) -> Option<String> {
-        let mut command = Command::new("rustc");
-        command.args("--edition 2024 --emit metadata --color never".split(' '));
-        command.arg("--out-dir").arg(self.out.path()).arg(case);
-        for (name, file) in &self.libraries {
-            let folder = file.parent().expect("a library is in a folder");
-            let library = format!("{name}={}", file.display());
-            let others = format!("dependency={}", folder.display());
-            command.args(["--extern", &library, "-L", &others]);
-        }
-        let output = command.output().expect("rustc runs");
+        let out = tempfile::tempdir().expect("a folder of its own");
+        let mut command = self.command(case, out.path(), &["lurus_spec", "site"]);
+        let output = command.arg("--emit=metadata").output().expect("rustc runs");
         let said = said(&String::from_utf8_lossy(&output.stderr));
         let expected = case.with_extension("stderr");
         let name = case.file_name().expect("a case has a name");
@@ -134,23 +181,4 @@ fn said(stderr: &str) -> String {
     }
     out.truncate(out.trim_end().len());
     out + "\n"
-}
-
-/// A program with every call that the manual shows, the prelude and what a description has.
-fn calls_of_the_manual() -> PathBuf {
-    let mut calls = String::new();
-    for manual in BUILT_IN.iter().map(|built_in| built_in.manual) {
-        calls += &format!("    let it = {};\n", manual.typed_new());
-        for option in manual.all_options().filter(|option| !option.is_required()) {
-            calls += &format!("    let _ = it.clone(){};\n", option.typed());
-        }
-    }
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("manual");
-    fs::create_dir_all(&folder).expect("a folder of its own");
-    fs::write(folder.join("shop.json"), "{}").expect("a dashboard");
-    let program = folder.join("calls.rs");
-    let text =
-        include_str!("component/calls_of_the_manual.rs.in").replace("    // calls\n", &calls);
-    fs::write(&program, text).expect("a program");
-    program
 }

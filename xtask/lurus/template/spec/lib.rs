@@ -5,13 +5,13 @@ use lurus::prelude::*;
 
 lurus::inventory!();
 
-use inventory::{images, production, staging};
+use inventory::{images, production, production::networks, staging};
 
 /// Every cluster that `cargo xtask gen` compiles.
 pub fn clusters() -> Vec<Cluster> {
     let production = Cluster::new("shop", production::inventory())
-        .network(production::networks::LAN)
-        .trusts(production::networks::LAN);
+        .network(networks::LAN)
+        .trusts(networks::LAN);
     let staging =
         Cluster::new("shop-staging", staging::inventory()).network(staging::networks::LAN);
     vec![
@@ -21,19 +21,23 @@ pub fn clusters() -> Vec<Cluster> {
 }
 
 /// Adds the programs to a cluster, on the given hosts. `cargo xtask options` lists all components.
+#[allow(unused_variables)] // Every component has a variable, so that you can refer to it.
 pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Cluster {
     // Fewer files to review: no Chinese runbook, and no copies of the services' variables for outside programs.
     let cluster = cluster.book(Language::English).without_connection_files();
     // PostgreSQL, etcd and Redis accept only TLS. `cargo xtask secrets` creates the certificates.
     let mut cluster = cluster.encryption(Encryption::Required);
 
+    // `on()` is all hosts, and `on().take(2)` the first two. Unlike the name of a host, this fits both clusters.
     let on = || hosts.iter().copied();
+    // This allows `"https://" + domain`.
+    let domain = Domain::new(domain);
 
     // PostgreSQL on three hosts, with automatic failover. HAProxy routes clients to the primary.
     let data = || on().take(3);
     let etcd = cluster.add(Etcd::new("etcd").on(data()));
     let pg = cluster.add(Patroni::new("pg").on(data()).etcd(&etcd).database("app"));
-    cluster.add(HaProxy::new("haproxy").on(on()).postgres(&pg));
+    let haproxy = cluster.add(HaProxy::new("haproxy").on(on()).postgres(&pg));
 
     // A cache on one host. The application keeps working without it.
     let cache = cluster.add(Redis::new("cache").on(on().take(1)));
@@ -52,7 +56,7 @@ pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Clus
             .env("REDIS_CA_FILE", cache.url().ca_file())
             .readiness(Check::http("/")),
     );
-    cluster.add(
+    let edge = cluster.add(
         Nginx::new("edge")
             .on(on().take(3))
             .certificate(Certificate::new("web").covers(domain))
@@ -61,12 +65,12 @@ pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Clus
 
     // Monitoring and alerts. To get notified, add a receiver: `cargo xtask options alertmanager`.
     let alertmanager = cluster.add(Alertmanager::new("alertmanager").on(data()));
-    cluster.add(
+    let prometheus = cluster.add(
         Prometheus::new("prometheus")
             .on(on().take(2))
             .alertmanager(&alertmanager),
     );
-    cluster.add(NodeExporter::new("node-exporter").on(on()));
+    let node_exporter = cluster.add(NodeExporter::new("node-exporter").on(on()));
 
     if hosts.len() == 1 {
         return cluster.development();
