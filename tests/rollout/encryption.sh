@@ -43,7 +43,6 @@ old_release() {
     each start_as_released "${hosts[@]}"
     eventually sql "port=6432 sslmode=disable" 'SELECT 1'
     for host in "${hosts[@]}"; do eventually is_ready "$host"; done
-    share_connections
 }
 
 plain_capture() {

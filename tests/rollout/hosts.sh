@@ -20,12 +20,6 @@ writer=
 
 on() { "$machines" exec "$@"; }
 
-# Gives the laptop ControlMaster. A rollout logs in hundreds of times, and each login starts a session of systemd.
-share_connections() {
-    # shellcheck disable=SC2016
-    "${laptop[@]}" sh -c 'printf "%s\n" "ControlMaster auto" "ControlPath $HOME/.ssh/%n" "ControlPersist 30m" "ServerAliveInterval 15" >"$HOME/.ssh/options"'
-}
-
 remove_all() {
     "$machines" down
     rm --recursive --force --one-file-system "$work"

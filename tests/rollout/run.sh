@@ -48,7 +48,6 @@ old_release() {
     eventually on node-1 docker exec lurus-fresh-haproxy-1-1 sh -c \
         "wget -q -O - http://10.0.9.11:8404/metrics | grep 'server_status{proxy=\"postgres_rw\".*\"UP\"} 1'"
     for host in "${hosts[@]}"; do has_firewall "$host" fresh; done
-    share_connections
 }
 
 # New settings, by a run that is killed after its first PostgreSQL member. It also moves the files out of the home folder.

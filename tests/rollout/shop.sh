@@ -95,8 +95,7 @@ new_hosts() {
     docker tag "$(pinned web)" "$urgent"
     "$machines" up node-1=10.0.0.11 node-2=10.0.0.12
     "$machines" up --data-root /srv/docker --ssh-port 2222 node-3=10.0.0.13
-    share_connections
-    # This opens the shared connections. The first sudo also leaves a file in the home folder.
+    # The first sudo leaves a file in the home folder.
     for host in "${hosts[@]}"; do "${laptop[@]}" ssh "$host" sudo true; done
 
     cat >"$work/own.conf" <<'END'

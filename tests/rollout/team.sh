@@ -17,7 +17,7 @@ within=("$machines" client any)
 export GIT_AUTHOR_NAME=test GIT_AUTHOR_EMAIL=test@example.com GIT_COMMITTER_NAME=test GIT_COMMITTER_EMAIL=test@example.com
 
 writing() { write_to shop "host=10.0.0.11,10.0.0.12,10.0.0.13 port=5000 sslmode=require"; }
-boot() { "$machines" up --docker node-1=10.0.0.11 node-2=10.0.0.12 node-3=10.0.0.13 && share_connections; }
+boot() { "$machines" up --docker node-1=10.0.0.11 node-2=10.0.0.12 node-3=10.0.0.13; }
 starts() { for host in "${hosts[@]}"; do on "$host" sh -c 'docker inspect --format "{{.Name}} {{.State.StartedAt}}" $(docker ps -q) | sort'; done; }
 
 # as ACCOUNT ARGUMENT…: runs Lurus in this account's clone, with its key. All output is searched for secrets later.

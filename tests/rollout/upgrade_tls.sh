@@ -51,7 +51,6 @@ old_release() {
     eventually sql "port=6432 sslmode=require" 'SELECT 1'
     on node-1 sh -c 'cat >/tmp/ca.crt' <"$work/generated/stores/provided/tls.d/hosts/ca.crt"
     for number in 1 2 3; do etcd_answers_anybody "$number" || fail "etcd-$number of that release does not answer without a certificate"; done
-    share_connections
 }
 
 upgrade() {

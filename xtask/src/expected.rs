@@ -20,7 +20,12 @@ const ANY_NAME: &str = "[0-9A-Za-z.-]+";
 
 impl ExpectedOutput {
     /// The functions that a shell has to read first.
-    pub const FUNCTIONS: &str = include_str!("deploy/functions.sh");
+    pub const FUNCTIONS: &str = concat!(
+        include_str!("remote/processes.sh"),
+        include_str!("deploy/calls.sh"),
+        include_str!("deploy/functions.sh"),
+        include_str!("deploy/crashes.sh")
+    );
 
     /// For the cluster of this plan.
     pub fn of(plan: &Plan) -> Self {

@@ -18,8 +18,8 @@ use crate::deploy::checks::{When, health_check};
 use crate::deploy::drain;
 use crate::deploy::fail_back::fail_back;
 use crate::deploy::restart::{Reason, Restart};
-use crate::deploy::runtime::Runtime;
-use crate::deploy::stage::{Stage, Step};
+use crate::deploy::runtime::{Runtime, restart_time};
+use crate::deploy::stage::{Stage, Step, StepKind};
 use crate::deploy::watch::{Alerts, Watch};
 use crate::out_of_service::Purpose;
 use crate::target::On;
@@ -43,13 +43,13 @@ impl Maintenance<'_> {
         due.retain(|host| host.out.is_some() || !host.has_rebooted());
         due.sort_by_key(|host| (host.out.is_none(), self.led_by(host).len()));
         let mark = Hosts::reboot_mark(self.plan());
-        let remember = due
-            .iter()
-            .filter(|host| !host.has_rebooted())
-            .map(|host| Step {
-                title: format!("{} is marked for a reboot", host.name),
-                lines: vec![as_root(&host.name, &format!("cat {BOOT_ID} >{mark}"))],
-            });
+        let remember = due.iter().filter(|host| !host.has_rebooted()).map(|host| {
+            Step::new(
+                StepKind::Change,
+                format!("{} is marked for a reboot", host.name),
+                vec![as_root(&host.name, &format!("cat {BOOT_ID} >{mark}"))],
+            )
+        });
         let mut stages = vec![
             self.healthy_before(due.first().copied()),
             Stage::of(remember.collect()),
@@ -70,9 +70,12 @@ impl Maintenance<'_> {
             stages.push(self.healthy());
             stages.push(fail_back(self.runtime, &self.members(host)));
         }
-        let forget = hosts.iter().map(|host| Step {
-            title: format!("{} is done", host.name),
-            lines: vec![as_root(&host.name, &format!("rm -f {mark}"))],
+        let forget = hosts.iter().map(|host| {
+            Step::new(
+                StepKind::Change,
+                format!("{} is done", host.name),
+                vec![as_root(&host.name, &format!("rm -f {mark}"))],
+            )
         });
         stages.push(Stage::of(forget.collect()));
         stages.retain(|stage| !stage.is_empty());
@@ -138,7 +141,15 @@ impl Maintenance<'_> {
         first.notes.clone_from(&host.warnings);
         let mut stages = vec![first];
         stages.extend(self.switchovers(host));
-        stages.push(Stage::alone(format!("the members on {name} stop"), stop));
+        stages.push(
+            Step::new(
+                StepKind::Restart,
+                format!("the members on {name} stop"),
+                stop,
+            )
+            .allowing(self.restart_time(host))
+            .alone(),
+        );
         stages
     }
 
@@ -163,7 +174,7 @@ impl Maintenance<'_> {
                     line
                 }
             });
-            let title = format!("{component} has no primary on {}", host.name);
+            let title = format!("move any primary of {component} away from {}", host.name);
             Stage {
                 watch: Watch::of(target, plan, component, led.contains(component.as_str())),
                 ..Stage::alone(title, lines.collect())
@@ -177,7 +188,12 @@ impl Maintenance<'_> {
         let (plan, members) = (self.plan(), self.members(host));
         let all: Vec<&Member> = members.iter().map(|(_, member)| *member).collect();
         let mut lines = self.units("stop", host);
-        lines.extend(drain::take_out(self.runtime.target(), plan, &all, &[]));
+        lines.extend(drain::take_out(
+            self.runtime.target(),
+            plan,
+            &all,
+            self.runtime.down_hosts(),
+        ));
         let (edges, others) = self.waves(host);
         lines.extend(self.docker("stop", host, &edges));
         for turn in plan.order.iter().rev() {
@@ -199,7 +215,7 @@ impl Maintenance<'_> {
             format!("{line} || [ $? = 255 ]"),
             awaits(&format!("{name} to boot"), 1800, &line),
         ];
-        Stage::alone(format!("{name} reboots"), lines)
+        Step::new(StepKind::Restart, format!("{name} reboots"), lines).alone()
     }
 
     fn put_back(&self, host: &HostState) -> Step {
@@ -225,7 +241,12 @@ impl Maintenance<'_> {
                 lines.extend(self.runtime.wait(wave));
             }
             let all: Vec<&Member> = edges.iter().chain(&others).map(|one| one.member).collect();
-            lines.extend(drain::put_back(self.runtime.target(), plan, &all, &[]));
+            lines.extend(drain::put_back(
+                self.runtime.target(),
+                plan,
+                &all,
+                self.runtime.down_hosts(),
+            ));
             lines.extend(self.units("start", host));
         }
         lines.push(as_root(
@@ -233,7 +254,7 @@ impl Maintenance<'_> {
             &format!("rm -f {}", Hosts::maintenance_mark(plan)),
         ));
         let title = format!("{name} is put back into service");
-        Step { title, lines }
+        Step::new(StepKind::Restart, title, lines).allowing(self.restart_time(host))
     }
 
     /// The checks before the first host. They cannot pass if that one is out already.
@@ -253,7 +274,12 @@ impl Maintenance<'_> {
         let alerts = self.alerts.iter();
         let alerts =
             alerts.map(|alerts| awaits("new alerts to resolve", 600, &alerts.no_new_alerts()));
-        Stage::alone("all checks pass".to_owned(), checks.chain(alerts).collect())
+        Step::new(
+            StepKind::Wait,
+            "all checks pass".to_owned(),
+            checks.chain(alerts).collect(),
+        )
+        .alone()
     }
 
     fn settle(&self) -> Stage {
@@ -264,7 +290,19 @@ impl Maintenance<'_> {
             .map(|group| group.settles.as_secs());
         let seconds = settles.max().filter(|seconds| *seconds > 0);
         let lines = seconds.map(|seconds| format!("sleep {seconds}"));
-        Stage::alone("members catch up".to_owned(), Vec::from_iter(lines))
+        Step::new(
+            StepKind::Wait,
+            "members catch up".to_owned(),
+            Vec::from_iter(lines),
+        )
+        .alone()
+    }
+
+    fn restart_time(&self, host: &HostState) -> u64 {
+        self.members(host)
+            .iter()
+            .map(|(group, _)| restart_time(group, None))
+            .sum()
     }
 
     fn plan(&self) -> &Plan {

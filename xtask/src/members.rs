@@ -67,9 +67,7 @@ impl Running {
 
     /// A shell that runs this line.
     pub(crate) fn shell(&self, line: &str) -> Command {
-        let mut shell = Command::new("sh");
-        shell.args(["-c", &format!("{}{line}", self.prelude)]);
-        shell
+        remote::process::shell(&format!("{}{line}", self.prelude))
     }
 
     /// The shell that runs stages.

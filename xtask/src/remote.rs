@@ -1,19 +1,18 @@
 //! How commands reach hosts, many of them at the same time, and the reason that a failed one gives.
 
 mod ask;
+pub(crate) mod process;
 
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
+use lurus_spec::file_tree::digest;
 use lurus_spec::ir::Plan;
 use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::k3s::K3s;
 
 pub(crate) use self::ask::ask;
 use crate::threads;
-
-/// A host that asks for a password, or does not answer, is not waited for.
-const SSH: &str = "ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15";
 
 /// The maximum number of lines that run at the same time: each has a process here, and may have a connection.
 const AT_ONCE: usize = 32;
@@ -59,9 +58,24 @@ pub(crate) fn ssh_function(plan: &Plan) -> String {
         true => String::new(),
         false => prefer_kubeconfig(&format!("{}:kubeconfig", K3s::kubeconfig(plan))),
     };
+    let said: String = said.collect();
+    // Two clusters may have different hosts of one name.
+    let inventory = &digest(said.as_bytes())[..6];
+    let connect = include_str!("remote/ssh.sh");
     format!(
-        "{kubeconfig}ssh() {{\n    for word; do\n        case $word in\n            -*) continue ;;\n{}        esac\n        break\n    done\n    command {SSH} \"$@\"\n}}\n",
-        said.collect::<String>()
+        r#"{kubeconfig}{connect}ssh() {{
+    is_shared=yes
+    for word; do
+        case $word in
+            # Compression is set for a whole connection, and -G makes none.
+            -oControlPath=* | -C | -G) is_shared='' && continue ;;
+            -*) continue ;;
+{said}        esac
+        break
+    done
+    connect "${{is_shared:+{inventory}.$word}}" "$@"
+}}
+"#
     )
 }
 
@@ -113,6 +127,32 @@ mod tests {
     use lurus_spec::model::Inventory;
 
     use super::*;
+
+    const SSH: &str = "ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15";
+
+    #[test]
+    fn calls_share_a_connection_unless_they_test_a_login_or_the_user_has_one() {
+        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
+        let functions = ssh_function(&compiled.plans["hosts"]);
+        let double = r#"command() { case $* in *'-G bastion') echo controlpath /x ;; *) echo "$@" ;; esac; }"#;
+        let socket = |line: &str| {
+            let said = ask(
+                &format!("{functions}{double}; {line}"),
+                None,
+                &Default::default(),
+            )
+            .unwrap();
+            said.split(' ')
+                .find_map(|word| Some(word.strip_prefix("-oControlPath=")?.to_owned()))
+        };
+        assert_eq!(
+            socket("ssh one true").unwrap(),
+            socket("ssh -t one date").unwrap()
+        );
+        assert_ne!(socket("ssh one true"), socket("ssh two true"));
+        assert_eq!(socket("ssh -oControlPath=none one true").unwrap(), "none");
+        assert_eq!(socket("ssh bastion true"), None);
+    }
 
     #[test]
     fn many_are_asked_at_the_same_time_and_answer_in_order() {

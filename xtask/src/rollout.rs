@@ -73,7 +73,7 @@ pub(crate) struct Rollout<'a> {
     /// The hosts that are left out because they are down.
     pub(crate) without: &'a [String],
     /// How many seconds an instance may take to pass its readiness check.
-    pub(crate) patience: u64,
+    pub(crate) patience: Option<u64>,
     /// Whether the operator leaves the migrations out.
     pub(crate) skips_migrations: bool,
     /// The step of encryption that it takes.

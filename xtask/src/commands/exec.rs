@@ -1,7 +1,6 @@
 //! `exec` and `psql`: run a command or a product's console in a member, with the operator's input and output.
 
 use std::io::{self, IsTerminal as _};
-use std::os::unix::process::CommandExt as _;
 
 use clap::Args;
 use lurus_spec::plan::{Kind, Member, Text, Workload};
@@ -9,7 +8,7 @@ use lurus_spec::targets::Access;
 
 use crate::members::{Running, Where, named};
 use crate::outcome::{Failure, Verdict};
-use crate::remote::each;
+use crate::remote::{each, process};
 use crate::terminal::eprint;
 use crate::workspace::Workspace;
 
@@ -146,5 +145,5 @@ fn enter(cluster: &Running, member: &Member, words: &[Text]) -> Result<Verdict, 
     let access = Access::Exec { words, terminal };
     let line = cluster.on.target().access(&cluster.plan, member, access);
     let line = line.ok_or_else(|| Failure::Usage(format!("{} runs no commands", member.name)))?;
-    Err(cluster.shell(&line).exec().into())
+    Err(process::exec(cluster.shell(&line)).into())
 }

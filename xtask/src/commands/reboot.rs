@@ -83,7 +83,7 @@ pub(crate) fn reboot(workspace: &Workspace, arguments: &Reboot) -> Result<Verdic
         print("nothing to do: no host needs a reboot\n")?;
         return Ok(Verdict::Fine);
     }
-    let runtime = runtime::of(cluster.on, &cluster.plan);
+    let runtime = survey.runtime();
     survey.must_afford(&*runtime, &chosen, arguments.anyway)?;
     for host in chosen.iter().filter(|host| host.has_rebooted()) {
         print(&format!(
@@ -92,7 +92,7 @@ pub(crate) fn reboot(workspace: &Workspace, arguments: &Reboot) -> Result<Verdic
         ))?;
     }
     let stages = survey
-        .maintenance(&*runtime, arguments.anyway)
+        .maintenance(&*runtime, arguments.anyway)?
         .reboots(&chosen);
     let advice = "fix the cause and run the command again: it skips the hosts that are done";
     survey.run(&arguments.consent, ["reboot", "rebooted", advice], &stages)
@@ -105,8 +105,8 @@ pub(crate) fn maintenance(workspace: &Workspace, arguments: &Service) -> Result<
         .hosts
         .iter()
         .partition(|host| host.name == arguments.host);
-    let runtime = runtime::of(cluster.on, &cluster.plan);
-    let maintenance = survey.maintenance(&*runtime, arguments.anyway);
+    let runtime = survey.runtime();
+    let maintenance = survey.maintenance(&*runtime, arguments.anyway || arguments.end)?;
     let (stages, done) = if arguments.end {
         let is_last = survey.silent.is_empty() && others.iter().all(|host| host.out.is_none());
         (maintenance.end(own[0], is_last), "back in service")
@@ -219,19 +219,30 @@ impl<'a> Survey<'a> {
         refuse(problems)
     }
 
-    fn maintenance<'r>(&self, runtime: &'r dyn Runtime, anyway: bool) -> Maintenance<'r> {
+    fn runtime(&self) -> Box<dyn Runtime + 'a> {
+        let down = Vec::from_iter(self.silent.iter().map(|(host, _)| host.clone()));
+        runtime::without(self.cluster.on, &self.cluster.plan, &down)
+    }
+
+    fn maintenance<'r>(
+        &self,
+        runtime: &'r dyn Runtime,
+        anyway: bool,
+    ) -> Result<Maintenance<'r>, Failure> {
         let (target, plan, shell) = (
             runtime.target(),
             runtime.plan(),
             self.cluster.deploy_shell(),
         );
-        Maintenance {
+        // Members may be starting or stopping on a host that is out. Each is asked again before it stops.
+        let is_resumed = self.hosts.iter().any(|host| host.out.is_some());
+        Ok(Maintenance {
             runtime,
             on: self.cluster.on,
-            leaders: leaders(target, plan, &shell, |_, _| true),
+            leaders: leaders(target, plan, &shell, anyway || is_resumed, |_, _| true)?,
             alerts: Alerts::now(target, plan, &shell, |_, _| true),
             anyway,
-        }
+        })
     }
 
     fn names(&self) -> Vec<&str> {

@@ -13,6 +13,7 @@ use crate::maintenance::state::HostState;
 use crate::members::{Running, Where, named};
 use crate::outcome::{Failure, Verdict};
 use crate::target::On;
+use crate::terminal::{WARNING, eprint};
 use crate::workspace::Workspace;
 
 /// Restart the members of a component one at a time, the primary last
@@ -77,12 +78,16 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     }
     refuse(problems)?;
     let hosts: Vec<&str> = hosts.iter().map(|host| host.name.as_str()).collect();
-    let runtime = runtime::of(on, plan);
+    for (host, why) in silent.iter().filter(|_| on == On::Hosts) {
+        eprint(&format!(
+            "{WARNING}warning:{WARNING:#} {host} does not answer, so a load balancer there is not told of the restarts: {why}\n"
+        ));
+    }
+    let down = Vec::from_iter(silent.into_iter().map(|(host, _)| host));
+    let runtime = runtime::without(on, plan, &down);
     let states = runtime.observe(&hosts, &|line| shell.ask(line));
     let states = states.map_err(|silent| Failure::Machine(silent.join("\n")))?;
-    let leaders = leaders(on.target(), plan, &shell, |_, one| {
-        names.contains(&&one.name)
-    });
+
     let alerts = Alerts::now(on.target(), plan, &shell, |_, one| {
         states.contains_key(one.name.as_str())
     });
@@ -125,6 +130,10 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
                 .get(member.name.as_str())
                 .is_some_and(|state| state.is_running),
         });
+        // A member that is stuck may not answer.
+        let leaders = leaders(on.target(), plan, &shell, anyway || is_remedy, |_, one| {
+            chosen.iter().any(|(_, own)| own.name == one.name)
+        })?;
         let rolling = RollingRestart {
             runtime: &*runtime,
             component: &turn.component,
@@ -132,7 +141,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             check: (!anyway && (has_data || sick.is_empty())).then_some(When::SETTLED),
             alerts: alerts.as_ref(),
             is_resumed: sick.is_empty(),
-            anyway,
+            anyway: anyway || is_remedy && leaders.is_empty(),
         };
         stages.extend(rolling.stages(&members.collect::<Vec<_>>()));
         stages.push(rolling.healthy());

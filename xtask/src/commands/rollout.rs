@@ -5,7 +5,6 @@ use clap::Args;
 
 use crate::commit::Checkout;
 use crate::deploy::runner::Shell;
-use crate::deploy::runtime::PATIENCE;
 use crate::deploy::session::Consent;
 use crate::description::{self, Warnings};
 use crate::outcome::{Failure, Verdict};
@@ -112,7 +111,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             shell: &Shell::new(root, plan),
             images: &images.transpose()?.unwrap_or_default(),
             without: &arguments.without,
-            patience: arguments.patience.unwrap_or(PATIENCE),
+            patience: arguments.patience,
             skips_migrations: arguments.skip_migrations,
             pass: &Pass::default(),
         };

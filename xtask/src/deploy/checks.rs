@@ -66,6 +66,7 @@ mod tests {
     use lurus_spec::targets::hosts::Hosts;
 
     use super::{When, health_check};
+    use crate::deploy::runner::FUNCTIONS;
 
     /// Whether a line of the functions succeeds, and what it prints. `ssh` answers for each host as its file in a folder says.
     fn run(line: &str, hosts: &[(&str, &str)]) -> (bool, String) {
@@ -74,7 +75,7 @@ mod tests {
             std::fs::write(folder.path().join(host), answer).unwrap();
         }
         let double = "ssh() { [ \"$1\" != -C ] || shift; case $* in *inspect* | *' ps '* | *' list') cat \"$1\" 2>/dev/null ;; *load*) echo \"$1 gets $(cat)\" ;; *save*) echo \"that of $1\" ;; esac; }";
-        let script = format!("{}\n{double}\n{line}", include_str!("functions.sh"));
+        let script = format!("{FUNCTIONS}\n{double}\n{line}");
         let output = Command::new("sh")
             .args(["-c", &script])
             .current_dir(folder.path())
@@ -147,7 +148,7 @@ mod tests {
     fn a_member_that_keeps_crashing_ends_the_wait_with_its_log() {
         let (is_ready, said) = waited("ready running lurus-shop a web-1", true);
         let first = "waiting at most 900 s for web-1 to become ready: it is restarting\n";
-        let last = "out of memory\nweb-1 keeps crashing, 40 times so far: it is restarting\n";
+        let last = "out of memory\nweb-1 keeps crashing, 30 times so far: it is restarting\n";
         assert!(
             !is_ready && said.starts_with(first) && said.ends_with(last),
             "{said}"
@@ -235,7 +236,11 @@ mod tests {
     fn only_a_new_alert_ends_a_rollout() {
         assert!(run("no_new_alerts 'echo Old' Old Other", &[]).0);
         assert!(run("no_new_alerts true", &[]).0);
-        assert!(run("no_new_alerts false Old", &[]).0);
+        let (has_passed, said) = waited("no_new_alerts false Old", false);
+        assert!(
+            !has_passed && said.contains("alerts were not checked"),
+            "{said}"
+        );
         let new = |asks: &str| {
             run(
                 &format!("sleep() {{ touch slept; }}; no_new_alerts '{asks}' Old"),

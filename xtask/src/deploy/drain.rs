@@ -12,6 +12,7 @@ use lurus_spec::targets::hosts::quoted;
 
 use super::runner::Shell;
 use crate::remote::each;
+use crate::terminal::{WARNING, eprint};
 
 /// The lines that stop new requests to these members, and wait for the running ones. `without` are hosts that are down.
 pub(crate) fn take_out(
@@ -85,7 +86,12 @@ pub(crate) fn drained(
         let members = edge.members.iter().filter(|member| runs(member));
         lines.extend(members.filter_map(|member| target.asks(plan, member, &list)));
     }
-    let answers = each(&lines, |line| shell.ask(line).unwrap_or_default());
+    let answers = each(&lines, |line| {
+        shell.ask(line).unwrap_or_else(|why| {
+eprint(&format!("{WARNING}warning:{WARNING:#} cannot tell whether a load balancer has instances drained: {why}\n"));
+String::new()
+})
+    });
     let servers = answers.iter().flat_map(|answer| answer.lines());
     // ssh and sudo may print warnings too.
     let servers = servers.filter(|line| line.parse::<Name>().is_ok());
@@ -97,7 +103,8 @@ pub(super) fn check(target: &dyn Target, plan: &Plan, member: &Member) -> Option
     edges(plan).find_map(|(edge, draining)| {
         let asker = edge.members.first()?;
         let check = target.asks(plan, asker, draining.checks.get(&member.name)?)?;
-        Some(format!("{check} || ! {}", is_up(target, plan, asker)?))
+        let is_down = quoted(&["is_down", &is_up(target, plan, asker)?]);
+        Some(format!("{check} || {is_down}"))
     })
 }
 

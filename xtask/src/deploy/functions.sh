@@ -1,29 +1,11 @@
+# shellcheck shell=sh
+# Lists of words are split on purpose, and commands in single quotes are expanded when they run.
+# shellcheck disable=SC2016,SC2086
+
 # A host that asks for a password, or does not answer, is not waited for.
-patience="-o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15"
-ssh() { command ssh $patience "$@"; }
+ssh() { command ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15 "$@"; }
 
 # A caller may set `time_limit` to seconds that replace the limits of `awaits` and `ready`.
-
-# attempt COMMAND: prints all that it prints, and gives it up after `attempt_limit` seconds. A client that speaks TLS to a plaintext port
-# would wait forever.
-attempt_limit=120
-attempt() {
-    output=$(mktemp) || { echo "cannot create a temporary file" && return; }
-    (eval "$1") >"$output" 2>&1 &
-    job=$!
-    (
-        trap 'kill "${timer:-}"; exit' TERM
-        # Not `timeout`, which macOS lacks and which cannot run the functions of this script.
-        command -p sleep "$attempt_limit" &
-        timer=$!
-        wait "$timer" && printf '\nno answer within %s s\n' "$attempt_limit" >>"$output" && kill "$job"
-    ) >/dev/null 2>&1 &
-    guard=$!
-    wait "$job" 2>/dev/null || true
-    kill "$guard" 2>/dev/null || true
-    cat "$output"
-    rm -f "$output"
-}
 
 # awaits WHAT SECONDS COMMAND ['COUNT PATTERN' …]: repeats a command until its output has so many lines like each pattern; without any
 # pattern, until it prints nothing. WHAT says that in an operator's words.
@@ -31,8 +13,7 @@ awaits() {
     awaited=$1 limit=${time_limit:-$2} typed=$3 begin=$(date +%s)
     shift 3
     while true; do
-        # sudo warns at each call on a host whose name is not in its /etc/hosts.
-        printed=$(attempt "$typed" | sed '/^sudo: unable to resolve host/d' | tr -s ' \t\r' ' ')
+        printed=$({ silence_passes=yes attempt "$typed" || ! is_unknown $? || echo "the check got no answer"; } | tr -s ' \t\r' ' ')
         lacks=
         if [ $# -eq 0 ] && [ -n "$(printf %s "$printed" | tr -d ' \n')" ]; then lacks=silence; fi
         for wanted; do
@@ -40,13 +21,15 @@ awaits() {
             [ "$count" -ge "${wanted%% *}" ] || lacks=$wanted
         done
         [ -n "$lacks" ] || return 0
-        if [ $(($(date +%s) - begin)) -ge "$limit" ]; then
+        waited=$(($(date +%s) - begin))
+        if [ "$waited" -ge "$limit" ]; then
             printf '%s\n' "$printed" | tail -n 15 >&2
             echo "waited $limit s in vain for $awaited" >&2
             return 1
         fi
         echo "waiting at most $limit s for $awaited" >&2
-        sleep 2
+        # Each run costs a host more than a probe does.
+        back_off $((waited + 4))
     done
 }
 
@@ -57,6 +40,12 @@ docker_on() {
     if [ -n "$on" ]; then ssh "$on" sudo docker "$@"; else docker "$@"; fi
 }
 
+# show_log MEMBER
+show_log() {
+    echo "the last lines of the log of $1:" >&2
+    probe "docker_on '$host' logs --tail 15 $project-$1-1" >&2 || true
+}
+
 # waits_for MEMBER WHAT HOW: says that a member is still awaited, and sleeps. Fails with the end of its log once `limit` seconds have passed
 # since `begin`, or as soon as it keeps crashing.
 waits_for() {
@@ -65,26 +54,27 @@ waits_for() {
         why="$1 did not $2 within $limit s"
     elif [ "$waited" -ge 20 ]; then
         # A member may crash a few times while what it needs is starting.
-        crashes=$(docker_on "$host" inspect --format '{{.RestartCount}}' "$container" 2>/dev/null | tr -cd 0-9)
-        [ "$counted" = "$1" ] || counted=$1 earlier=${crashes:-0}
-        if [ "${crashes:-0}" -ge 5 ] && [ "$crashes" -gt "$earlier" ]; then why="$1 keeps crashing, $crashes times so far"; fi
+        if crashes=$(probe "docker_on '$host' inspect --format '{{.RestartCount}}' $container"); then
+            crashes=${crashes##*[!0-9]}
+            [ "$counted" = "$1" ] || counted=$1 earlier=${crashes:-0}
+            if [ "${crashes:-0}" -ge 5 ] && [ "$crashes" -gt "$earlier" ]; then why="$1 keeps crashing, $crashes times so far"; fi
+        fi
     fi
     if [ -n "$why" ]; then
-        echo "the last lines of the log of $1:" >&2
-        docker_on "$host" logs --tail 15 "$container" >&2 || true
+        show_log "$1"
         echo "$why: $3" >&2
         return 1
     fi
     echo "waiting at most $limit s for $1 to $2: $3" >&2
-    sleep 1
+    back_off "$waited"
 }
 
 # ready STATES PROJECT HOST MEMBER…: waits until the state, health and exit code of all these members match the pattern STATES.
 ready() {
-    states=$1 project=$2 host=$3 limit=${time_limit:-900} begin=$(date +%s) counted=
+    states=$1 project=$2 host=$3 limit=${time_limit:-900} begin=$(date +%s) counted=''
     shift 3
     while true; do
-        listed=$(docker_on "$host" compose -p "$project" ps --all --format '{{.Service}}:{{.State}}:{{.Health}}:{{.ExitCode}}' "$@" 2>&1) || true
+        listed=$(probe "docker_on '$host' compose -p $project ps --all --format '{{.Service}}:{{.State}}:{{.Health}}:{{.ExitCode}}' $*") || true
         slow=
         for member; do
             printf '%s\n' "$listed" | grep -qxE "$member:$states" || slow=${slow:-$member}
@@ -95,49 +85,44 @@ ready() {
             NF != 4 && NF { other = $0 }
             END { print how ? how : other ? other : "it has no container" }')
         waits_for "$slow" "become ready" "$how" || return
-        sleep 1
     done
 }
 
 # serves SECONDS PROJECT HOST MEMBER WHAT COMMAND: waits until a member passes its readiness check, which the command asks.
 serves() {
-    limit=$1 project=$2 host=$3 begin=$(date +%s) counted=
-    until how=$( (eval "$6") 2>&1); do
+    limit=$1 project=$2 host=$3 begin=$(date +%s) counted=''
+    until how=$(probe "$6"); do
         waits_for "$4" "$5" "$(printf '%s\n' "${how:-no answer}" | tail -n 1)" || return
     done
 }
 
-# lock STATE HOST WHO: keeps others from changing the cluster on a host. Prints who holds the lock, if somebody does.
-lock() {
-    printf '%s since %s\n' "$3" "$(date -u '+%F %R UTC')" |
-        ssh "$2" "sudo sh -c 'read -r by && install -d -m 700 $1 $1/lock && (set -C; echo \"\$by\" >$1/lock/by) 2>/dev/null || { cat $1/lock/by >&2; exit 1; }'"
-}
-
-# unlock STATE HOST
-unlock() { ssh "$2" sudo rm -rf "$1/lock"; }
-
 # soon COMMAND: succeeds if a member passes its health check within a few seconds. Docker would not run it before ten have passed.
 soon() {
     echo "waiting a few seconds for the health check to pass" >&2
-    for _ in 1 2 3 4 5 6 7 8; do
-        sleep 1
-        if (eval "$1") >/dev/null 2>&1; then return; fi
+    for delay in 0.2 0.3 0.5 0.5 0.5 1 1 1 1 1 1; do
+        sleep $delay
+        probe "$1" >/dev/null && return
+        [ $? != 124 ] || break
     done
     return 1
 }
 
 # no_new_alerts COMMAND [ALERT…]: fails if the command still names an alert that is not among these after a minute: one that a restart
-# has caused needs a scrape to resolve. Whoever watches may be away for a moment.
+# has caused needs a scrape to resolve. Also fails if it gets no answer for that long.
 no_new_alerts() {
-    typed=$1 tries=0
+    typed=$1 end=$(($(date +%s) + 60)) tries=0
     shift
     while true; do
-        fires=$( (eval "$typed") 2>/dev/null) || return 0
-        for known; do fires=$(printf '%s\n' "$fires" | grep -vxF -- "$known" || true); done
-        [ -n "$fires" ] || return 0
-        printf 'since this began, an alert fires: %s\n' "$(printf '%s' "$fires" | tr '\n' ' ')" >&2
-        tries=$((tries + 1))
-        [ "$tries" -le 12 ] || return 1
+        if fires=$(query "$typed"); then
+            for known; do fires=$(printf '%s\n' "$fires" | grep -vxF -- "$known" || true); done
+            [ -n "$fires" ] || return 0
+            printf 'since this began, an alert fires: %s\n' "$(printf '%s' "$fires" | tr '\n' ' ')" >&2
+            tries=$((tries + 1))
+            [ "$tries" -le 12 ] || return 1
+        else
+            echo "alerts were not checked: the monitoring does not answer" >&2
+            [ "$(date +%s)" -lt "$end" ] || return 75
+        fi
         sleep 5
     done
 }
@@ -159,13 +144,13 @@ loaded() {
     esac
 }
 
-# encrypted STORE COMMAND…: each command names the clients that speak plain. Succeeds once they have named none five times in a row,
+# encrypted STORE COMMAND…: each command names the clients that connect in plaintext. Succeeds once they have named none five times in a row,
 # because clients come and go, and fails if they still name one after half a minute.
 encrypted() {
     store=$1 end=$(($(date +%s) + 30)) rounds=0
     shift
     while true; do
-        plain=$(for typed; do (eval "$typed") || exit; done) || return
+        plain=$(for typed; do query "$typed" || exit; done) || return
         if [ -z "$plain" ]; then
             rounds=$((rounds + 1))
             [ "$rounds" -lt 5 ] || return 0
@@ -175,7 +160,7 @@ encrypted() {
         fi
         sleep 1
     done
-    printf '%s would refuse these clients, which speak plain: %s. Let them use TLS, or keep it at `Encryption::Accepted` with `cluster.encryption_of(…)`\n' \
+    printf '%s would refuse these clients, which use plaintext: %s. Let them use TLS, or keep it at `Encryption::Accepted` with `cluster.encryption_of(…)`\n' \
         "$store" "$(printf '%s\n' "$plain" | sed 's/ *$//' | sort -u | paste -s -d ';' - | sed 's/;/; /g')" >&2
     return 1
 }
@@ -231,27 +216,31 @@ replaced() {
     awaits "$3 to become ready" 900 "kubectl get $of_pod -o 'jsonpath=$3: $revision $state'" "1 $3: $today True"
 }
 
-# on_edges [EDGE COMMAND ANSWERS]…: runs a command in each member of a load balancer, all at once. Skips those that are down, in which
-# ANSWERS fails too.
+# is_down COMMAND: whether a member is known not to run. The command runs `true` in it.
+is_down() { ask "$1" && return 1 || [ $? = 1 ]; }
+
+# if_primary MEMBER TEST COMMAND: runs a command if a member is the primary now. Fails if that is unknown.
+if_primary() {
+    ask "$2"
+    case $? in
+        0) echo "waiting for another member to take over from $1" >&2 && retried "$3" ;;
+        1) return 0 ;;
+        *) echo "cannot tell whether $1 is the primary" >&2 && return 75 ;;
+    esac
+}
+
+# on_edges [EDGE COMMAND ANSWERS]…: runs a command in each member of a load balancer, all at once. Skips those that are known to be
+# down. One that cannot be reached may still send requests.
 on_edges() {
-    running= failed=0
+    running='' failed=0
     while [ $# -gt 0 ]; do
-        { (eval "$2") || { ! (eval "$3") >/dev/null 2>&1 && echo "$1 is down, and is skipped"; }; } &
+        { retried "$2" || { is_down "$3" && echo "$1 is down, and is skipped"; }; } &
         running="$running $!"
         shift 3
     done
     echo "waiting for the load balancers, and for running requests" >&2
     for each in $running; do wait "$each" || failed=1; done
     return $failed
-}
-
-# stays_up SECONDS PROJECT HOST MEMBER: waits until a member without any check has run for five seconds without a restart.
-stays_up() {
-    limit=$1 project=$2 host=$3 begin=$(date +%s) counted=
-    started() { docker_on "$host" inspect --format '{{.State.Status}}:{{.State.StartedAt}}' "$project-$1-1" 2>/dev/null; }
-    until since=$(started "$4") && sleep 5 && [ "$(started "$4")" = "running:${since#*:}" ]; do
-        waits_for "$4" "keep running" "it exits after its start" || return
-    done
 }
 
 # released NAMESPACE GROUP SECONDS: waits while Kubernetes replaces the pods of a service. If one takes longer than this, or keeps

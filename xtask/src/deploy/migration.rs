@@ -5,7 +5,7 @@ use lurus_spec::literal::Name;
 use lurus_spec::plan::Workload;
 use lurus_spec::targets::Target;
 
-use super::stage::Stage;
+use super::stage::{Stage, Step, StepKind};
 
 /// The migrations that have not had their turn.
 #[derive(Debug)]
@@ -50,7 +50,17 @@ pub(crate) fn guards(target: &dyn Target, plan: &Plan, migrating: &Workload) -> 
 /// The stage of a migration. Its lines wait for the stores, and then run it.
 pub(crate) fn stage(workload: &Workload, lines: Vec<String>) -> Stage {
     let name = &workload.name;
-    let mut stage = Stage::alone(format!("the migration of {name}"), lines);
+    let timeout = workload
+        .migration
+        .as_ref()
+        .map_or(0, |own| own.timeout.as_secs());
+    let mut stage = Step::new(
+        StepKind::Migration,
+        format!("the migration of {name}"),
+        lines,
+    )
+    .allowing(timeout)
+    .alone();
     stage.notes.push(format!(
         "the migration of {name} is never undone: the previous release has to work with the new schema"
     ));

@@ -11,12 +11,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Kind, Member, Workload};
+use lurus_spec::targets::hosts::quoted;
 
 use super::checks::{When, health_check};
-use super::drain;
-use super::runtime::Runtime;
-use super::stage::{Stage, Step};
-use super::watch::{Alerts, Watch};
+use super::runtime::{Runtime, restart_time};
+use super::stage::{Stage, Step, StepKind};
+use super::watch::{Alerts, Watch, leads};
+use super::{crashes, drain};
 
 /// Why a member restarts. A [`Runtime`] chooses its commands by it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,6 +55,11 @@ impl<'p> Restart<'p> {
 
     pub(crate) fn host(&self) -> &'p str {
         self.member.host.as_str()
+    }
+
+    /// Whether it runs, and can be reached.
+    pub(crate) fn is_serving(&self) -> bool {
+        self.is_running && self.reason != Reason::ExpiredCertificates
     }
 
     /// Whether a running instance of an application gets a new version.
@@ -94,12 +100,15 @@ impl RollingRestart<'_> {
         let ranks =
             running.chunk_by(|one, next| self.rank(one.0, &one.1) == self.rank(next.0, &next.1));
         let at_once = self.at_once();
+        let mut done = Vec::new();
         for (at, batch) in ranks.flat_map(|same| same.chunks(at_once)).enumerate() {
-            if (at > 0 || self.is_resumed) && batch[0].1.iter().any(is_serving) {
+            if (at > 0 || self.is_resumed) && batch[0].1.iter().any(Restart::is_serving) {
                 stages.push(self.healthy());
             }
             let batch: Vec<Unit<'_>> = batch.iter().map(|(_, unit)| unit.clone()).collect();
             stages.push(self.batch(&batch));
+            done.extend(batch.concat());
+            stages.push(self.no_crashes(&done, at == 0));
         }
         stages.retain(|stage| !stage.is_empty());
         stages
@@ -111,7 +120,29 @@ impl RollingRestart<'_> {
         let check = self.check.into_iter();
         let check = check.flat_map(|when| health_check(target, plan, self.component, when));
         let lines = check.chain(self.alerts.map(Alerts::no_new_alerts));
-        Stage::alone(format!("{} is healthy", self.component), lines.collect())
+        Step::new(
+            StepKind::Wait,
+            format!("{} is healthy", self.component),
+            lines.collect(),
+        )
+        .alone()
+    }
+
+    /// The stage that fails if an instance has crashed since its release, and then rolls all of them back, one at a time.
+    pub(crate) fn no_crashes(&self, released: &[Restart<'_>], is_first: bool) -> Stage {
+        let checks = released
+            .iter()
+            .filter_map(|one| crashes::check(self.runtime, one, is_first));
+        let undo = released.iter().filter_map(|one| self.roll_back(one));
+        let undo = undo.reduce(|mut all, next| {
+            all.title = format!("{} returns to its former version", self.component);
+            all.lines.extend(next.lines);
+            all.allowing(next.deadline.as_secs())
+        });
+        Stage {
+            undo: Vec::from_iter(undo),
+            ..Stage::of(checks.collect())
+        }
     }
 
     fn batch(&self, units: &[Unit<'_>]) -> Stage {
@@ -120,7 +151,7 @@ impl RollingRestart<'_> {
         let has_leader = all().any(|one| self.leads(one));
         let watch = Watch::of(target, plan, self.component, has_leader);
         Stage {
-            watch: watch.filter(|_| all().any(is_serving)),
+            watch: watch.filter(|_| all().any(Restart::is_serving)),
             restarts: all().map(|one| one.member.name.clone()).collect(),
             undo: all().filter_map(|one| self.roll_back(one)).collect(),
             ..Stage::of(units.iter().map(|unit| self.step(unit)).collect())
@@ -138,14 +169,18 @@ impl RollingRestart<'_> {
         let take_out = drain::take_out(target, plan, &[one.member], down).into_iter();
         let lines = take_out.map(|line| format!("{line} || true")).chain(revert);
         let lines = lines.chain(drain::put_back(target, plan, &[one.member], down));
-        Some(Step {
-            title: format!(
-                "{} on {} returns to its former version",
-                one.name(),
-                one.host()
-            ),
-            lines: lines.collect(),
-        })
+        Some(
+            Step::new(
+                StepKind::Restart,
+                format!(
+                    "{} on {} returns to its former version",
+                    one.name(),
+                    one.host()
+                ),
+                lines.collect(),
+            )
+            .allowing(restart_time(one.workload, runtime.patience())),
+        )
     }
 
     /// Everything that happens to the members of one host.
@@ -154,12 +189,13 @@ impl RollingRestart<'_> {
         let mut lines = runtime.deliver(first.host(), first.reason);
         lines.extend(unit.iter().filter_map(|one| self.switchover(one)));
         let (target, plan, down) = (runtime.target(), runtime.plan(), runtime.down_hosts());
-        let serving = unit.iter().filter(|one| is_serving(one));
+        let serving = unit.iter().filter(|one| one.is_serving());
         let serving: Vec<&Member> = serving.map(|one| one.member).collect();
         lines.extend(drain::take_out(target, plan, &serving, down));
         lines.extend(runtime.restart(unit));
         if first.reason != Reason::ExpiredCertificates {
             lines.extend(runtime.wait(unit));
+            lines.extend(unit.iter().filter_map(|one| crashes::note(runtime, one)));
             // Peers and clients need a moment to notice that it is back.
             let running = unit.iter().filter(|one| one.is_running);
             let settles = running.map(|one| one.workload.settles.as_secs()).max();
@@ -177,25 +213,33 @@ impl RollingRestart<'_> {
             Reason::Secrets => ", for new secrets",
             Reason::Certificates | Reason::ExpiredCertificates => ", for new certificates",
         };
-        Step {
-            title: format!("{} on {}{purpose}", names.join(", "), first.host()),
-            lines,
-        }
+        let title = format!("{} on {}{purpose}", names.join(", "), first.host());
+        let times = unit
+            .iter()
+            .map(|one| restart_time(one.workload, runtime.patience()));
+        times.fold(Step::new(StepKind::Restart, title, lines), Step::allowing)
     }
 
     fn leads(&self, one: &Restart<'_>) -> bool {
-        is_serving(one) && self.leaders.contains(one.name())
+        one.is_serving() && self.leaders.contains(one.name())
     }
 
-    /// The line that lets another member take over from a primary.
+    /// The line that lets another member take over if this one is the primary. It asks again, because a failover may have
+    /// happened since the plan.
     fn switchover(&self, one: &Restart<'_>) -> Option<String> {
         let words = one
             .workload
             .switchover
             .as_ref()
-            .filter(|_| self.leads(one))?;
+            .filter(|_| one.is_serving())?;
         let (target, plan) = (self.runtime.target(), self.runtime.plan());
-        let line = target.asks(plan, one.member, words)?;
+        let leads = leads(target, plan, one.workload, one.member)?;
+        let line = quoted(&[
+            "if_primary",
+            one.name(),
+            &leads,
+            &target.asks(plan, one.member, words)?,
+        ]);
         Some(match self.anyway {
             true => format!("{line} || true"),
             false => line,
@@ -246,10 +290,6 @@ impl RollingRestart<'_> {
         let workloads = self.runtime.plan().workloads.iter();
         workloads.filter(|workload| &workload.component == self.component)
     }
-}
-
-fn is_serving(one: &Restart<'_>) -> bool {
-    one.is_running && one.reason != Reason::ExpiredCertificates
 }
 
 /// Sorts members into those of hosts on which none of them runs, and the other units, each with its number on its host. No unit has two

@@ -1,29 +1,34 @@
-//! Carries out the stages of a change, or writes them as a script. Both run the same lines.
+//! Carries out the stages of a change, each step until its deadline.
 //!
 //! In: stages. Out: progress on standard error, and the first failure, with what is where.
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 use std::fs::File;
 use std::io::Write as _;
 use std::os::unix::fs::FileExt as _;
-use std::process::{Command, Stdio};
-use std::thread;
+use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use camino::Utf8Path;
 use lurus_spec::ir::Plan;
 use lurus_spec::targets::hosts::quoted;
 
+use super::answer::is_unknown;
 use super::pause::{Pauses, watching};
+use super::progress::Progress;
+pub(crate) use super::script::script;
 use super::stage::{Stage, Step};
+use crate::interrupt;
 use crate::outcome::Failure;
-use crate::remote::{self, each, last_line};
+use crate::remote::{self, each, last_line, process};
 use crate::terminal::{ERROR, eprint};
 
 /// Functions that lines call.
 pub(crate) const FUNCTIONS: &str = concat!(
+    include_str!("../remote/processes.sh"),
+    include_str!("calls.sh"),
     include_str!("functions.sh"),
+    include_str!("crashes.sh"),
     include_str!("lock.sh"),
     include_str!("served.sh")
 );
@@ -44,8 +49,22 @@ pub(crate) struct Secrets<'a> {
     pub(crate) are_read: bool,
 }
 
-/// How long a line may be silent before somebody wonders.
-const SILENT: Duration = Duration::from_secs(20);
+/// Why a step has not succeeded.
+struct Stopped {
+    /// The line, and the end of what it printed.
+    why: String,
+    /// Whether it got no answer, so that it may have had its effect or not.
+    is_unknown: bool,
+}
+
+impl From<std::io::Error> for Stopped {
+    fn from(error: std::io::Error) -> Self {
+        Self {
+            why: format!("cannot run a shell: {error}"),
+            is_unknown: true,
+        }
+    }
+}
 
 impl<'a> Shell<'a> {
     /// A shell that reaches the cluster of a plan.
@@ -96,79 +115,96 @@ impl<'a> Shell<'a> {
         stage: &Stage,
         secrets: Secrets<'_>,
     ) -> Result<Duration, Failure> {
-        for step in &stage.steps {
-            let (seconds, title) = (start.elapsed().as_secs(), &step.title);
-            eprint(&format!("{seconds:>5} s  {number:>7}  {title}\n"));
+        let progress = Progress::new(start, number);
+        let steps = Vec::from_iter(stage.steps.iter().enumerate());
+        for (at, step) in &steps {
+            progress.begin(*at, step);
         }
-        let (reasons, pause) = watching(self, stage.watch.as_ref(), || {
-            each(&stage.steps, |step| self.run(step, secrets).err())
+        let (failures, pause) = watching(self, stage.watch.as_ref(), || {
+            each(&steps, |&(at, step)| {
+                let result = self.run(at, step, secrets, &progress);
+                progress.end(at, step, result.is_ok());
+                result.err().map(|stopped| (step.label(), stopped))
+            })
         });
-        let failures = stage.steps.iter().zip(reasons);
-        let failures = failures.filter_map(|(step, why)| Some((step, why?)));
-        let failures: Vec<_> = failures.collect();
-        for (step, why) in &failures {
-            let why = why.trim_end().replace('\n', "\n  ");
-            eprint(&format!(
-                "{ERROR}failed:{ERROR:#} {}\n  {why}\n",
-                step.title
-            ));
+        let failures: Vec<_> = failures.into_iter().flatten().collect();
+        for (label, stopped) in &failures {
+            let why = stopped.why.trim_end().replace('\n', "\n  ");
+            eprint(&format!("{ERROR}failed:{ERROR:#} {label}\n  {why}\n"));
         }
-        let Some((step, why)) = failures.first() else {
+        let Some((label, first)) = failures.first() else {
             return Ok(pause);
         };
-        let last = last_line(why).unwrap_or("it printed nothing");
-        if !stage.undo.is_empty() {
+        let last = last_line(&first.why).unwrap_or("it printed nothing");
+        let is_undecided = stage.is_read_only() && failures.iter().all(|(_, own)| own.is_unknown);
+        if !stage.undo.is_empty() && !is_undecided && !interrupt::is_requested() {
             let undo = Stage::of(stage.undo.clone());
             if let Err(Failure::Machine(why)) = self.carry_out(start, "undo", &undo, secrets) {
                 eprint(&format!("{ERROR}not undone:{ERROR:#} {why}\n"));
             }
         }
         Err(Failure::Machine(format!(
-            "stopped at step {number}, {}: {last}",
-            step.title
+            "stopped at step {number}, {label}: {last}"
         )))
     }
 
-    /// Runs the lines of a step. The error has the failed line and the end of what it printed.
-    fn run(&self, step: &Step, secrets: Secrets<'_>) -> Result<(), String> {
-        let failed = |error: std::io::Error| format!("cannot run a shell: {error}");
+    /// Runs the lines of a step, which is at this place in its stage.
+    fn run(
+        &self,
+        place: usize,
+        step: &Step,
+        secrets: Secrets<'_>,
+        progress: &Progress<'_>,
+    ) -> Result<(), Stopped> {
+        let (start, mut told) = (Instant::now(), Instant::now());
         for (at, line) in (1..).zip(&step.lines) {
+            if interrupt::is_requested() {
+                return Err(Stopped {
+                    why: "interrupted".to_owned(),
+                    is_unknown: true,
+                });
+            }
             // A file takes what it prints, since a full pipe would stop it.
-            let printed = tempfile::tempfile().map_err(failed)?;
+            let printed = tempfile::tempfile()?;
             let last = |count| {
-                let text = last(&printed, count).map_err(failed)?;
                 let values = secrets.values.iter();
-                Ok::<_, String>(values.fold(text, |text, value| text.replace(value, "<secret>")))
+                last(&printed, count)
+                    .map(|text| values.fold(text, |text, value| text.replace(value, "<secret>")))
             };
-            let mut command = Command::new("sh");
-            command
-                .args(["-c", &format!("{}{line}", self.prelude)])
-                .current_dir(self.folder);
             let reads = secrets.are_read && at == step.lines.len();
-            command.stdin(if reads { Stdio::piped() } else { Stdio::null() });
-            command.stdout(printed.try_clone().map_err(failed)?);
-            command.stderr(printed.try_clone().map_err(failed)?);
-            let mut child = command.spawn().map_err(failed)?;
+            let mut child = process::shell(&format!("{}{}", self.prelude, step.command(line)))
+                .current_dir(self.folder)
+                .stdin(if reads { Stdio::piped() } else { Stdio::null() })
+                .stdout(printed.try_clone()?)
+                .stderr(printed.try_clone()?)
+                .spawn()?;
             if let Some(mut input) = child.stdin.take() {
                 // A command that does not read its input may have ended before.
                 let _ = input.write_all((secrets.values.join("\n") + "\n").as_bytes());
             }
-            let mut told = Instant::now();
-            let status = loop {
-                if let Some(status) = child.try_wait().map_err(failed)? {
-                    break status;
-                }
-                if told.elapsed() > SILENT {
+            let left = step.deadline.saturating_sub(start.elapsed());
+            let status = process::wait(&mut child, left, || {
+                if told.elapsed() > progress.interval() {
                     told = Instant::now();
-                    let said = Some(last(1)?).filter(|line| !line.is_empty());
-                    let said = said.map(|line| format!("; {line}")).unwrap_or_default();
-                    eprint(&format!("{:>18}still: {}{said}\n", "", step.title));
+                    progress.update(place, step, &last(1).unwrap_or_default());
                 }
-                thread::sleep(Duration::from_millis(50));
+                !interrupt::is_requested()
+            })?;
+            let code = status.and_then(|status| status.code());
+            let ending = match code {
+                Some(0) => continue,
+                _ if interrupt::is_requested() => "interrupted".to_owned(),
+                None if status.is_none() => format!(
+                    "it did not end within {} s; what it started on a host may still run",
+                    step.deadline.as_secs()
+                ),
+                Some(255) if last(1)?.is_empty() => "the connection was lost".to_owned(),
+                Some(_) | None => String::new(),
             };
-            if !status.success() {
-                return Err(format!("$ {line}\n{}", last(20)?));
-            }
+            return Err(Stopped {
+                why: format!("$ {line}\n{}\n{ending}", last(20)?),
+                is_unknown: is_unknown(code),
+            });
         }
         Ok(())
     }
@@ -188,75 +224,19 @@ fn last(file: &File, count: usize) -> std::io::Result<String> {
     Ok(lines[lines.len().saturating_sub(count)..].join("\n"))
 }
 
-/// The stages as a script for a shell in the folder with `generated`. It begins with `prelude`, and stops at the first
-/// failure.
-pub(crate) fn script(command: &str, prelude: &str, stages: &[Stage]) -> String {
-    let mut out = format!(
-        "#!/bin/sh\n\
-         # What `cargo xtask {command}` would do now. Run it in the folder that contains `generated`. It stops at the first failure,\n\
-         # and may be repeated. Write it again if the hosts have changed since.\n\
-         set -e\n\n\
-         # together COMMAND…: runs commands at the same time, and fails if one does.\n\
-         together() {{\n\
-         \x20   running=\n\
-         \x20   for command; do\n\
-         \x20       (eval \"$command\") &\n\
-         \x20       running=\"$running $!\"\n\
-         \x20   done\n\
-         \x20   failed=0\n\
-         \x20   for each in $running; do wait \"$each\" || failed=1; done\n\
-         \x20   return $failed\n\
-         }}\n\n{prelude}"
-    );
-    for (at, stage) in (1..).zip(stages) {
-        let title: Vec<&str> = stage.steps.iter().map(|step| step.title.as_str()).collect();
-        let title = format!("{at}/{} {}", stages.len(), title.join("; "));
-        out.push('\n');
-        out.extend(
-            stage
-                .notes
-                .iter()
-                .map(|note| format!("# {}\n", note.replace('\n', " "))),
-        );
-        let _ = writeln!(out, "echo {}", quoted(&[&title]));
-        let steps = together(&stage.steps);
-        out += &match stage.undo.as_slice() {
-            [] => steps,
-            undo => format!("(\n{steps}) || {{\n{}exit 1\n}}\n", together(undo)),
-        };
-    }
-    out
-}
-
-/// The lines of a script that do these steps at the same time.
-fn together(steps: &[Step]) -> String {
-    if let [step] = steps {
-        return lines(step);
-    }
-    let mut out = "together".to_owned();
-    for step in steps {
-        let _ = write!(out, " \\\n    {}", quoted(&[lines(step).trim_end()]));
-    }
-    out + "\n"
-}
-
-/// The lines of a step in a script. Each runs as it does for the command: in a shell of its own, where only its status counts.
-fn lines(step: &Step) -> String {
-    let lines = step.lines.iter();
-    lines
-        .map(|line| format!("({line}) </dev/null || exit\n"))
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
+    use std::process::Command;
+
     use super::*;
+    use crate::deploy::stage::StepKind;
 
     fn step(title: &str, lines: &[&str]) -> Step {
-        Step {
-            title: title.to_owned(),
-            lines: lines.iter().map(|line| (*line).to_owned()).collect(),
-        }
+        Step::new(
+            StepKind::Change,
+            title.to_owned(),
+            lines.iter().map(|line| (*line).to_owned()).collect(),
+        )
     }
 
     fn shell(folder: &Utf8Path) -> Shell<'_> {
@@ -312,7 +292,7 @@ mod tests {
             let folder = tempfile::tempdir().unwrap();
             let shell = shell(Utf8Path::from_path(folder.path()).unwrap());
             assert!(match is_script {
-                true => shell.ask(&script("shop", "", &stages)).is_err(),
+                true => shell.ask(&script("shop", FUNCTIONS, &stages)).is_err(),
                 false => shell.all(&stages).is_err(),
             });
             check(shell.folder, "aby");
@@ -331,6 +311,36 @@ mod tests {
         assert_eq!(run("false; true"), "1/1 a\nnext\n");
         // `set -e` would let this one pass.
         assert_eq!(run("false && true"), "1/1 a\n");
+    }
+
+    #[test]
+    fn a_step_ends_at_its_deadline_and_only_some_kinds_are_retried() {
+        let dropped = "echo a >>done; [ -e again ] || { : >again; exit 255; }";
+        for (kind, line, seconds, expected) in [
+            (StepKind::Prepare, dropped, 600, "aab"),
+            (StepKind::Migration, dropped, 600, "a"),
+            (StepKind::Change, "set -e; false; echo a >>done", 600, ""),
+            (StepKind::Wait, "command sleep 600", 1, ""),
+        ] {
+            let deadline = Duration::from_secs(seconds);
+            let stages = [Step {
+                kind,
+                deadline,
+                ..step("a", &[line, "echo b >>done"])
+            }
+            .alone()];
+            for is_script in [false, true] {
+                let folder = tempfile::tempdir().unwrap();
+                let mut shell = shell(Utf8Path::from_path(folder.path()).unwrap());
+                shell.prelude += "sleep() { :; }; : >>done\n";
+                let has_passed = match is_script {
+                    true => shell.ask(&script("shop", "", &stages)).is_ok(),
+                    false => shell.all(&stages).is_ok(),
+                };
+                assert_eq!(has_passed, expected.ends_with('b'), "{line}");
+                check(shell.folder, expected);
+            }
+        }
     }
 
     #[test]

@@ -13,7 +13,7 @@ use lurus_spec::ir::Plan;
 use lurus_spec::plan::Workload;
 use lurus_spec::targets::Target;
 
-pub(crate) use self::docker::{ANY, ready, serves};
+pub(crate) use self::docker::{ANY, keeps_up, ready, serves};
 pub(crate) use self::hosts::OnHosts;
 pub(crate) use self::k3s::OnK3s;
 pub(crate) use self::local::OnLocal;
@@ -24,9 +24,22 @@ use crate::target::On;
 pub(crate) const PATIENCE: u64 = 180;
 
 /// How many seconds a member may take to become ready: what the operator has said, or else its description.
-pub(crate) fn start_limit(workload: &Workload, patience: u64) -> u64 {
-    let described = workload.start_timeout.filter(|_| patience == PATIENCE);
-    described.map_or(patience, |time| time.as_secs())
+pub(crate) fn start_limit(workload: &Workload, patience: Option<u64>) -> u64 {
+    let described = workload.start_timeout.map(|time| time.as_secs());
+    patience.or(described).unwrap_or(PATIENCE)
+}
+
+/// How many seconds the description lets a member drain, stop, start and catch up.
+pub(crate) fn restart_time(workload: &Workload, patience: Option<u64>) -> u64 {
+    let drain = workload.stop.needed.as_secs().saturating_mul(2);
+    let times = [
+        drain,
+        workload.stop.grace.as_secs(),
+        workload.settles.as_secs(),
+    ];
+    times
+        .into_iter()
+        .fold(start_limit(workload, patience), u64::saturating_add)
 }
 
 /// Runs a line in a shell. Returns what it printed, or why it failed.
@@ -55,6 +68,16 @@ pub(crate) trait Runtime: Sync {
         Vec::new()
     }
 
+    /// The host whose Docker runs a member, which is empty for this machine; `None` on a target without Docker.
+    fn docker_host<'p>(&self, _member: &Restart<'p>) -> Option<&'p str> {
+        None
+    }
+
+    /// The seconds for each start that the operator has asked for.
+    fn patience(&self) -> Option<u64> {
+        None
+    }
+
     /// The hosts that are known to be down.
     fn down_hosts(&self) -> &[String] {
         &[]
@@ -75,9 +98,14 @@ pub(crate) struct MemberState {
 
 /// The runtime of a target, for commands that run in the root of the repository.
 pub(crate) fn of(on: On, plan: &Plan) -> Box<dyn Runtime + '_> {
+    without(on, plan, &[])
+}
+
+/// The same, while these hosts are down.
+pub(crate) fn without<'p>(on: On, plan: &'p Plan, down: &[String]) -> Box<dyn Runtime + 'p> {
     match on {
         On::Local => Box::new(OnLocal::new(plan)),
-        On::Hosts => Box::new(OnHosts::new(plan, PATIENCE)),
+        On::Hosts => Box::new(OnHosts::new(plan, None).without(down)),
         On::K3s => Box::new(OnK3s::new(plan)),
     }
 }

@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 
 # handshake: prints a script with the arguments ADDRESS:PORT and KIND, which prints the certificate that the port serves. It needs no
 # client certificate, because a server presents its own first.

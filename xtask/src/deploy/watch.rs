@@ -8,8 +8,11 @@ use lurus_spec::plan::{Member, Workload};
 use lurus_spec::targets::Target;
 use lurus_spec::targets::hosts::quoted;
 
+use super::answer::Answer;
 use super::runner::Shell;
+use crate::outcome::Failure;
 use crate::remote::each;
+use crate::terminal::{WARNING, eprint};
 
 /// The line that succeeds if other members follow this one; `None` if its group has no such member.
 pub(crate) fn leads(
@@ -21,20 +24,38 @@ pub(crate) fn leads(
     target.asks(plan, member, workload.leads.as_ref()?)
 }
 
-/// The members that others follow, among those that are asked.
+/// The members that others follow, among those that are asked. Fails if one does not say, unless the operator goes on `anyway`.
 pub(crate) fn leaders(
     target: &dyn Target,
     plan: &Plan,
     shell: &Shell<'_>,
+    anyway: bool,
     is_asked: impl Fn(&Workload, &Member) -> bool,
-) -> BTreeSet<String> {
+) -> Result<BTreeSet<String>, Failure> {
     let asked = plan.members().filter(|(group, one)| is_asked(group, one));
     let asked =
-        asked.filter_map(|(group, one)| Some((&one.name, leads(target, plan, group, one)?)));
-    let leading = each(&asked.collect::<Vec<_>>(), |(name, line)| {
-        shell.ask(line).ok().map(|_| name.to_string())
-    });
-    leading.into_iter().flatten().collect()
+        asked.filter_map(|(group, one)| Some((group, one, leads(target, plan, group, one)?)));
+    let asked: Vec<_> = asked.collect();
+    let answers = each(&asked, |(_, _, line)| Answer::to(shell, line));
+    let mut leaders = BTreeSet::new();
+    for ((group, Member { name, .. }, _), answer) in asked.into_iter().zip(answers) {
+        match answer {
+            Answer::Yes => drop(leaders.insert(name.to_string())),
+            Answer::No => {}
+            Answer::Unknown(why) => {
+                let unknown = format!("cannot tell whether {name} is the primary: {why}");
+                if !anyway && group.members.len() > 1 {
+                    return Err(Failure::Machine(format!(
+                        "{unknown}\nthe order of restarts depends on it: see `cargo xtask logs {} {name} --on {}`, and run the command again",
+                        plan.folder,
+                        target.name()
+                    )));
+                }
+                eprint(&format!("{WARNING}warning:{WARNING:#} {unknown}\n"));
+            }
+        }
+    }
+    Ok(leaders)
 }
 
 /// Lines that succeed for the members of a component that others follow.
@@ -75,19 +96,36 @@ pub(crate) struct Alerts {
 }
 
 impl Alerts {
-    /// `None` unless a member that watches others runs and answers.
+    /// `None` unless a member that watches others runs and answers. Broken monitoring must not block its own repair, so
+    /// no answer is a warning here. Once the change has begun, it stops the command.
     pub(crate) fn now(
         target: &dyn Target,
         plan: &Plan,
         shell: &Shell<'_>,
         runs: impl Fn(&Workload, &Member) -> bool,
     ) -> Option<Self> {
-        plan.members().find_map(|(group, one)| {
+        let lines = plan.members().filter_map(|(group, one)| {
             let words = group.alarms.as_ref().filter(|_| runs(group, one))?;
-            let line = target.asks(plan, one, words)?;
-            let known = shell.ask(&line).ok()?.lines().map(str::to_owned).collect();
-            Some(Self { line, known })
-        })
+            target.asks(plan, one, words)
+        });
+        let lines: Vec<String> = lines.collect();
+        let mut reason = None;
+        for (at, first) in lines.iter().enumerate() {
+            match shell.ask(&quoted(&["query", first])) {
+                Ok(known) => {
+                    // The others answer while this one restarts.
+                    let line = [&lines[at..], &lines[..at]].concat().join(" || ");
+                    let known = known.lines().map(str::to_owned).collect();
+                    return Some(Self { line, known });
+                }
+                Err(why) => reason = Some(why),
+            }
+        }
+        eprint(&format!(
+            "{WARNING}warning:{WARNING:#} alerts are not checked during this change, because the monitoring does not answer: {}\n",
+            reason?
+        ));
+        None
     }
 
     #[cfg(test)]

@@ -71,7 +71,7 @@ fn leaders_move_first_and_clients_stop_before_their_stores() {
     in_order(
         &reboots(On::Hosts, [""; 3]),
         &[
-            "pg has no primary on node-2",
+            "move any primary of pg away from node-2",
             "systemctl stop keepalived",
             &stop("nginx-2"),
             &stop("billing-2"),

@@ -2,26 +2,49 @@
 
 use std::collections::BTreeSet;
 use std::io::{self, Read as _, Seek as _};
-use std::process::{Command, ExitStatus, Stdio};
+use std::process::{ExitStatus, Stdio};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use camino::Utf8Path;
 use fs_err as fs;
 
-use super::last_line;
+use super::{last_line, process};
 
 /// The time limit for one line.
 const LONGEST: Duration = Duration::from_secs(60);
 
+/// The pauses before a line is repeated whose connection has failed.
+const RETRIES: [Duration; 2] = [Duration::from_millis(200), Duration::from_secs(1)];
+
+/// Errors of ssh that have taken their time already, or that a second try does not change. Failed logins may get this machine banned.
+const LASTING: [&str; 6] = [
+    "timed out",
+    "No route to host",
+    "Could not resolve",
+    "Permission denied",
+    "authentication failures",
+    "Host key",
+];
+
 /// Runs a line in a shell without these variables. Returns what it printed, or the last line that it printed before it failed.
+/// It has to be safe to repeat. An error is never an answer: it may come from ssh.
 pub(crate) fn ask(
     line: &str,
     input: Option<&Utf8Path>,
     hidden: &BTreeSet<String>,
 ) -> Result<String, String> {
-    let (status, out, error) = run(line, input, hidden, LONGEST)
-        .map_err(|error| format!("cannot run a shell: {error}"))?;
+    let mut pauses = RETRIES.into_iter();
+    let (status, out, error) = loop {
+        let (status, out, error) = run(line, input, hidden, LONGEST)
+            .map_err(|error| format!("cannot run a shell: {error}"))?;
+        let is_dropped = status.and_then(|status| status.code()) == Some(255)
+            && !LASTING.iter().any(|lasting| error.contains(lasting));
+        match pauses.next().filter(|_| is_dropped) {
+            Some(pause) => thread::sleep(pause),
+            None => break (status, out, error),
+        }
+    };
     match status {
         Some(status) if status.success() => Ok(out),
         Some(status) => Err(last_line(&error)
@@ -40,8 +63,7 @@ fn run(
     longest: Duration,
 ) -> io::Result<(Option<ExitStatus>, String, String)> {
     let (mut out, mut error) = (tempfile::tempfile()?, tempfile::tempfile()?);
-    let mut command = Command::new("sh");
-    command.args(["-c", line]);
+    let mut command = process::shell(line);
     for name in hidden {
         command.env_remove(name);
     }
@@ -50,20 +72,7 @@ fn run(
         None => Stdio::null(),
     });
     command.stdout(out.try_clone()?).stderr(error.try_clone()?);
-    let start = Instant::now();
-    let mut child = command.spawn()?;
-    let status = loop {
-        let status = child.try_wait()?;
-        if status.is_some() {
-            break status;
-        }
-        if start.elapsed() > longest {
-            child.kill()?;
-            child.wait()?;
-            break None;
-        }
-        thread::sleep(Duration::from_millis(10));
-    };
+    let status = process::wait(&mut command.spawn()?, longest, || true)?;
     let read = |file: &mut std::fs::File| {
         let mut bytes = Vec::new();
         file.rewind()?;
@@ -93,6 +102,17 @@ mod tests {
         fs::write(&file, "from the file").unwrap();
         let answer = ask("cat", Some(&file), &BTreeSet::new());
         assert_eq!(answer.unwrap(), "from the file");
+    }
+
+    #[test]
+    fn a_dropped_login_is_repeated_and_a_denied_one_is_not() {
+        let fails_once = |why: &str| {
+            said(&format!(
+                "if mkdir \"$LURUS_RUN_DIR/{why}\"; then echo {why} >&2; exit 255; fi"
+            ))
+        };
+        assert!(fails_once("Connection reset").is_ok());
+        assert!(fails_once("Permission denied").is_err());
     }
 
     #[test]

@@ -187,7 +187,7 @@ impl Rollout<'_> {
         let mut first = membership::leaves(&Hosts, self.plan, |group| before.members_of(group));
         first.push(self.pass.orders(&Hosts, self.plan));
         first.retain(|stage| !stage.steps.is_empty());
-        let leaders = self.leaders(&concerned, &turns);
+        let leaders = self.leaders(&concerned, &turns, anyway)?;
         let mut actions: Vec<Action<'_>> = turns.into_iter().map(|turn| turn.action).collect();
         resumed.extend(self.started_before(hosts, &stale, &mut actions));
         let notes = self.repair_systems(hosts, &mut actions, anyway)?;
@@ -335,7 +335,12 @@ impl Rollout<'_> {
     }
 
     /// Of the members that are replaced, those that others follow.
-    fn leaders(&self, hosts: &FactsByHost<'_>, turns: &[Turn<'_>]) -> BTreeSet<String> {
+    fn leaders(
+        &self,
+        hosts: &FactsByHost<'_>,
+        turns: &[Turn<'_>],
+        anyway: bool,
+    ) -> Result<BTreeSet<String>, Failure> {
         let rounds = turns.iter().filter_map(|turn| match &turn.action {
             Action::Start(_, round, _) => Some(&round.hosts),
             Action::OpenFirewall(_)
@@ -348,7 +353,7 @@ impl Rollout<'_> {
         });
         let started = rounds.flatten().flat_map(|(_, members)| members);
         let started: BTreeSet<&str> = started.map(String::as_str).collect();
-        leaders(&Hosts, self.plan, self.shell, |_, member| {
+        leaders(&Hosts, self.plan, self.shell, anyway, |_, member| {
             started.contains(member.name.as_str()) && runs(hosts, member)
         })
     }

@@ -17,7 +17,7 @@ use lurus_spec::targets::Target;
 use lurus_spec::targets::encryption::{States, ordered};
 use lurus_spec::targets::hosts::quoted;
 
-use crate::deploy::stage::{Stage, Step};
+use crate::deploy::stage::{Stage, Step, StepKind};
 use crate::description::{self, Description, Warnings};
 use crate::outcome::Failure;
 use crate::secrets::{self, Absent, Scope};
@@ -140,9 +140,12 @@ impl Pass {
             let asked: Vec<String> = asked.flat_map(|one| ordered(target, plan, one)).collect();
             let words = ["encrypted", store.as_str()].into_iter();
             let words: Vec<&str> = words.chain(asked.iter().map(String::as_str)).collect();
-            (!asked.is_empty()).then(|| Step {
-                title: format!("no client connects to {store} in plaintext"),
-                lines: vec![quoted(&words)],
+            (!asked.is_empty()).then(|| {
+                Step::new(
+                    StepKind::Wait,
+                    format!("no client connects to {store} in plaintext"),
+                    vec![quoted(&words)],
+                )
             })
         });
         Stage::of(steps.collect())
@@ -154,9 +157,12 @@ impl Pass {
         let steps = self.steps().filter_map(|(store, from, to)| {
             let own = plan.encrypted.get(store)?;
             let orders = if to > from { &own.rising } else { &own.falling };
-            (!orders.is_empty()).then(|| Step {
-                title: format!("the members of {store} prepare for `{to}` together"),
-                lines: orders.iter().map(line).collect(),
+            (!orders.is_empty()).then(|| {
+                Step::new(
+                    StepKind::Change,
+                    format!("the members of {store} prepare for `{to}` together"),
+                    orders.iter().map(line).collect(),
+                )
             })
         });
         Stage::of(steps.collect())

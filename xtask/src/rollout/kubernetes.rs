@@ -124,7 +124,9 @@ impl Rollout<'_> {
             pass: self.pass,
             anyway: options.anyway,
             skips_migrations: self.skips_migrations,
-            leaders: &leaders(&K3s, self.plan, shell, has_pods),
+            leaders: &leaders(&K3s, self.plan, shell, options.anyway, |group, one| {
+                has_pods(group, one) && nodes.replaced().all(|host| host != one.host.as_str())
+            })?,
             alerts: Alerts::now(&K3s, self.plan, shell, has_pods)
                 .filter(|_| !self.pass.turns_clients()),
         };

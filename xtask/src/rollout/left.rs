@@ -9,7 +9,7 @@ use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::Rollout;
 use super::facts::HostFacts;
-use crate::deploy::stage::{Stage, Step};
+use crate::deploy::stage::{Stage, Step, StepKind};
 use crate::remote::each;
 use crate::terminal::{WARNING, eprint};
 
@@ -52,12 +52,12 @@ impl Rollout<'_> {
         });
         let like = hosts.keys().next()?;
         let gone = gone.into_iter().zip(runs).filter(|(_, runs)| *runs);
-        let steps = gone.map(|(host, _)| Step {
-            title: format!(
+        let steps = gone.map(|(host, _)| Step::new(StepKind::Removal,
+            format!(
                 "stop the members on {host} and remove its files; its volumes and its firewall stay"
             ),
-            lines: vec![Hosts::without_files(self.plan, host, like, "leave")],
-        });
+            vec![Hosts::without_files(self.plan, host, like, "leave")],
+        ));
         let steps: Vec<Step> = steps.collect();
         (!steps.is_empty()).then(|| Stage::of(steps))
     }

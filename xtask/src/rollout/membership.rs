@@ -10,7 +10,7 @@ use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::encryption::ordered_line;
 use super::outage;
-use crate::deploy::stage::{Stage, Step};
+use crate::deploy::stage::{Stage, Step, StepKind};
 
 /// The lines that let a member without data into a group that runs, before its first ordinary start. They start over if they are
 /// repeated: a mark tells what an interrupted try has written from data that has to be kept.
@@ -45,10 +45,11 @@ pub(super) fn leaves(
         gone.rev().filter_map(move |number| {
             let name: Name = format!("{}-{number}", workload.name).parse().ok()?;
             let order = workload.membership.as_ref()?.leaving(&name);
-            Some(Stage::of(vec![Step {
-                title: format!("{name} leaves {}", workload.component),
-                lines: vec![ordered_line(target, plan, &order)],
-            }]))
+            Some(Stage::of(vec![Step::new(
+                StepKind::Removal,
+                format!("{name} leaves {}", workload.component),
+                vec![ordered_line(target, plan, &order)],
+            )]))
         })
     });
     all.collect()

@@ -2,6 +2,7 @@
 //!
 //! In: the order of a change, and what the hosts have. Out: stages. Nothing is run here.
 
+mod first_start;
 mod images;
 mod migrations;
 #[cfg(test)]
@@ -22,8 +23,8 @@ use crate::deploy::checks::When;
 use crate::deploy::drain;
 use crate::deploy::migration::Migrations;
 use crate::deploy::restart::{Reason, Restart, RollingRestart};
-use crate::deploy::runtime::{ANY, OnHosts, ready, serves};
-use crate::deploy::stage::{Stage, Step};
+use crate::deploy::runtime::{ANY, OnHosts, keeps_up, ready, serves};
+use crate::deploy::stage::{Stage, Step, StepKind};
 use crate::deploy::watch::Alerts;
 use crate::images::SavedImages;
 
@@ -50,7 +51,7 @@ pub(super) struct Known<'t> {
     /// What the set-up of each host touches that is not Lurus's, or repairs.
     pub(super) notes: BTreeMap<String, Vec<String>>,
     /// How many seconds an instance may take to pass its readiness check.
-    pub(super) patience: u64,
+    pub(super) patience: Option<u64>,
     /// Whether the operator accepts an outage.
     pub(super) anyway: bool,
     /// Whether the operator leaves the migrations out.
@@ -80,6 +81,8 @@ struct Builder<'p, 't> {
     migrations: Migrations<'p>,
     /// The number of stages that change nothing yet.
     prepared: usize,
+    /// The instances that get a new version.
+    released: Vec<Restart<'p>>,
 }
 
 /// The stages that do this on these hosts. All of `hosts` get their files, even those that no action is about.
@@ -113,11 +116,15 @@ pub(super) fn stages(
         has_replaced: false,
         migrations: migrations::due(plan, actions, known),
         prepared: 0,
+        released: Vec::new(),
     };
     builder.prepare(actions);
     builder.prepared = builder.stages.len();
     let mut first = Some(&known.first).filter(|first| !first.is_empty());
-    for action in actions {
+    let is_first_start = builder.is_first_start();
+    let is_joint = |action: &Action<'_>| is_first_start && matches!(action, Action::Start(..));
+    for group in actions.chunk_by(|one, next| is_joint(one) && is_joint(next)) {
+        let action = &group[0];
         if let Some(first) = first.take_if(|_| action.component().is_some()) {
             // The files say to whoever goes on after an interruption that this has begun.
             let take = hosts
@@ -130,6 +137,10 @@ pub(super) fn stages(
         if matches!(action, Action::Start(..) | Action::Exchange(..)) && !builder.has_images {
             builder.images(actions, false);
             builder.has_images = true;
+        }
+        if group.len() > 1 {
+            builder.start_together(group);
+            continue;
         }
         if let Action::Start(component, ..) | Action::Exchange(component, ..) = action {
             builder.migrate(component);
@@ -150,10 +161,11 @@ impl<'p> Builder<'p, '_> {
             if facts.has_engine {
                 lines.push(Hosts::roll(self.plan, host, "judge"));
             }
-            Step {
-                title: format!("{host} receives its new files"),
+            Step::new(
+                StepKind::Prepare,
+                format!("{host} receives its new files"),
                 lines,
-            }
+            )
         });
         let mut send = Stage::of(send.collect());
         let moving = self
@@ -171,10 +183,11 @@ impl<'p> Builder<'p, '_> {
         let tried = self.plan.members().filter_map(|(workload, member)| {
             let (name, facts) = (&member.name, self.hosts.get(member.host.as_str())?);
             let is_meant = changed.contains(&workload.component) && facts.runs(name.as_str());
-            Some(Step {
-                title: format!("{name} validates its new configuration"),
-                lines: vec![Hosts::tries(self.plan, workload, member).filter(|_| is_meant)?],
-            })
+            Some(Step::new(
+                StepKind::Prepare,
+                format!("{name} validates its new configuration"),
+                vec![Hosts::tries(self.plan, workload, member).filter(|_| is_meant)?],
+            ))
         });
         let tried = tried.collect();
         self.stages.push(Stage::of(tried));
@@ -188,9 +201,12 @@ impl<'p> Builder<'p, '_> {
     fn action(&mut self, action: &Action<'_>) {
         match action {
             Action::OpenFirewall(hosts) => {
-                let steps = hosts.iter().map(|host| Step {
-                    title: format!("the firewall of {host} admits the new connections"),
-                    lines: vec![Hosts::let_in(self.plan, host)],
+                let steps = hosts.iter().map(|host| {
+                    Step::new(
+                        StepKind::Change,
+                        format!("the firewall of {host} admits the new connections"),
+                        vec![Hosts::let_in(self.plan, host)],
+                    )
                 });
                 let steps = steps.collect();
                 self.stages.push(Stage::of(steps));
@@ -311,6 +327,8 @@ impl<'p> Builder<'p, '_> {
     fn restart(&mut self, component: &Name, members: &[Restart<'p>]) {
         let stages = self.rolling(component, false).stages(members);
         self.stages.extend(stages);
+        self.released
+            .extend(members.iter().filter(|one| one.is_release()));
         for one in members
             .iter()
             .filter(|one| !matches!(one.workload.kind, Kind::Scheduled(_)))
@@ -363,12 +381,15 @@ impl<'p> Builder<'p, '_> {
         let steps = resumed.map(|(workload, member)| {
             let (name, host) = (member.name.as_str(), member.host.as_str());
             let serves = serves(self.plan, workload, member, self.known.patience);
+            let serves =
+                serves.or_else(|| keeps_up(self.plan, workload, member, self.known.patience));
             let ready = ready(self.plan, host, &[name], ANY);
             let put_back = drain::put_back(&Hosts, self.plan, &[member], self.known.without);
-            Step {
-                title: format!("{name} on {host}, which an earlier run has started"),
-                lines: serves.into_iter().chain(ready).chain(put_back).collect(),
-            }
+            Step::new(
+                StepKind::Change,
+                format!("{name} on {host}, which an earlier run has started"),
+                serves.into_iter().chain(ready).chain(put_back).collect(),
+            )
         });
         let steps: Vec<Step> = steps.collect();
         let is_resumed = !steps.is_empty();
@@ -437,6 +458,16 @@ impl<'p> Builder<'p, '_> {
         for component in started {
             self.check(component, true);
         }
+        // The last moment at which the hosts have the former files.
+        for own in self
+            .released
+            .chunk_by(|one, next| one.workload.component == next.workload.component)
+        {
+            let stage = self
+                .rolling(&own[0].workload.component, false)
+                .no_crashes(own, false);
+            self.stages.push(stage);
+        }
         let hosts = self.hosts;
         let steps = hosts.iter().map(|(host, facts)| {
             let mut lines = Vec::from_iter(self.runtime.install(host));
@@ -466,10 +497,11 @@ impl<'p> Builder<'p, '_> {
                     .cloned(),
             );
             lines.push(Hosts::roll(self.plan, host, "done"));
-            Step {
-                title: format!("{host} has the new files"),
+            Step::new(
+                StepKind::Change,
+                format!("{host} finishes the rollout"),
                 lines,
-            }
+            )
         });
         let steps = steps.collect();
         self.stages.push(Stage::of(steps));

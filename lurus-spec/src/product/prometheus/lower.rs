@@ -88,7 +88,7 @@ pub(super) fn lower(prometheus: &Prometheus, lowering: &Lowering<'_>) -> Vec<Wor
             "sh".into(),
             "-c".into(),
             format!(
-                "promtool query instant http://{}:{port} '{CRITICAL}' | sed -n 's/.*alertname=\"\\([^\"]*\\)\".*/\\1/p'",
+                "firing=$(promtool query instant http://{}:{port} '{CRITICAL}') && echo \"$firing\" | sed -n 's/.*alertname=\"\\([^\"]*\\)\".*/\\1/p'",
                 Symbol::OwnAddress
             )
             .into(),

@@ -18,7 +18,6 @@ use crate::Spec;
 use crate::change::Change;
 use crate::commit::Checkout;
 use crate::deploy::runner::{FUNCTIONS, Shell};
-use crate::deploy::runtime::PATIENCE;
 use crate::deploy::session::Consent;
 use crate::description::{self, Warnings};
 use crate::images::SavedImages;
@@ -148,7 +147,7 @@ impl Files {
             shell: &shell,
             images: &SavedImages::default(),
             without: &[],
-            patience: PATIENCE,
+            patience: None,
             skips_migrations: false,
             pass: &Pass::default(),
         };

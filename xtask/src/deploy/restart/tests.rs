@@ -80,7 +80,7 @@ fn every_reason_has_the_same_safeguards_on_every_target() {
         let lines = |at: usize| stages[at].steps[0].lines.join("\n");
         assert!(lines(1).contains("patronictl") && lines(1).ends_with("no_new_alerts ask"));
         let switches = [0, 2, 4].map(|at| lines(at).contains("/switchover"));
-        assert_eq!(switches, [false, false, true], "{on:?} {reason:?}");
+        assert_eq!(switches, [true; 3], "{on:?} {reason:?}");
     }
 }
 

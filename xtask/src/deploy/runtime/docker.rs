@@ -8,6 +8,7 @@ use lurus_spec::targets::compose::{
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::{MemberState, States, start_limit};
+use crate::deploy::crashes::{FIRST_UPTIME, UPTIME, is_unchecked};
 use crate::deploy::restart::{Reason, Restart};
 use crate::remote::last_line;
 
@@ -103,7 +104,7 @@ pub(crate) fn serves(
     plan: &Plan,
     workload: &Workload,
     member: &Member,
-    seconds: u64,
+    seconds: Option<u64>,
 ) -> Option<String> {
     let [what, asks] = Hosts::gate(workload, member)?;
     let seconds = start_limit(workload, seconds);
@@ -129,11 +130,52 @@ pub(super) fn passes(
     quoted(&["serves", &seconds, &project, host, name, what, asks])
 }
 
-/// The line that notices a release which crashes, in an instance that has no check at all.
-pub(super) fn stays_up(plan: &Plan, host: &str, one: &Restart<'_>, seconds: u64) -> Option<String> {
-    let is_unchecked = one.workload.gate.is_none() && one.workload.health.is_none();
-    let seconds = start_limit(one.workload, seconds).to_string();
+/// The line that notices a release which crashes at once, in an instance that has no check at all.
+pub(super) fn stays_up(
+    plan: &Plan,
+    host: &str,
+    one: &Restart<'_>,
+    seconds: Option<u64>,
+) -> Option<String> {
+    runs_for(plan, host, one.workload, one.member, seconds, UPTIME).filter(|_| one.is_release())
+}
+
+/// The same for an instance on a host that has no former version to return to, or that an earlier run has started.
+pub(crate) fn keeps_up(
+    plan: &Plan,
+    workload: &Workload,
+    member: &Member,
+    seconds: Option<u64>,
+) -> Option<String> {
+    runs_for(
+        plan,
+        member.host.as_str(),
+        workload,
+        member,
+        seconds,
+        FIRST_UPTIME,
+    )
+}
+
+fn runs_for(
+    plan: &Plan,
+    host: &str,
+    workload: &Workload,
+    member: &Member,
+    seconds: Option<u64>,
+    uptime: u64,
+) -> Option<String> {
+    let is_instance = workload.connections.is_some() && workload.kind == Kind::Service;
+    let [limit, uptime] = [start_limit(workload, seconds), uptime].map(|time| time.to_string());
     let project = plan.identity().project();
-    (is_unchecked && one.is_release())
-        .then(|| quoted(&["stays_up", &seconds, &project, host, one.name()]))
+    (is_instance && is_unchecked(workload)).then(|| {
+        quoted(&[
+            "stays_up",
+            &limit,
+            &project,
+            host,
+            member.name.as_str(),
+            &uptime,
+        ])
+    })
 }

@@ -8,7 +8,9 @@ use lurus_spec::plan::Act;
 use lurus_spec::targets::Target;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
-use super::docker::{goal, passes, ready, serves, states, stays_up, twice, with_container};
+use super::docker::{
+    goal, keeps_up, passes, ready, serves, states, stays_up, twice, with_container,
+};
 use super::{Ask, PATIENCE, Runtime, States, start_limit};
 use crate::deploy::restart::{Reason, Restart};
 use crate::remote::each;
@@ -16,7 +18,7 @@ use crate::remote::each;
 pub(crate) struct OnHosts<'p> {
     plan: &'p Plan,
     /// How many seconds an instance may take to pass its readiness check.
-    patience: u64,
+    patience: Option<u64>,
     /// The hosts that are left out because they are down.
     without: Vec<String>,
     /// The hosts for which a line installs the files of this rollout.
@@ -24,7 +26,7 @@ pub(crate) struct OnHosts<'p> {
 }
 
 impl<'p> OnHosts<'p> {
-    pub(crate) fn new(plan: &'p Plan, patience: u64) -> Self {
+    pub(crate) fn new(plan: &'p Plan, patience: Option<u64>) -> Self {
         let installed = Mutex::default();
         Self {
             plan,
@@ -136,6 +138,14 @@ impl Runtime for OnHosts<'_> {
         std::iter::once(revert).chain(check).collect()
     }
 
+    fn docker_host<'p>(&self, one: &Restart<'p>) -> Option<&'p str> {
+        Some(one.host())
+    }
+
+    fn patience(&self) -> Option<u64> {
+        self.patience
+    }
+
     fn down_hosts(&self) -> &[String] {
         &self.without
     }
@@ -149,6 +159,9 @@ impl Runtime for OnHosts<'_> {
         for one in own {
             lines.extend(serves(plan, one.workload, one.member, self.patience));
             lines.extend(stays_up(plan, one.host(), one, self.patience));
+            if !one.is_running && one.reason == Reason::Changed {
+                lines.extend(keeps_up(plan, one.workload, one.member, self.patience));
+            }
             // Docker runs a health check only every few seconds. Clients need that time to find a member without data again, but
             // those of a store are safe by its own check.
             let health = one.workload.health.as_ref().filter(|_| is_new || has_data);

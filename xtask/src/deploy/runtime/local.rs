@@ -8,7 +8,7 @@ use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::local::Local;
 
 use super::docker::{goal, passes, ready, states, stays_up, twice, with_container};
-use super::{Ask, PATIENCE, Runtime, States, start_limit};
+use super::{Ask, Runtime, States, start_limit};
 use crate::deploy::drain;
 use crate::deploy::restart::{Reason, Restart};
 
@@ -52,6 +52,10 @@ impl Runtime for OnLocal<'_> {
         states("Docker", answer, self.plan.members(), self.files).map_err(|why| vec![why])
     }
 
+    fn docker_host<'p>(&self, _member: &Restart<'p>) -> Option<&'p str> {
+        Some("")
+    }
+
     /// Members mount the generated files.
     fn deliver(&self, _host: &str, _reason: Reason) -> Vec<String> {
         Vec::new()
@@ -79,11 +83,11 @@ impl Runtime for OnLocal<'_> {
             // This machine may have no route to the containers, so a load balancer asks.
             let check = drain::check(&Local, plan, one.member);
             let check = check.filter(|_| one.is_running && one.workload.health.is_none());
-            let seconds = start_limit(one.workload, PATIENCE);
+            let seconds = start_limit(one.workload, None);
             let what = "pass its readiness check";
             [
                 check.map(|asks| passes(plan, "", one.member, seconds, [what, &asks])),
-                stays_up(plan, "", one, PATIENCE),
+                stays_up(plan, "", one, None),
                 ready(plan, "", &[one.name()], goal(one)),
             ]
         });

@@ -95,7 +95,7 @@ fn plain_clients_stop_it_with_their_names_and_so_does_a_member_without_an_answer
     assert!(!run("encrypted pg false true").0);
     assert!(!run("encrypted pg '[ $rounds != 3 ] || echo a'").0);
     let (is_fine, text) = run("encrypted pg 'echo b' true 'echo a; echo b'");
-    assert!(!is_fine && text.contains("speak plain: a; b. "), "{text}");
+    assert!(!is_fine && text.contains("use plaintext: a; b. "), "{text}");
 }
 
 #[test]

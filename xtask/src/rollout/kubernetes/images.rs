@@ -11,7 +11,7 @@ use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::k3s::K3s;
 
 use super::nodes::Note;
-use crate::deploy::stage::{Stage, Step};
+use crate::deploy::stage::{Stage, Step, StepKind};
 use crate::images::SavedImages;
 use crate::rollout::facts::HostFacts;
 
@@ -55,11 +55,14 @@ pub(super) fn stages(
                 false => format!("{host} gets the images that it lacks"),
             };
             lines.extend([pin, pinned.line(plan, host)]);
-            brought.push(Step { title, lines });
+            brought.push(Step::new(StepKind::Prepare, title, lines));
         }
-        let builds = builds.into_iter().map(|(image, line)| Step {
-            title: format!("this machine builds {image} for {architecture}"),
-            lines: vec![line],
+        let builds = builds.into_iter().map(|(image, line)| {
+            Step::new(
+                StepKind::Prepare,
+                format!("this machine builds {image} for {architecture}"),
+                vec![line],
+            )
         });
         stages.extend([Stage::of(builds.collect()), Stage::of(brought)]);
     }

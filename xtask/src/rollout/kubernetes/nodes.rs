@@ -12,7 +12,7 @@ use lurus_spec::targets::hosts::{Hosts, quoted};
 use lurus_spec::targets::k3s::{K3s, Node};
 
 use super::cluster::Cluster;
-use crate::deploy::stage::{Stage, Step};
+use crate::deploy::stage::{Stage, Step, StepKind};
 use crate::drift::Survey;
 use crate::rollout::facts::HostFacts;
 
@@ -93,7 +93,7 @@ impl Nodes<'_> {
                 lines.push(firewall.line(plan, host));
                 let title = format!("the firewall of {host}");
                 match is_fresh {
-                    true => fresh_firewalls.push(Step { title, lines }),
+                    true => fresh_firewalls.push(Step::new(StepKind::Change, title, lines)),
                     false => set_up.firewalls.push(Stage::alone(title, lines)),
                 }
             }
@@ -132,7 +132,7 @@ impl Nodes<'_> {
                 }
             };
             match is_fresh && !node.is_server {
-                true => fresh_agents.push(Step { title, lines }),
+                true => fresh_agents.push(Step::new(StepKind::Change, title, lines)),
                 false => starts.push(Stage::alone(title, lines)),
             }
         }
@@ -274,8 +274,10 @@ pub(super) fn leaves(plan: &Plan, host: &str, is_server: bool) -> Stage {
         delete(host),
         format!("ssh {host} rm -r {}/done", Hosts::rollout_folder(plan)),
     ]);
-    Stage::alone(
+    Step::new(
+        StepKind::Removal,
         format!("{host} leaves Kubernetes, and keeps its volumes"),
         lines,
     )
+    .alone()
 }

@@ -19,8 +19,8 @@ use crate::changes::Objects;
 use crate::deploy::checks::When;
 use crate::deploy::migration::{self, Migrations};
 use crate::deploy::restart::{Reason, Restart, RollingRestart};
-use crate::deploy::runtime::{OnK3s, PATIENCE, start_limit};
-use crate::deploy::stage::{Stage, Step};
+use crate::deploy::runtime::{OnK3s, restart_time, start_limit};
+use crate::deploy::stage::{Stage, Step, StepKind};
 use crate::deploy::watch::Alerts;
 use crate::drift::Survey;
 use crate::rollout::encryption::Pass;
@@ -77,9 +77,12 @@ impl<'p> Pods<'p> {
         let mut stages = Vec::new();
         if !self.changes("storage.yaml").is_empty() {
             let hosts = K3s::directories(self.plan).into_iter();
-            let steps = hosts.map(|(host, line)| Step {
-                title: format!("{host} gets the directories of its volumes"),
-                lines: vec![line],
+            let steps = hosts.map(|(host, line)| {
+                Step::new(
+                    StepKind::Change,
+                    format!("{host} gets the directories of its volumes"),
+                    vec![line],
+                )
             });
             stages.push(Stage::of(steps.collect()));
         }
@@ -125,11 +128,22 @@ impl<'p> Pods<'p> {
             .filter(|group| matches!(group.kind, Kind::Task { .. }));
         let tasks = tasks.map(|group| self.finished(group));
         let title = "delete what is no longer described; volumes stay";
-        stages.push(Stage::alone(title.to_owned(), self.survey.left.clone()));
-        stages.push(Stage::alone(
-            "tasks have finished".to_owned(),
-            tasks.collect(),
-        ));
+        stages.push(
+            Step::new(
+                StepKind::Removal,
+                title.to_owned(),
+                self.survey.left.clone(),
+            )
+            .alone(),
+        );
+        stages.push(
+            Step::new(
+                StepKind::Wait,
+                "tasks have finished".to_owned(),
+                tasks.collect(),
+            )
+            .alone(),
+        );
         stages.extend(last);
         stages
     }
@@ -217,7 +231,15 @@ impl<'p> Pods<'p> {
             let released = self.released(group).into_iter();
             released.chain([K3s::rolled_out(self.plan, group)])
         }));
-        stages.push(Stage::alone(format!("the pods of {name} are ready"), lines));
+        let time = groups
+            .iter()
+            .map(|group| restart_time(group, None) * group.members.len() as u64);
+        let step = Step::new(
+            StepKind::Change,
+            format!("wait for the pods of {name}"),
+            lines,
+        );
+        stages.push(step.allowing(time.sum()).alone());
         stages
     }
 
@@ -225,7 +247,7 @@ impl<'p> Pods<'p> {
     fn released(&self, group: &Workload) -> Option<String> {
         let is_application = group.connections.is_some() && group.volumes.is_empty();
         let space = self.plan.identity().project();
-        let seconds = start_limit(group, PATIENCE).to_string();
+        let seconds = start_limit(group, None).to_string();
         (is_application && self.has_new_template(group))
             .then(|| quoted(&["released", &space, group.name.as_str(), &seconds]))
     }

@@ -108,10 +108,10 @@ fn a_store_changes_before_its_clients_and_its_leader_last() {
         "pg-3 on node-3",
         "pg is healthy",
         "pg-1 on node-1",
-        "the pods of pg are ready",
+        "wait for the pods of pg",
         "pg is healthy",
         "the manifests of pgbouncer",
-        "the pods of pgbouncer are ready",
+        "wait for the pods of pgbouncer",
         "pgbouncer is healthy",
     ];
     assert_eq!(said(&stages), expected);

@@ -57,12 +57,13 @@ pub(super) fn stages(
     if pass.is_falling() {
         groups.reverse();
     }
-    let leaders = leaders(&Local, plan, shell, |_, member| {
+    // A member that does not answer may need this very change.
+    let leaders = leaders(&Local, plan, shell, true, |_, member| {
         groups
             .iter()
             .flatten()
             .any(|one| one.member.name == member.name)
-    });
+    })?;
     let is_healthy = |name: &Name| {
         states
             .get(name.as_str())

@@ -6,7 +6,7 @@ use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::Builder;
 use crate::changes::Action;
-use crate::deploy::stage::{Stage, Step};
+use crate::deploy::stage::{Stage, Step, StepKind};
 
 /// An image with a Dockerfile.
 #[derive(Default)]
@@ -63,17 +63,23 @@ impl Builder<'_, '_> {
                 }
             }
         }
-        let loaded = loaded.into_iter().map(|(host, lines)| Step {
-            title: format!("{host} gets the images that were saved"),
-            lines: lines.into_iter().collect(),
+        let loaded = loaded.into_iter().map(|(host, lines)| {
+            Step::new(
+                StepKind::Prepare,
+                format!("{host} gets the images that were saved"),
+                lines.into_iter().collect(),
+            )
         });
-        let pulled = pulled.into_iter().map(|(host, members)| Step {
-            title: format!("{host} gets the images that it lacks"),
-            lines: vec![Hosts::images(
-                self.plan,
-                host,
-                &Vec::from_iter(members.into_values()),
-            )],
+        let pulled = pulled.into_iter().map(|(host, members)| {
+            Step::new(
+                StepKind::Prepare,
+                format!("{host} gets the images that it lacks"),
+                vec![Hosts::images(
+                    self.plan,
+                    host,
+                    &Vec::from_iter(members.into_values()),
+                )],
+            )
         });
         let mut steps: Vec<Step> = loaded.chain(pulled).collect();
         let mut copies = Vec::new();
@@ -93,25 +99,25 @@ impl Builder<'_, '_> {
                             Hosts::images(self.plan, host, &[member]),
                         ),
                     };
-                    steps.push(Step {
-                        title,
-                        lines: vec![line],
-                    });
+                    steps.push(Step::new(StepKind::Prepare, title, vec![line]));
                     host
                 }
                 (None, None) => continue,
             };
             let others: BTreeSet<&str> = members.iter().map(|(host, _)| *host).collect();
             let others = others.into_iter().filter(|host| *host != source);
-            copies.extend(others.map(|host| Step {
-                title: format!("{host} gets {image} from {source}"),
-                lines: vec![quoted(&[
-                    "copied",
-                    &image,
-                    source,
-                    host,
-                    &self.note(host, &image),
-                ])],
+            copies.extend(others.map(|host| {
+                Step::new(
+                    StepKind::Prepare,
+                    format!("{host} gets {image} from {source}"),
+                    vec![quoted(&[
+                        "copied",
+                        &image,
+                        source,
+                        host,
+                        &self.note(host, &image),
+                    ])],
+                )
             }));
         }
         self.stages.push(Stage::of(steps));

@@ -25,7 +25,7 @@ fn known<'t>(leaders: &[&str], images: &'t SavedImages) -> Known<'t> {
         blank: BTreeSet::new(),
         without: &[],
         notes: BTreeMap::new(),
-        patience: 7,
+        patience: Some(7),
         verifications: BTreeMap::new(),
     }
 }

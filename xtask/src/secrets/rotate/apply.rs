@@ -175,7 +175,7 @@ impl Run<'_, '_> {
             },
         );
         let members: Vec<Restart<'_>> = members.collect();
-        for stage in cluster.restart(&members, &mut self.progress, self.has_begun) {
+        for stage in cluster.restart(&members, &mut self.progress, self.has_begun)? {
             cluster.carry_out(&mut self.progress, number, &stage, secrets)?;
             self.note(&stage.restarts, changes)?;
         }

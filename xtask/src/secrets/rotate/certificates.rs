@@ -20,7 +20,7 @@ use super::steps::Task;
 use super::{Confirm, Rotation};
 use crate::deploy::restart::{Reason, Restart};
 use crate::deploy::runner::Secrets;
-use crate::deploy::stage::{Stage, Step};
+use crate::deploy::stage::{Stage, Step, StepKind};
 use crate::outcome::Failure;
 use crate::remote::each;
 use crate::target::On;
@@ -304,7 +304,7 @@ impl<'a> Run<'a> {
         for own in restarts.chunk_by(|one, other| component(one) == component(other)) {
             let members: Vec<Restart<'_>> =
                 own.iter().map(|turn| turn.restart(reason, true)).collect();
-            for stage in cluster.restart(&members, progress, self.has_begun) {
+            for stage in cluster.restart(&members, progress, self.has_begun)? {
                 cluster.carry_out(progress, phase.number(), &stage, Secrets::default())?;
                 note(&stage.restarts)?;
             }
@@ -440,7 +440,7 @@ impl<'a> Run<'a> {
             let stopped: Vec<Restart<'_>> = stopped
                 .map(|turn| turn.restart(Reason::Certificates, false))
                 .collect();
-            for stage in cluster.restart(&stopped, progress, false) {
+            for stage in cluster.restart(&stopped, progress, false)? {
                 self.stage(phase, progress, stage.steps)?;
             }
         }
@@ -478,7 +478,7 @@ fn component<'a>(turn: &Reader<'a>) -> &'a Name {
 
 fn step(title: &str, lines: Vec<String>) -> Step {
     let title = title.to_owned();
-    Step { title, lines }
+    Step::new(StepKind::Change, title, lines)
 }
 
 #[cfg(test)]

@@ -114,7 +114,10 @@ impl RunningCluster<'_> {
 
     /// Says if a host has other files or secrets than this machine.
     fn other_files(&self, folder: &Utf8Path, host: &str) -> Option<String> {
-        let answer = (self.ask)(&Hosts::state(self.plan, host, &[])).unwrap_or_default();
+        let answer = match (self.ask)(&Hosts::state(self.plan, host, &[])) {
+            Ok(answer) => answer,
+            Err(why) => return Some(format!("{host} does not answer: {why}")),
+        };
         let sums = answers(&answer).get("files").copied().and_then(Result::ok);
         (!self.has_files(folder, host, sums.unwrap_or_default())).then(|| format!(
             "{host} does not have the current files and secrets of this clone; if a colleague has changed them, run `git pull`, or `{}` if they are not sealed",
@@ -179,13 +182,21 @@ impl RunningCluster<'_> {
         members: &[Restart<'_>],
         progress: &mut Progress,
         has_begun: bool,
-    ) -> Vec<Stage> {
+    ) -> Result<Vec<Stage>, Failure> {
         let Some(component) = members.first().map(|one| &one.workload.component) else {
-            return Vec::new();
+            return Ok(Vec::new());
         };
-        let leaders = leaders(self.on.target(), self.plan, self.shell, |_, member| {
-            members.iter().any(|one| one.member.name == member.name)
-        });
+        let leaders = leaders(
+            self.on.target(),
+            self.plan,
+            self.shell,
+            false,
+            |_, member| {
+                members
+                    .iter()
+                    .any(|one| one.is_serving() && one.member.name == member.name)
+            },
+        )?;
         let is_again = !progress.restarted.insert(component.clone());
         // The check of a single member may need others to have the new value, too.
         let has_peers = members[0].workload.members.len() > 1;
@@ -194,7 +205,7 @@ impl RunningCluster<'_> {
             is_resumed: has_peers && (is_again || has_begun),
             ..self.safeguards(component, progress, false)
         };
-        rolling.stages(members)
+        Ok(rolling.stages(members))
     }
 
     /// The stage in which these components pass their checks.

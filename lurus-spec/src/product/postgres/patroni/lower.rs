@@ -67,29 +67,24 @@ pub(in crate::product::postgres) fn serving(
     checks.collect()
 }
 
-/// The command that succeeds in the leader. It is asked before a change, when it may still have the scheme of the other state.
-fn leads(state: Encryption) -> Vec<Text> {
-    let words = match state {
-        Encryption::Off | Encryption::Required => asked(state, "leader").to_vec(),
+/// The URLs at which a member may answer before a change, when it may still have the scheme of the other state.
+fn rest_before(state: Encryption) -> Vec<String> {
+    match state {
+        Encryption::Off | Encryption::Required => vec![rest(state)],
         Encryption::Offered | Encryption::Accepted => {
-            let both = [Encryption::Accepted, Encryption::Offered];
-            let both = both.map(|state| asked(state, "leader").join(" "));
-            vec!["sh".to_owned(), "-c".to_owned(), both.join(" || ")]
+            vec![rest(Encryption::Accepted), rest(Encryption::Offered)]
         }
-    };
-    words.into_iter().map(Text::from).collect()
+    }
 }
 
-/// The command that switches over. Like [`leads`], it may run in a member that still has the scheme of the other state.
+/// The command that succeeds in the leader.
+fn leads(state: Encryption) -> Vec<Text> {
+    inline_script(include_str!("leads.sh"), rest_before(state))
+}
+
+/// The command that switches over.
 fn switchover(state: Encryption) -> Vec<Text> {
-    let states = match state {
-        Encryption::Off | Encryption::Required => vec![state],
-        Encryption::Offered | Encryption::Accepted => {
-            vec![Encryption::Accepted, Encryption::Offered]
-        }
-    };
-    let member = std::iter::once(Symbol::OwnName.token());
-    let arguments = member.chain(states.into_iter().map(rest));
+    let arguments = std::iter::once(Symbol::OwnName.token()).chain(rest_before(state));
     inline_script(include_str!("switchover.sh"), arguments)
 }
 

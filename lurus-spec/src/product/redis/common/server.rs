@@ -28,7 +28,10 @@ pub(in crate::product) const UPGRADE: Upgrade = Upgrade {
 
 /// The command that succeeds in a master, given the words that call the client for the member itself.
 pub(in crate::product) fn is_master(client: &[&str]) -> Vec<Text> {
-    let line = format!("{} role | grep -q ^master", client.join(" "));
+    let line = format!(
+        "case $({} role) in master*) ;; slave*) exit 1 ;; *) exit 75 ;; esac",
+        client.join(" ")
+    );
     vec!["sh".into(), "-c".into(), line.into()]
 }
 

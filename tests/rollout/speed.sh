@@ -1,0 +1,113 @@
+#!/usr/bin/env bash
+# Measures the commands of release 0.3.0 and of this checkout in turn, with the cluster of `lurus new` and ssh's default settings. Each
+# version gets the same three hosts with empty disks and Docker installed. Needs what `machines.sh` needs, curl, openssl and an idle machine.
+#
+#   speed.sh [FOLDER]    FOLDER has the program `shop-edited` of 0.3.0; without it, that is built first
+#
+# PROGRAMS names a folder with that of this checkout, and VERSIONS=new measures only that one.
+set -euo pipefail
+shopt -s inherit_errexit
+old=${1:+$(realpath "$1")}
+cd "$(dirname "$0")/../.."
+# shellcheck source=tests/rollout/hosts.sh
+. tests/rollout/hosts.sh
+export LC_NUMERIC=C
+
+package=tests/shop hosts=(node-1 node-2 node-3) domain=shop.example.com release=lurus-test/web:1.0.2
+certificate=$work/generated/shop/provided/web
+via=("${laptop[@]}" env "PATH=$work/bin:$PATH")
+
+get_old() {
+    if [ -z "$old" ]; then
+        mkdir -p target/speed
+        git archive 46e084a9 | tar --directory target/speed --extract
+        (cd target/speed && cargo build --quiet --target-dir target --package shop --bin shop-edited)
+        old=target/speed/target/debug
+    fi
+    install "$old/shop-edited" "$work/bin/old"
+}
+get_new() {
+    copy_programs shop shop-edited
+    mv "$work/bin/shop-edited" "$work/bin/new"
+}
+
+# An ssh that notes when each call ends and begins.
+trace_ssh() {
+    cat >"$work/bin/ssh" <<END
+#!/usr/bin/env bash
+begin=\$EPOCHREALTIME
+$(command -v ssh) "\$@"
+status=\$?
+case \$1 in -G | -F) ;; *) echo "\$EPOCHREALTIME \$begin" >>$work/calls ;; esac
+exit \$status
+END
+    chmod +x "$work/bin/ssh"
+}
+
+logins() {
+    for host in "${hosts[@]}"; do on "$host" journalctl --quiet --unit ssh; done | grep -c 'Accepted publickey' || true
+}
+
+# measure NAME ARGUMENT…: a row for one command. "In sequence" is the longest chain of calls that do not overlap.
+measure() {
+    local before begin end status=0
+    before=$(logins) begin=$EPOCHREALTIME
+    : >"$work/calls"
+    lurus "${@:2}" >&2 || status=$?
+    end=$EPOCHREALTIME
+    # `status` has a finding until the first backup is done.
+    [ "$status" = 0 ] || [ "$1 $status" = "status 1" ] || fail "$1 has failed"
+    sort -n "$work/calls" | awk -v name="$1" -v version="$version" -v logins=$(($(logins) - before)) -v begin="$begin" -v end="$end" '
+        $2 >= last { chain++; last = $1 }
+        END { printf "%-14s %-8s %7d %6d %12d %8.1f\n", name, version, logins, NR, chain, end - begin }' >>"$work/rows"
+}
+
+# Asks the edges in turn until the file `writes` is gone, and prints each status.
+requests() {
+    # shellcheck disable=SC2016
+    "${laptop[@]}" bash -c 'while [ -e "$1" ]; do
+        curl --silent --max-time 10 --noproxy "*" --output /dev/null --write-out "%{http_code}\n" --cacert "$2" \
+            --resolve "$3:443:10.0.0.1$((turn++ % 3 + 1))" "https://$3/"
+        sleep 0.2
+    done' bash "$work/writes" "$certificate/tls.crt" "$domain"
+}
+
+remove_all
+trap finish EXIT
+mkdir -p "$work/bin"
+trace_ssh
+for version in ${VERSIONS:-old new}; do
+    "$machines" down
+    "get_$version"
+    rm -rf "$work/generated" "$work/.git"
+    new_repository
+    describe "program=$version" "WEB_IMAGE=$(pinned web)"
+    get_images "$work"/generated/shop/hosts/node-{1,3}
+    docker tag "$(pinned web)" "$release"
+    "$machines" up --docker node-1=10.0.0.11 node-2=10.0.0.12 node-3=10.0.0.13
+    # shellcheck disable=SC2016
+    "${laptop[@]}" sh -c 'sed -i /^KexAlgorithms/d "$HOME/.ssh/config"'
+    mkdir -p "$certificate"
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -subj "/CN=$domain" \
+        -addext "subjectAltName=DNS:$domain" -keyout "$certificate/tls.key" -out "$certificate/tls.crt" 2>/dev/null
+    lurus secrets shop >/dev/null
+
+    measure "first start" rollout shop --yes
+    # The first backup would compete for the processor.
+    sleep 20
+    measure status status shop --on hosts
+    measure "nothing to do" rollout shop --yes
+    describe "WEB_IMAGE=$release"
+    touch "$work/writes"
+    requests >"$work/requests.$version" &
+    measure release rollout shop --yes
+    rm "$work/writes"
+    wait $!
+done
+
+printf '%-14s %-8s %7s %6s %12s %8s\n' command version logins calls "in sequence" seconds
+sort --stable --key 1,1 "$work/rows"
+for file in "$work"/requests.*; do
+    awk -v version="${file##*.}" '$1 != 200 { failed++ } END { printf "%s release: %d of %d requests failed\n", version, failed, NR }' "$file"
+done
+! grep -qvx 200 "$work"/requests.* || fail "a release has lost requests"

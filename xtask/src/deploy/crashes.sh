@@ -1,0 +1,42 @@
+# shellcheck shell=sh
+# Notices instances that crash after they have started. Docker restarts them, so most looks find them running.
+# shellcheck disable=SC2034
+
+# run_state MEMBER: its status and restart count, as in `running:0`.
+run_state() { query "docker_on '$host' inspect --format '{{.State.Status}}:{{.RestartCount}}' $project-$1-1"; }
+
+# stays_up SECONDS PROJECT HOST MEMBER UPTIME: waits until a member without any check has run for UPTIME seconds without a restart.
+stays_up() {
+    limit=$1 project=$2 host=$3 begin=$(date +%s) counted=''
+    while true; do
+        before=$(run_state "$4") || return
+        echo "watching $4 for $5 s: it has no readiness check" >&2
+        sleep "$5"
+        after=$(run_state "$4") || return
+        case $before in *running:*) [ "${after#*running:}" != "${before#*running:}" ] || return 0 ;; esac
+        waits_for "$4" "keep running" "it exits after its start" || return
+    done
+}
+
+# note_restarts PROJECT HOST MEMBER: remembers the restart count of an instance that has become ready.
+note_restarts() {
+    project=$1 host=$2
+    state=$(run_state "$3") && echo "${state##*:}" >"${LURUS_RUN_DIR:?}/restarts.$project.$3"
+}
+
+# keeps_running PROJECT HOST MEMBER SECONDS: fails if an instance has crashed since `note_restarts`, or does within so long.
+keeps_running() {
+    project=$1 host=$2 end=$(($(date +%s) + $4))
+    read -r noted <"${LURUS_RUN_DIR:?}/restarts.$project.$3" || return 75
+    while true; do
+        state=$(run_state "$3") || return
+        # A login script may print something first.
+        case $state in *"running:$noted") ;; *) break ;; esac
+        [ "$(date +%s)" -lt "$end" ] || return 0
+        echo "watching $3 for $4 s more: it has no readiness check" >&2
+        sleep 3
+    done
+    show_log "$3"
+    echo "$3 has crashed since it was released" >&2
+    return 1
+}
