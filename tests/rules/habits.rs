@@ -99,7 +99,7 @@ fn every_kind_of_value_is_refused_as_text() {
         "`A`",
     );
     finds(
-        with(web().env("A", format!("http://{}/", api.http()))),
+        with(web().env("A", api.http().to_string())),
         "Warning L1252",
         "`api http`",
     );

@@ -66,7 +66,12 @@ extern crate std;
 
 fn print(name: &str, clusters: Vec<Cluster>) {
     for cluster in &clusters {
-        for it in lurus::check::check(cluster).map_or_else(|report| report, |checked| checked.warnings) {
+        // Only staging is compiled in full, to save time.
+        let (Ok(report) | Err(report)) = match cluster.development {
+            true => lurus::compile(cluster).map(|compiled| compiled.warnings),
+            false => lurus::check::check(cluster).map(|checked| checked.warnings),
+        };
+        for it in report {
             std::println!("{name} {} {}: {}", it.code.unwrap().as_str(), it.title, it.help.unwrap_or_default());
         }
     }

@@ -118,6 +118,7 @@ impl Rustc {
         let mut command = self.command(&file, folder, &["lurus"]);
         command
             .args(["--allow", "unused", "--deny", "deprecated"])
+            .arg("--diagnostic-width=400")
             .args(flags);
         let output = command
             .env("OUT_DIR", &self.template_out)
