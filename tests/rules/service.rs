@@ -154,11 +154,9 @@ pub(crate) fn l1219() -> Cluster {
     cluster.add(
         Service::new("worker", ImageRef::new("app"))
             .on(NODES)
-            .file("/worker.toml", "")
-            .file("/etc/worker.toml", "")
             .file("/etc/worker/a.toml", "")
             .file("/etc/worker/a.toml", "")
-            .file("/etc/worker/more/b.toml", "")
+            .file("/etc/worker/a.toml/b.toml", "")
             .writes("/usr"),
     );
     cluster

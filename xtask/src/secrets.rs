@@ -10,6 +10,7 @@ mod certificate;
 mod copies;
 mod fetch;
 mod file;
+mod filled;
 mod form;
 pub(crate) mod guard;
 mod hosts;

@@ -1,6 +1,89 @@
-//! How a container differs from the hardened default.
+//! How a container differs from the hardened default, for images that were not made for it.
 
-/// What an image needs beyond the hardened default.
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{ConfigDir, ConfigFile, Workload};
+use crate::literal::{AbsPath, Size};
+
+/// The settings of a workload's containers. The default changes nothing.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
-pub struct Container {}
+pub struct Container {
+    /// Whether the author chose the image, so that its user and its volumes are known only after the pull.
+    pub(crate) has_unknown_image: bool,
+    /// Replaces the image's entrypoint, unless it is empty.
+    pub(crate) entrypoint: Vec<String>,
+    /// The same for the migration.
+    pub(crate) migration_entrypoint: Vec<String>,
+    /// Whether the image's entrypoint has to be PID 1.
+    pub(crate) has_own_init: bool,
+    /// Linux capabilities, without `CAP_`.
+    pub(crate) capabilities: BTreeSet<&'static str>,
+    /// Whether setuid programs may gain privileges.
+    pub(crate) allows_setuid: bool,
+    /// Supplementary groups.
+    pub(crate) groups: BTreeSet<u32>,
+    pub(crate) hostname: Option<String>,
+    pub(crate) pids_limit: Option<u32>,
+    /// The scratch directories that have a size of their own.
+    pub(crate) scratch_sizes: BTreeMap<AbsPath, Size>,
+    pub(crate) host_mounts: Vec<HostMount>,
+    /// The paths of the shared volumes that it may only read.
+    pub(crate) read_only_shares: BTreeSet<AbsPath>,
+    /// The `VOLUME`s of the image that are left to the container runtime.
+    pub(crate) anonymous_volumes: BTreeSet<AbsPath>,
+    /// Generated files that are mounted one by one, in place of their directories.
+    pub(crate) files: Vec<FileMount>,
+}
+
+/// A directory, file or socket of the host.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct HostMount {
+    pub(crate) source: AbsPath,
+    pub(crate) path: AbsPath,
+    pub(crate) is_writable: bool,
+}
+
+/// A generated file that hides nothing around it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct FileMount {
+    /// The [`ConfigDir::mount`] of the directory that has a file of this name.
+    pub(crate) directory: AbsPath,
+    /// Where the program finds it.
+    pub(crate) path: AbsPath,
+    /// Whether the generated file is a template with [marks](Self::MARK).
+    pub(crate) has_secrets: bool,
+}
+
+impl FileMount {
+    /// `@secret:NAME@` in a template stands for the secret that `.env` calls `NAME`.
+    pub(crate) const MARK: &'static str = "@secret:";
+
+    /// The workload has each such secret in a variable with this prefix too. So it is delivered and rotated like any other, and a new
+    /// value recreates the container, whose mount would otherwise keep the replaced file.
+    pub(crate) const VARIABLE: &'static str = "FILE_SECRET_";
+}
+
+impl Container {
+    /// The files of a directory that are mounted one by one; empty if it is mounted as a whole.
+    pub(crate) fn files_in<'a>(
+        &'a self,
+        dir: &'a ConfigDir,
+    ) -> Vec<(&'a FileMount, &'a ConfigFile)> {
+        let mounts = self.files.iter().filter(|own| own.directory == dir.mount);
+        let found = mounts.filter_map(|mount| {
+            let mut files = dir.files.iter();
+            Some((
+                mount,
+                files.find(|file| file.name == mount.path.file_name())?,
+            ))
+        });
+        found.collect()
+    }
+
+    /// The size limit of one of a workload's scratch directories.
+    pub(crate) fn scratch_size(&self, workload: &Workload, path: &AbsPath) -> Size {
+        let own = self.scratch_sizes.get(path).copied();
+        own.unwrap_or_else(|| workload.scratch_share())
+    }
+}

@@ -1,15 +1,20 @@
 //! What all targets share about migrations: each has a script, which a rollout calls and which people can call themselves.
 
 use crate::file_tree::digest;
-use crate::plan::{Plan, Workload};
+use crate::plan::{Container, Plan, Workload};
 use crate::targets::BookStep;
 
 /// The word in the label that members carry for their migration, and in the names of what runs it.
 pub(super) const MIGRATION: &str = "migration";
 
 /// A digest of the command of a workload's migration. Its members carry it, so that another command is a new release.
-pub(super) fn command_digest(workload: &Workload) -> Option<String> {
-    let command = workload.migration.as_ref()?.command.join("\0");
+pub(super) fn command_digest(workload: &Workload, container: &Container) -> Option<String> {
+    let command = [
+        &container.migration_entrypoint[..],
+        &workload.migration.as_ref()?.command,
+    ]
+    .concat()
+    .join("\0");
     Some(digest(command.as_bytes())[..16].to_owned())
 }
 

@@ -283,6 +283,7 @@ pub(super) fn copy(
         if put(&copy, &text)? {
             copies.push(copy);
         }
+        super::filled::refresh(&folder.join(&inside))?;
     }
     Ok(copies)
 }

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use crate::component::{Check, Own, Part, Rule, Value, View, name_of, ticked};
-use crate::literal::{AbsPath, EnvName, Name};
+use crate::literal::{EnvName, Name};
 use crate::model::{Setting, Settings as _};
 use crate::plan::PortName;
 use crate::product::service::literal_address::LITERAL_ADDRESS;
 use crate::product::service::public::PUBLIC;
 use crate::product::service::volume::VOLUMES;
-use crate::product::service::{MOST_REPLICAS, OwnFile, RedisClient, Service};
+use crate::product::service::{MOST_REPLICAS, RedisClient, Service};
 use crate::report::{Origin, Report, nearest};
 
 /// The rules of services, by code.
@@ -21,13 +21,15 @@ pub const RULES: &[Rule] = &[
     DRAIN,
     POOLS,
     RUNS,
-    FILES,
+    super::container_check::MOUNTS,
     VOLUMES,
     LITERAL_ADDRESS,
     PUBLIC,
     super::migration::MIGRATION,
     super::shell_syntax::SHELL_SYNTAX,
     super::heap::HEAP,
+    super::container_check::SETTINGS,
+    super::container_check::HOST_ACCESS,
 ];
 
 const SPEAKS: Rule = Rule {
@@ -135,126 +137,6 @@ to serve requests, describe it twice: once with a port, and once with a schedule
     source: "the meaning of a task",
     check: Check::Described(runs),
 };
-
-const FILES: Rule = Rule {
-    code: "L1219",
-    ensures: "Ensure the files of a service have dedicated directories, and hide nothing that its image needs.",
-    explain: r#"The directory of a `.file(…)` is a mount: inside the container it holds the described files and nothing else.
-In `/etc` or `/usr/lib` that would hide what every program needs. Such directories cannot be nested, and each
-path can be used once. The same applies to `.writes(…)`: the directory is empty at each start, so it cannot be one that the image needs.
-
-Use a dedicated directory, as in `/etc/worker/worker.toml`, and pass the path in a variable or in its
-command. A file has at most 512 KiB, because some platforms keep all files of a member together
-in 1 MiB."#,
-    source: "mount(2): a mount hides the directory's previous contents",
-    check: Check::Described(files),
-};
-
-/// The largest text of a file, in bytes.
-const LARGEST: usize = 512 << 10;
-
-/// Folders that an image has for its own programs.
-const SYSTEM: [&str; 20] = [
-    "/bin",
-    "/boot",
-    "/dev",
-    "/etc",
-    "/home",
-    "/lib",
-    "/lib64",
-    "/opt",
-    "/proc",
-    "/root",
-    "/run",
-    "/sbin",
-    "/srv",
-    "/sys",
-    "/tmp",
-    "/usr",
-    "/usr/bin",
-    "/usr/lib",
-    "/usr/local",
-    "/var",
-];
-
-/// Folders without which no program starts.
-pub(super) const NEEDED: [&str; 13] = [
-    "/",
-    "/bin",
-    "/dev",
-    "/etc",
-    "/lib",
-    "/lib64",
-    "/proc",
-    "/sbin",
-    "/sys",
-    "/usr",
-    "/usr/bin",
-    "/usr/lib",
-    "/usr/local",
-];
-
-fn files(view: &View<'_>, report: &mut Report) {
-    for (service, _) in view.all::<Service>() {
-        let name = name_of(service);
-        let written = service.scratch.iter();
-        for Setting { value, origin } in written.filter(|set| NEEDED.contains(&set.value.as_str()))
-        {
-            report.push(
-                FILES
-                    .error(format!("`{name}` cannot have an empty directory at `{value}`"))
-                    .primary(origin.clone(), "this would hide what the image has there")
-                    .help(format!(
-                        "write the directory that the program writes to, such as `/var/cache/{name}`"
-                    )),
-            );
-        }
-        // The folders that are replaced, without those that no file may replace.
-        let folders = || {
-            let files = service.files.iter();
-            let folders = files.filter_map(|set| Some((set.value.path.parent()?, &set.origin)));
-            folders.filter(|(folder, _)| !SYSTEM.contains(&folder.as_str()))
-        };
-        let mut seen: BTreeMap<&AbsPath, &Origin> = BTreeMap::new();
-        for Setting {
-            value: OwnFile { path, text },
-            origin,
-        } in &service.files
-        {
-            let refuse = |why: String, help: &str| {
-                let finding = FILES.error(format!("`{name}` cannot have the file `{path}`"));
-                finding.primary(origin.clone(), why).help(help.to_owned())
-            };
-            let folder = path.parent();
-            let folder = folder.as_ref().map_or("/", AbsPath::as_str);
-            let within = |other: &AbsPath| {
-                let rest = folder.strip_prefix(other.as_str());
-                rest.is_some_and(|rest| rest.starts_with('/'))
-            };
-            if folder == "/" || SYSTEM.contains(&folder) {
-                let why = format!("this would hide everything else in `{folder}`");
-                let file = path.file_name();
-                let own = format!("use a dedicated directory, such as `/etc/{name}/{file}`");
-                report.push(refuse(why, &own));
-            } else if let Some((other, place)) = folders().find(|(other, _)| within(other)) {
-                let why = format!("its directory is inside `{other}`");
-                let finding = refuse(why, "put both files in one directory");
-                report.push(finding.secondary(place.clone(), format!("this replaces `{other}`")));
-            }
-            if let Some(first) = seen.insert(path, origin) {
-                let finding = refuse(
-                    "the second text for this path".to_owned(),
-                    "remove one of the two calls",
-                );
-                report.push(finding.secondary(first.clone(), "the first text"));
-            }
-            if text.len() > LARGEST {
-                let why = format!("it has {} KiB, and 512 KiB is the limit", text.len() >> 10);
-                report.push(refuse(why, "put it into the image"));
-            }
-        }
-    }
-}
 
 fn speaks(view: &View<'_>, report: &mut Report) {
     let declared = view.by_name();
@@ -407,6 +289,11 @@ fn ports(view: &View<'_>, report: &mut Report) {
                 );
             }
         }
+        for (value, origin) in service.file_values() {
+            for port in own_ports(value) {
+                missing("a file", Some(port), origin);
+            }
+        }
         if let Some(tool) = &service.probe_with {
             let ready = service.readiness.as_ref();
             let ready = ready.and_then(|set| set.value.probe(Some("http")));
@@ -477,8 +364,8 @@ fn apart(view: &View<'_>, report: &mut Report) {
             let finding = APART.error(title).primary(port.origin.clone(), why.clone());
             report.push(finding.help("choose a lower port, or fewer instances on a host"));
         }
-        for variable in &service.variables {
-            let told = own_ports(&variable.value.value);
+        for (value, origin) in service.placed_values() {
+            let told = own_ports(value);
             let fixed = |told: &str| {
                 let mut fixed = service.fixed_ports.iter();
                 fixed.find(|set| set.value.name == told)
@@ -489,7 +376,7 @@ fn apart(view: &View<'_>, report: &mut Report) {
                 report.push(
                     APART
                         .error(format!("`{name}` is given a port number that it ignores"))
-                        .primary(variable.origin.clone(), passes)
+                        .primary(origin.clone(), passes)
                         .primary(port.origin.clone(), listens)
                         .help("remove one of the two settings"),
                 );
@@ -499,7 +386,7 @@ fn apart(view: &View<'_>, report: &mut Report) {
             continue;
         };
         let untold = service.ports.iter().filter(|set| {
-            let mut values = service.variables.iter().map(|set| &set.value.value);
+            let mut values = service.placed_values().map(|(value, _)| value);
             service.fixed(set.value.name).is_none()
                 && !values.any(|value| own_ports(value).any(|told| told == set.value.name))
         });

@@ -1,15 +1,22 @@
 //! Instances, and the tree of their connections.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use crate::component::{EndpointRef, Lowering, Part, Value};
-use crate::literal::{AbsPath, EnvName};
-use crate::plan::{
-    Body, ConfigDir, ConfigFile, Cost, Kind, Resources, Runs, Stop, Symbol, Text, Workload, checked,
-};
-use crate::product::service::{MEMORY, OwnFile, Service};
+use crate::literal::EnvName;
+use crate::plan::{Container, Kind, Resources, Runs, Stop, Symbol, Text, Workload};
+use crate::product::service::{MEMORY, Service};
 use crate::words::Words;
 use crate::yaml::{Node, map, seq};
+
+pub(super) fn container(service: &Service, lowering: &Lowering<'_>) -> Container {
+    let resolve = |value: &Value| value.resolve(&service.meta.name.value, lowering);
+    let files = service.lowered_files(resolve, |secret| lowering.is_given(secret));
+    Container {
+        files: files.mounts,
+        ..service.container()
+    }
+}
 
 pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload> {
     let meta = &service.meta;
@@ -20,9 +27,11 @@ pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload>
         true => value.resolve(name, lowering),
         false => value.resolve_by_name(name, lowering, &mut host_names),
     };
+    let files = service.lowered_files(&mut resolve, |secret| lowering.is_given(secret));
     let env: BTreeMap<EnvName, Text> = service
         .environment()
         .map(|(variable, value, _)| (variable.clone(), resolve(&value)))
+        .chain(files.variables)
         .collect();
     let runs = service.runs();
     let summary = if let Some(Runs { schedule, .. }) = &runs {
@@ -45,32 +54,18 @@ pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload>
         name,
         summary,
         Resources {
+            shared_memory: service.shared_memory.as_ref().map(|set| set.value),
             open_files: service.open_files_or_default().value,
             ..Resources::of(meta, MEMORY)
         },
     );
     let words = service.command.iter().flat_map(|set| &set.value.0);
-    let written = service.scratch.iter().map(|set| set.value.clone());
-    let scratch: BTreeSet<AbsPath> = written.chain([checked("/tmp")]).collect();
+    let (scratch_programs, scratch) = service.scratch_directories();
+    let mut ports = service.ports.iter().map(|set| set.value.name);
+    let first_tcp = ports.find(|port| service.udp.iter().all(|set| set.value != *port));
     let user = service.user.as_ref().map(|set| set.value);
-    let mut folders: BTreeMap<AbsPath, Vec<ConfigFile>> = BTreeMap::new();
-    for OwnFile { path, text } in service.files.iter().map(|set| &set.value) {
-        let file = ConfigFile::new(
-            path.file_name().to_owned(),
-            Body::Verbatim(text.clone()),
-            Cost::Restart,
-        );
-        // A file of `/` is a finding.
-        folders
-            .entry(path.parent().unwrap_or_else(|| path.clone()))
-            .or_default()
-            .push(file);
-    }
-    let config = folders.into_iter();
     vec![Workload {
-        config: config
-            .map(|(mount, files)| ConfigDir { mount, files })
-            .collect(),
+        config: files.config,
         kind: runs.map_or(Kind::Service, |runs| Kind::Scheduled(Box::new(runs))),
         user: user.map(|number| format!("{number}:{number}")),
         command: words.map(|word| Text::literal(word)).collect(),
@@ -83,7 +78,9 @@ pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload>
             None => format!("{}:{}", Symbol::OwnAddress, Symbol::OwnPort(port.clone())),
         }),
         // Without a check of its own, an instance must at least listen.
-        gate: service.ready().or_else(|| super::Check::tcp().probe(first)),
+        gate: service
+            .ready()
+            .or_else(|| super::Check::tcp().probe(first_tcp)),
         start_timeout: service.start_timeout.as_ref().map(|set| set.value),
         migration: service.migration(),
         live: live.and_then(|set| set.value.probe(first)),
@@ -93,12 +90,14 @@ pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload>
             needed: service.time_to_stop(),
         },
         // A program that runs as the first process (PID 1) ignores the stop signal unless it was written for that.
-        init: true,
+        init: !service.own_init_or_default().value,
+        read_only: !service.writable_root_or_default().value,
         volumes: service.own_volumes(),
         shared_volumes: service.shared_volumes(),
         every_address: !service.public.is_empty(),
         published: service.public.iter().map(|set| set.value.into()).collect(),
-        scratch: scratch.into_iter().collect(),
+        scratch,
+        scratch_programs,
         ..workload
     }]
 }

@@ -29,6 +29,10 @@
 //! host listens on the service's port plus k − 1.
 
 mod check;
+mod container;
+mod container_check;
+mod env_file;
+mod file;
 mod heap;
 mod literal_address;
 mod lower;
@@ -55,12 +59,17 @@ use crate::component::{
 use crate::literal::{AbsPath, Duration, EnvName, Input, Name, Port, SecretName, Size};
 use crate::model::{ChangeCosts, ImageRef, Meta, Refused, Setting};
 use crate::plan::{
-    Health, PortName, Probe, Procedure, Runs, Schedule, Workload, has_token_characters,
+    Details, Health, HostMount, PortName, Probe, Procedure, Runs, Schedule, Workload,
+    has_token_characters,
 };
 use crate::report::Origin;
 use crate::words::Words;
 
+use container::SizedScratch;
+use file::{Fill, MountedFile};
+
 pub use check::RULES;
+pub use file::FileText;
 pub use probe::{Check, ProbeTool, UrlPath};
 pub use variable::{
     Arguments, Called, NamedPort, OwnFile, OwnSecret, Pool, RedisClient, Series, Variable, WordList,
@@ -73,7 +82,7 @@ pub use volume::{OthersVolume, OwnVolume};
 pub struct Service {
     meta: Meta,
     /// The application's image. Containers run without capabilities, so a program with a file capability, such as that of the public
-    /// Caddy image, fails with "operation not permitted": remove it in your image with `setcap -r PROGRAM`.
+    /// Caddy image, fails with "operation not permitted": grant it with `.capabilities([…])`.
     #[option(required, cost = "recreate", plain)]
     image: Setting<ImageRef>,
     /// A named port on which each instance listens. Probes and metrics use the first port, unless a probe names another.
@@ -184,15 +193,24 @@ pub struct Service {
         call = ".by_address()"
     )]
     by_address: Option<Setting<bool>>,
-    /// A file that the program reads, with its text. Its directory then holds nothing else. The text is committed in
-    /// `generated/`, so put secrets in variables.
+    /// A file that the program reads: text, or text joined with values. It hides nothing else in its directory. The text is committed in
+    /// `generated/`, and secrets are filled in outside git.
     #[option(
         each = "file",
         cost = "restart",
         manual,
         call = r#".file("/etc/worker/worker.toml", "threads = 4")"#
     )]
-    files: Vec<Setting<OwnFile>>,
+    files: Vec<Setting<MountedFile>>,
+    /// Replaces a placeholder in its files with anything that `env` accepts. The value is not quoted or escaped, except for a password
+    /// in a URL.
+    #[option(
+        each = "fill",
+        manual,
+        cost = "recreate",
+        call = r#".fill("@PASSWORD@", pg.primary().password())"#
+    )]
+    fills: Vec<Setting<Fill>>,
     /// A secret of the service itself, and the environment variable that carries it. All instances share the secret. Its
     /// name is `<service>-<suffix>`.
     #[option(
@@ -301,9 +319,154 @@ pub struct Service {
         call = r#".shares(&web, "uploads", "/app/uploads")"#
     )]
     shared: Vec<Setting<OthersVolume>>,
-    /// A directory that the program writes to. It is a tmpfs, and empty at each start. `/tmp` is always included.
+    /// A directory that the program writes to. It is a tmpfs, and empty at each start. `/tmp` is one by default. Each may hold an
+    /// equal part of half the memory limit.
     #[option(each = "writes", cost = "recreate")]
     scratch: Vec<Setting<AbsPath>>,
+    /// A scratch directory with a size limit of its own. It may be `/tmp`. Its content counts against the memory limit.
+    #[option(
+        each = "writes_up_to",
+        manual,
+        cost = "recreate",
+        call = r#".writes_up_to("/tmp", "200MiB")"#
+    )]
+    sized_scratch: Vec<Setting<SizedScratch>>,
+    /// A scratch directory from which programs and native libraries may run. It may be `/tmp`.
+    #[option(
+        each = "writes_programs",
+        cost = "recreate",
+        call = r#".writes_programs("/tmp")"#
+    )]
+    executable_scratch: Vec<Setting<AbsPath>>,
+    /// Lets the program write anywhere in its image. `/tmp` is then on disk too. Nothing limits these files, and a new container
+    /// starts without them.
+    #[option(
+        default_value = "false",
+        manual,
+        cost = "recreate",
+        call = ".writable_root()"
+    )]
+    writable_root: Option<Setting<bool>>,
+    /// Like `shares`, but the program can only read the volume, and may run as another user.
+    #[option(
+        each = "shares_read_only",
+        manual,
+        cost = "recreate",
+        call = r#".shares_read_only(&web, "uploads", "/srv/uploads")"#
+    )]
+    read_only_shares: Vec<Setting<OthersVolume>>,
+    /// A `VOLUME` of the image whose files may be lost. Each instance has its own, which starts with the image's files and has no backup.
+    #[option(
+        each = "anonymous_volume",
+        cost = "nothing",
+        call = r#".anonymous_volume("/app/cache")"#
+    )]
+    anonymous_volumes: Vec<Setting<AbsPath>>,
+    /// Mounts a directory, file or socket of the host, read-only. It has to exist on each of the service's hosts. Not for pods.
+    #[option(
+        each = "host_path",
+        manual,
+        cost = "recreate",
+        call = r#".host_path("/srv/fonts", "/app/fonts")"#
+    )]
+    host_paths: Vec<Setting<HostMount>>,
+    /// Like `host_path`, for writing too. Each host has its own files, and no backup includes them.
+    #[option(
+        each = "host_path_writable",
+        manual,
+        cost = "recreate",
+        call = r#".host_path_writable("/srv/inbox", "/app/inbox")"#
+    )]
+    writable_host_paths: Vec<Setting<HostMount>>,
+    /// Replaces the image's entrypoint, and with it the image's command. `command` and `migrate` are its arguments.
+    #[option(
+        default = "the image's own",
+        manual,
+        cost = "recreate",
+        call = r#".entrypoint(["/cron.sh"])"#
+    )]
+    entrypoint: Option<Setting<WordList>>,
+    /// The entrypoint of the migration. `migrate` has its arguments.
+    #[option(
+        default = "that of the instances",
+        manual,
+        cost = "recreate",
+        call = r#".migrate_entrypoint(["python"])"#
+    )]
+    migrate_entrypoint: Option<Setting<WordList>>,
+    /// Runs the image's entrypoint as PID 1, which s6-overlay demands. It then has to handle the stop signal and reap processes.
+    #[option(
+        default_value = "false",
+        manual,
+        cost = "recreate",
+        call = ".own_init()"
+    )]
+    own_init: Option<Setting<bool>>,
+    /// The numeric user to which the image changes by itself, after it has prepared its files as root. Grants `CHOWN`, `DAC_OVERRIDE`,
+    /// `FOWNER`, `KILL`, `SETGID` and `SETUID`. Backups read its volumes as this user. Not for pods.
+    #[option(
+        default = "it keeps its user",
+        plain,
+        cost = "recreate",
+        call = ".drops_to_user(33)"
+    )]
+    drops_to_user: Option<Setting<u32>>,
+    /// Linux capabilities for a program that runs as root. A program with a file capability needs that one to start, as any user.
+    /// Pods can have only `NET_BIND_SERVICE`.
+    #[option(
+        each = "capabilities",
+        manual,
+        cost = "recreate",
+        call = r#".capabilities(["NET_RAW"])"#
+    )]
+    capabilities: Vec<Setting<&'static str>>,
+    /// Lets setuid programs such as `sudo` gain privileges, within its capabilities. Not for pods.
+    #[option(
+        default_value = "false",
+        manual,
+        cost = "recreate",
+        call = ".allow_setuid()"
+    )]
+    allow_setuid: Option<Setting<bool>>,
+    /// A supplementary group, by its numeric ID. With `user`, the program has none of the image's groups.
+    #[option(
+        each = "extra_group",
+        plain,
+        cost = "recreate",
+        call = ".extra_group(0)"
+    )]
+    groups: Vec<Setting<u32>>,
+    /// The host name that the program sees. Others do not find it by this name. Not for pods.
+    #[option(
+        default = "chosen by the target",
+        manual,
+        cost = "recreate",
+        call = r#".hostname("mail.example.com")"#
+    )]
+    hostname: Option<Setting<String>>,
+    /// The most processes and threads of an instance. Not for pods.
+    #[option(
+        default = "the limit of the host",
+        plain,
+        cost = "recreate",
+        call = ".pids_limit(200)"
+    )]
+    pids_limit: Option<Setting<u32>>,
+    /// The size of `/dev/shm`. Its content counts against the memory limit.
+    #[option(default = "64MiB", cost = "recreate")]
+    shared_memory: Option<Setting<Size>>,
+    /// One of its ports that receives UDP besides TCP. `public` opens both. No readiness check is derived from such a port.
+    #[option(each = "udp", plain, cost = "recreate", call = r#".udp("calls")"#)]
+    udp: Vec<Setting<&'static str>>,
+    /// The time between two health checks of `probe_with`. On `local` and `hosts` it is at least 10s.
+    #[option(default_value = "5s", cost = "recreate")]
+    probe_interval: Option<Setting<Duration>>,
+    /// How long one health check of `probe_with` may take.
+    #[option(default_value = "5s", cost = "recreate")]
+    probe_timeout: Option<Setting<Duration>>,
+    /// How many health checks of `probe_with` have to fail in a row until the instance is unhealthy.
+    #[option(default_value = "3", plain, cost = "recreate")]
+    probe_retries: Option<Setting<u32>>,
 }
 
 /// The port that [`ServiceRef::url`] points to.
@@ -448,23 +611,6 @@ impl Service {
         self
     }
 
-    /// Lets the program read this text at this path: `.file("/etc/worker/worker.toml", include_str!("worker.toml"))`. The folder
-    /// of the file then holds nothing else, so choose one that the image does not need. The text is committed in `generated/`:
-    /// give the program its secrets as variables.
-    ///
-    /// Default: none. Each call adds one. A change restarts the program.
-    #[track_caller]
-    #[must_use = "a setter returns the component that it changed"]
-    pub fn file(mut self, path: impl Into<Input<AbsPath>>, text: impl Into<String>) -> Self {
-        let origin = Origin::caller();
-        if let Some(path) = self.meta.take("file", path.into(), &origin) {
-            let text = text.into();
-            self.files
-                .push(Setting::new(OwnFile { path, text }, origin));
-        }
-        self
-    }
-
     /// Sets a variable to a secret of the service itself: `.secret("SESSION_SECRET", "session-secret")` of a service
     /// `web` is the secret `web-session-secret`.
     ///
@@ -602,6 +748,9 @@ impl Service {
     fn health(&self, at: impl Fn(&PortName) -> String) -> Option<Health> {
         let tool = self.probe_with.as_ref()?;
         let mut health = tool.value.health(self.ready().as_ref(), at)?;
+        health.interval = self.probe_interval_or_default().value;
+        health.timeout = self.probe_timeout_or_default().value;
+        health.retries = self.probe_retries_or_default().value;
         if let Some(set) = &self.start_timeout {
             health.start_period = set.value;
         }
@@ -633,14 +782,13 @@ impl Service {
 
     /// Every endpoint that the service connects to, without duplicates, each with the first place that names it.
     fn needs(&self) -> Vec<Need> {
-        let of_variables = self.variables.iter().flat_map(|set| {
-            let endpoints = set.value.value.endpoints();
-            endpoints.map(move |endpoint| (endpoint, &set.origin))
-        });
+        let of_values = self
+            .placed_values()
+            .flat_map(|(value, origin)| value.endpoints().map(move |endpoint| (endpoint, origin)));
         let pools = self.pools.iter();
         let of_pools = pools.map(|set| (&set.value.endpoint, &set.origin));
         let mut needs: Vec<Need> = Vec::new();
-        for (endpoint, origin) in of_variables.chain(of_pools) {
+        for (endpoint, origin) in of_values.chain(of_pools) {
             if !needs.iter().any(|need| &need.endpoint == endpoint) {
                 needs.push(Need {
                     group: self.meta.name.value.clone(),
@@ -711,7 +859,7 @@ impl Component for Service {
         let (what, more) = if self.schedule.is_some() {
             let what = Words::new("the host that runs it", "运行它的主机");
             (what, More::Never)
-        } else if !self.volumes.is_empty() || !self.shared.is_empty() {
+        } else if self.volume_settings().next().is_some() {
             let more = More::With("keep its files in a bucket instead of a volume");
             (
                 Words::new("the host with its volume", "其数据卷所在的主机"),
@@ -730,6 +878,7 @@ impl Component for Service {
                 .iter()
                 .map(|set| (set.value.name.into(), set.value.port))
                 .collect(),
+            datagrams: self.udp.iter().map(|set| set.value.into()).collect(),
             task: self.schedule.is_some(),
             scheduled: self.schedule.is_some(),
             more,
@@ -809,11 +958,15 @@ impl Component for Service {
     }
 
     fn values(&self) -> Vec<&Value> {
-        self.variables.iter().map(|set| &set.value.value).collect()
+        self.placed_values().map(|(value, _)| value).collect()
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
         lower::lower(self, lowering)
+    }
+
+    fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        details.workload_mut(&self.meta.name.value).container = lower::container(self, lowering);
     }
 
     fn operations(&self, lowering: &Lowering<'_>) -> Vec<Procedure> {

@@ -44,10 +44,11 @@ fn public(view: &View<'_>, report: &mut Report) {
         let hosts = service.meta.hosts().iter();
         let mut hosts = hosts.filter_map(|host| view.site.host(*host));
         let has_address = hosts.any(|host| host.public.is_some());
-        let bound = service.variables.iter();
-        let bound = bound.filter(|set| set.value.value.parts().contains(&Part::Own(Own::Bind)));
+        let bound = service
+            .placed_values()
+            .filter(|(value, _)| value.parts().contains(&Part::Own(Own::Bind)));
         let fixed = service.fixed_ports.iter().map(|set| &set.origin);
-        let private = fixed.chain(bound.map(|set| &set.origin)).next();
+        let private = fixed.chain(bound.map(|(_, origin)| origin)).next();
         for Setting { value, origin } in &service.public {
             let port = value.escape_debug();
             if !ports().any(|known| known == *value) {

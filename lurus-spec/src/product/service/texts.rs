@@ -15,7 +15,11 @@ impl Service {
             )
         });
         let files = self.files.iter().map(|Setting { value, origin }| {
-            FreeText::new(TextPlace::File(value.path.clone()), &value.text, origin)
+            FreeText::new(
+                TextPlace::File(value.path.clone()),
+                self.content(value),
+                origin,
+            )
         });
         let mut others = self.settings();
         others.retain(|set| !matches!(set.option, "env" | "secret" | "file" | "fill"));
@@ -28,16 +32,21 @@ impl Service {
     /// Each command line that runs in its image, with the option that sets it.
     pub(super) fn command_lines(&self) -> Vec<(&'static str, Setting<Vec<String>>)> {
         let mut lines = Vec::new();
-        for (option, set) in [
-            ("command", &self.command),
-            ("migrate", &self.migrate),
-            ("setup", &self.setup),
+        let container = self.container();
+        let alone = self.entrypoint.clone().filter(|_| self.command.is_none());
+        for (option, before, set) in [
+            ("entrypoint", &[][..], &alone),
+            ("command", &container.entrypoint[..], &self.command),
+            (
+                "migrate",
+                &container.migration_entrypoint[..],
+                &self.migrate,
+            ),
+            ("setup", &[][..], &self.setup),
         ] {
             if let Some(set) = set {
-                lines.push((
-                    option,
-                    Setting::new(set.value.0.clone(), set.origin.clone()),
-                ));
+                let words = [before, &set.value.0].concat();
+                lines.push((option, Setting::new(words, set.origin.clone())));
             }
         }
         if let Some(Setting {

@@ -26,7 +26,7 @@ pub struct OwnSecret {
     pub suffix: SecretName,
 }
 
-/// A file that the program reads.
+/// A file of plain text. Services no longer use it; it stays for programs that name it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OwnFile {
     /// Where the program finds it.

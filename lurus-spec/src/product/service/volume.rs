@@ -8,7 +8,7 @@ use crate::component::{Check, Files, Rule, Site, View, did_you_mean, name_of};
 use crate::literal::{AbsPath, Input, Name, Size};
 use crate::model::{HostRef, Setting};
 use crate::plan::{SharedVolume, Volume};
-use crate::product::service::check::NEEDED;
+use crate::product::service::container_check::NEEDED;
 use crate::product::service::{Service, ServiceRef};
 use crate::report::{Diagnostic, Origin, Report};
 
@@ -42,7 +42,7 @@ pub struct OwnVolume {
 pub struct OthersVolume {
     owner: Name,
     name: &'static str,
-    path: AbsPath,
+    pub(super) path: AbsPath,
 }
 
 impl fmt::Display for OwnVolume {
@@ -92,16 +92,56 @@ impl Service {
         name: &'static str,
         path: impl Into<Input<AbsPath>>,
     ) -> Self {
-        let origin = Origin::caller();
-        let named = Input::<Name>::from(name);
-        let named = self.meta.accept("shares", named, &origin);
-        let path = self.meta.take("shares", path.into(), &origin);
-        if let (Some(_), Some(path)) = (named, path) {
-            let owner = owner.name().clone();
-            let volume = OthersVolume { owner, name, path };
-            self.shared.push(Setting::new(volume, origin));
-        }
+        let volume = self.others_volume("shares", owner, name, path.into());
+        self.shared.extend(volume);
         self
+    }
+
+    /// Like [`shares`](Self::shares), for reading only.
+    ///
+    /// Default: none. Each call adds one. A change recreates the container.
+    #[track_caller]
+    #[must_use = "a setter returns the component that it changed"]
+    pub fn shares_read_only(
+        mut self,
+        owner: &ServiceRef,
+        name: &'static str,
+        path: impl Into<Input<AbsPath>>,
+    ) -> Self {
+        let volume = self.others_volume("shares_read_only", owner, name, path.into());
+        self.read_only_shares.extend(volume);
+        self
+    }
+
+    #[track_caller]
+    fn others_volume(
+        &mut self,
+        option: &'static str,
+        owner: &ServiceRef,
+        name: &'static str,
+        path: Input<AbsPath>,
+    ) -> Option<Setting<OthersVolume>> {
+        let origin = Origin::caller();
+        let named = self.meta.accept(option, Input::<Name>::from(name), &origin);
+        let path = named.and(self.meta.take(option, path, &origin))?;
+        let owner = owner.name().clone();
+        Some(Setting::new(OthersVolume { owner, name, path }, origin))
+    }
+
+    fn all_shares(&self) -> impl Iterator<Item = &Setting<OthersVolume>> {
+        self.shared.iter().chain(&self.read_only_shares)
+    }
+
+    /// The name, the path and the place of each volume that it mounts.
+    pub(super) fn volume_settings(
+        &self,
+    ) -> impl Iterator<Item = (&'static str, &AbsPath, &Origin)> {
+        let own = self.volumes.iter();
+        let own = own.map(|set| (set.value.name, &set.value.path, &set.origin));
+        own.chain(
+            self.all_shares()
+                .map(|set| (set.value.name, &set.value.path, &set.origin)),
+        )
     }
 
     pub(super) fn own_volumes(&self) -> Vec<Volume> {
@@ -114,14 +154,11 @@ impl Service {
     }
 
     pub(super) fn shared_volumes(&self) -> Vec<SharedVolume> {
-        let volumes = self
-            .shared
-            .iter()
-            .map(|Setting { value, .. }| SharedVolume {
-                group: value.owner.clone(),
-                name: value.name,
-                mount: value.path.clone(),
-            });
+        let volumes = self.all_shares().map(|Setting { value, .. }| SharedVolume {
+            group: value.owner.clone(),
+            name: value.name,
+            mount: value.path.clone(),
+        });
         volumes.collect()
     }
 
@@ -144,7 +181,7 @@ impl Service {
             volumes: self.volumes.iter().map(|set| set.value.name).collect(),
             size: sizes.fold(Size::of_bytes(0), Size::saturating_add),
             // `L1220` refuses a backup without a user.
-            user: self.user.as_ref().map_or(0, |set| set.value),
+            user: self.file_owner().unwrap_or(0),
             writers: writers.map(|service| name_of(service).clone()).collect(),
         })
     }
@@ -161,16 +198,17 @@ impl Service {
 
 fn volumes(view: &View<'_>, report: &mut Report) {
     for (service, _) in view.all::<Service>() {
-        report.extend(owned(view, service));
+        report.extend(owned(service));
+        report.extend(without_user(view, service));
         report.extend(mounts(service));
-        for set in &service.shared {
+        for set in service.all_shares() {
             report.extend(shared(view, service, set));
         }
     }
 }
 
 /// Why a service cannot have its volumes.
-fn owned(view: &View<'_>, service: &Service) -> Option<Diagnostic> {
+fn owned(service: &Service) -> Option<Diagnostic> {
     let Setting { value, origin } = service.volumes.first()?;
     let (name, volume, meta) = (name_of(service), value.name, &service.meta);
     let (hosts, instances) = (service.used_hosts().len(), service.per_host());
@@ -196,13 +234,6 @@ fn owned(view: &View<'_>, service: &Service) -> Option<Diagnostic> {
             "it exits after each run",
             "give the volume to a service that always runs, and write `.shares(…)` here".to_owned(),
         )
-    } else if service.user.is_none() && view.site.backed_up_by(name).is_some() {
-        (
-            format!("the volume `{volume}` of `{name}` cannot be backed up"),
-            meta.name.origin.clone(),
-            "the backup has to run as the user that owns the files",
-            "write the numeric user of the image, such as `.user(1000)`".to_owned(),
-        )
     } else {
         return None;
     };
@@ -210,12 +241,21 @@ fn owned(view: &View<'_>, service: &Service) -> Option<Diagnostic> {
     Some(finding.secondary(origin.clone(), "the volume").help(help))
 }
 
+/// Why a backup cannot read the volumes of a service.
+fn without_user(view: &View<'_>, service: &Service) -> Option<Diagnostic> {
+    let (name, Setting { value, origin }) = (name_of(service), service.volumes.first()?);
+    view.site.backed_up_by(name)?;
+    service.file_owner().is_none().then(|| {
+    VOLUMES
+        .error(format!("the volume `{}` of `{name}` cannot be backed up", value.name))
+        .primary(service.meta.name.origin.clone(), "the backup has to run as the user that owns the files")
+        .secondary(origin.clone(), "the volume")
+        .help("write the numeric user of the image, such as `.user(1000)` or `.drops_to_user(1000)`")
+})
+}
+
 /// Names and paths that a service cannot mount.
 fn mounts(service: &Service) -> Vec<Diagnostic> {
-    let own = service.volumes.iter();
-    let own = own.map(|set| (set.value.name, &set.value.path, &set.origin));
-    let shared = service.shared.iter();
-    let shared = shared.map(|set| (set.value.name, &set.value.path, &set.origin));
     let mut seen = BTreeSet::new();
     let refuse = |(volume, path, origin): (&'static str, &AbsPath, &Origin)| {
         let (why, help) = if !seen.insert(volume) {
@@ -234,7 +274,7 @@ fn mounts(service: &Service) -> Vec<Diagnostic> {
         let finding = VOLUMES.error(format!("`{name}` cannot mount `{volume}` at `{path}`"));
         Some(finding.primary(origin.clone(), why).help(help))
     };
-    own.chain(shared).filter_map(refuse).collect()
+    service.volume_settings().filter_map(refuse).collect()
 }
 
 /// Why a service cannot use the volume of another.
@@ -265,8 +305,12 @@ fn shared(view: &View<'_>, service: &Service, set: &Setting<OthersVolume>) -> Op
         let why = format!("the volume is on {host}, and `{name}` runs on {elsewhere}");
         return refuse(why, format!("place `{name}` on {host} only, {BUCKET}"));
     }
-    let (own, others) = (service.user.as_ref()?.value, owner.user.as_ref()?.value);
-    if own == others {
+    let (own, others) = (service.file_owner()?, owner.file_owner()?);
+    let only_reads = service
+        .read_only_shares
+        .iter()
+        .any(|read| read.value == set.value);
+    if own == others || only_reads || service.groups.iter().any(|group| group.value == others) {
         return None;
     }
     let why = format!("the files belong to user {others}, and `{name}` runs as {own}");

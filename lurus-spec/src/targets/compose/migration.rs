@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use crate::file_tree::{File, header};
-use crate::plan::{Plan, Workload};
+use crate::plan::{Workload, ir};
 use crate::targets::migration::MIGRATION;
 use crate::targets::shell;
 use crate::template;
@@ -19,6 +19,8 @@ struct Script {
     runs_as: String,
     container: String,
     image: String,
+    /// The option of `compose run` with a space after it, or nothing.
+    entrypoint: String,
     command: String,
     timeout: String,
     seconds: u64,
@@ -35,7 +37,7 @@ struct Script {
 
 /// The script for the folder of the compose file `file`; `None` if the workload has no migration.
 pub(in crate::targets) fn script(
-    plan: &Plan,
+    plan: &ir::Plan,
     workload: &Workload,
     runs_as: &str,
     file: &str,
@@ -46,6 +48,15 @@ pub(in crate::targets) fn script(
     let (release, deadline) = (identity.label("release"), identity.label("deadline"));
     let label = |name: &str| format!("{{{{index .Config.Labels \"{name}\"}}}}");
     let ended = "{{.State.Status}} {{.State.ExitCode}} {{.State.OOMKilled}}";
+    let entrypoint = &plan.details_of(workload).container.migration_entrypoint;
+    // Compose splits the option as a shell would, so it gets only the program, quoted for that.
+    let (entrypoint, arguments) = match entrypoint.split_first() {
+        Some((program, rest)) => (
+            shell::line(["--entrypoint", &shell::line([program])]) + " ",
+            rest,
+        ),
+        None => (String::new(), &[][..]),
+    };
     let script = Script {
         header: header(&plan.cluster),
         service: workload.name.to_string(),
@@ -53,7 +64,8 @@ pub(in crate::targets) fn script(
         // No name of a member has an underscore.
         container: format!("{}-{}_{MIGRATION}", identity.project(), workload.name),
         image: shell::line([workload.image.to_string()]),
-        command: shell::line(&migration.command),
+        entrypoint,
+        command: shell::line(arguments.iter().chain(&migration.command)),
         timeout: migration.timeout.to_string(),
         seconds: migration.seconds(),
         file: file.to_owned(),

@@ -8,13 +8,15 @@ mod helper;
 pub(super) mod migration;
 mod questions;
 mod read;
+mod scripts;
+mod settings;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::file_tree::{File, FileTree, Impact, digest, header};
 use crate::literal::{AbsPath, Duration, Name, Size};
 use crate::plan::{
-    Act, Cost, Kind, LOG_FILE, LOG_FILES, Member, Plan, Symbol, Text, Tls, Whose, Workload,
+    Act, Cost, Kind, LOG_FILE, LOG_FILES, Member, Plan, Symbol, Text, Tls, Whose, Workload, ir,
 };
 use crate::targets::encryption::{CLIENT_AUTH, client_auth};
 use crate::targets::migration::{MIGRATION, command_digest};
@@ -30,10 +32,12 @@ pub(super) use questions::{all_at_once, of_project};
 pub use questions::{answers, digests};
 pub(super) use read::kept;
 pub use read::{ComposeFile, ComposeMount, ComposeService, ServiceKind, is_compose_file};
+pub(super) use scripts::Scripts;
+pub use scripts::{CHECK_IMAGES, FILL_SECRETS, FILLED, has_secret_files};
 
 /// A member, and what its target decides about it.
 pub(super) struct Deployed<'a> {
-    pub(super) plan: &'a Plan,
+    pub(super) plan: &'a ir::Plan,
     pub(super) workload: &'a Workload,
     pub(super) member: &'a Member,
     /// Fills a symbol other than a secret.
@@ -306,7 +310,13 @@ impl Deployed<'_> {
             ..
         } = self.workload;
         let waits = matches!(kind, Kind::Task { .. });
-        !waits && host_config.is_empty() && host_names.is_empty() && shared_volumes.is_empty()
+        let container = self.container();
+        let is_own = container.hostname.is_some() || !container.files.is_empty();
+        !waits
+            && !is_own
+            && host_config.is_empty()
+            && host_names.is_empty()
+            && shared_volumes.is_empty()
     }
 
     /// The member as a compose service, with its symbols open and without the digest of its files.
@@ -325,12 +335,10 @@ impl Deployed<'_> {
             Kind::Task { .. } => "on-failure",
             Kind::Scheduled(_) => "no",
         };
-        let init = workload.init || workload.health.iter().any(|it| it.leaves_orphans());
-        let room = bytes(workload.scratch_share());
-        let scratch = workload.scratch.iter();
-        let scratch = scratch.map(|path| format!("{path}:size={room}"));
-        let programs = workload.scratch_programs.iter();
-        let programs = programs.map(|path| format!("{path}:exec,size={room}"));
+        let container = self.container();
+        let has_orphans = workload.health.iter().any(|it| it.leaves_orphans());
+        let init = !container.has_own_init && (workload.init || has_orphans);
+        let no_setuid = (!container.allows_setuid).then_some("no-new-privileges:true");
         let options = map([
             // The log driver reads `m` as a million bytes.
             ("max-size", format!("{}m", LOG_FILE.bytes() / 1_000_000)),
@@ -345,11 +353,15 @@ impl Deployed<'_> {
                 (!self.plan.may_pull(workload)).then_some("never"),
             )
             .with_some("user", workload.user.clone())
-            .with_filled("entrypoint", seq(workload.program))
+            .with_filled(
+                "group_add",
+                seq(container.groups.iter().map(u32::to_string)),
+            )
+            .with_filled("entrypoint", self.entrypoint(&container.entrypoint))
             .with_filled("command", seq(command))
             .with_filled("environment", map(variables))
             .with_filled("volumes", self.mounts());
-        if let Node::Map(entries) = network {
+        if let Node::Map(entries) = self.with_hostname(network) {
             for (key, value) in entries {
                 service = service.with(key, value);
             }
@@ -362,9 +374,11 @@ impl Deployed<'_> {
             .with_some("scale", is_scheduled.then_some(0_u32))
             .with_some("init", init.then_some(true))
             .with_some("read_only", workload.read_only.then_some(true))
-            .with_filled("tmpfs", seq(scratch.chain(programs)))
+            .with_filled("tmpfs", self.tmpfs())
             .with("cap_drop", seq(["ALL"]))
-            .with("security_opt", seq(["no-new-privileges:true"]))
+            .with_filled("cap_add", seq(container.capabilities.iter().copied()))
+            .with_filled("security_opt", seq(no_setuid))
+            .with_some("pids_limit", container.pids_limit)
             .with_some("stop_signal", workload.stop.signal)
             .with("stop_grace_period", seconds(workload.stop.grace))
             .with("mem_limit", bytes(workload.resources.memory))
@@ -446,7 +460,11 @@ impl Deployed<'_> {
 
     fn mounts(&self) -> Node {
         let (workload, name) = (self.workload, Symbol::OwnName.token());
-        let config = workload.config_of(self.member).map(|dir| {
+        let container = self.container();
+        let whole = workload
+            .config_of(self.member)
+            .filter(|dir| container.files_in(dir).is_empty());
+        let config = whole.map(|dir| {
             let from = config_path(&name, &dir.mount);
             format!("./{from}:{}:ro", dir.mount)
         });
@@ -454,7 +472,9 @@ impl Deployed<'_> {
         let volumes = volumes.map(|volume| format!("{}:{}", volume.of(&name), volume.mount));
         let shared = workload.shared_volumes.iter().filter_map(|shared| {
             let name = self.plan.shared_volume(self.member, shared)?;
-            Some(format!("{name}:{}", shared.mount))
+            let only_reads = container.read_only_shares.contains(&shared.mount);
+            let access = if only_reads { ":ro" } else { "" };
+            Some(format!("{name}:{}{access}", shared.mount))
         });
         let access = self.delivery.access();
         let host = workload.host_paths.iter();
@@ -463,21 +483,15 @@ impl Deployed<'_> {
         let provided = provided.map(|own| (own.name.to_string(), own.mount.as_str()));
         let tls = workload.tls.iter();
         let tls = tls.map(|_| (format!("{}/{name}", Tls::FOLDER), Tls::MOUNT));
-        let provided = provided.chain(tls).map(|(folder, mount)| {
-            map([("type", "bind")])
-                .with("source", format!("./provided/{folder}"))
-                .with("target", mount)
-                .with("read_only", true)
-                // Without the files the member must not start: Docker would create an empty folder, owned by root, in their
-                // place.
-                .with("bind", map([("create_host_path", false)]))
-        });
+        let provided = provided
+            .chain(tls)
+            .map(|(folder, mount)| settings::bind(format!("./provided/{folder}"), mount, true));
         let short = config
             .chain(volumes)
             .chain(shared)
             .chain(host)
             .map(Node::str);
-        seq(short.chain(provided))
+        seq(short.chain(provided).chain(self.binds()))
     }
 
     fn healthcheck(&self) -> Option<Node> {
@@ -523,7 +537,10 @@ impl Deployed<'_> {
         map([(identity.label("component"), component)])
             .with(identity.label("host"), Symbol::OwnHost.token())
             .with_some(identity.label("encryption"), state)
-            .with_some(identity.label(MIGRATION), command_digest(self.workload))
+            .with_some(
+                identity.label(MIGRATION),
+                command_digest(self.workload, self.container()),
+            )
             .with_some(
                 identity.label(CLIENT_AUTH),
                 client_auth(self.plan, self.workload),

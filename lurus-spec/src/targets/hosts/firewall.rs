@@ -137,13 +137,21 @@ impl<'a> Firewall<'a> {
         }
         if let Some(public) = &host.public {
             for (workload, member) in members {
-                let mut open: BTreeMap<&Sources, BTreeSet<Port>> = BTreeMap::new();
+                let mut open: BTreeMap<(&Sources, bool), BTreeSet<Port>> = BTreeMap::new();
                 for name in &self.public[&workload.name] {
                     let from = &self.admitted[&(&workload.name, *name)];
-                    open.entry(from).or_default().extend(member.port(name));
+                    for port in member.ports.iter().filter(|port| port.name == **name) {
+                        for datagrams in [false, port.datagrams] {
+                            open.entry((from, datagrams)).or_default().insert(port.port);
+                        }
+                    }
                 }
-                let rules = open.into_iter().map(|(from, ports)| {
-                    accept(from.clone(), Some(public.value), Packets::Tcp(ports))
+                let rules = open.into_iter().map(|((from, datagrams), ports)| {
+                    let what = match datagrams {
+                        true => Packets::Udp(ports),
+                        false => Packets::Tcp(ports),
+                    };
+                    accept(from.clone(), Some(public.value), what)
                 });
                 let rules: Vec<Accept> = rules.collect();
                 if !rules.is_empty() {

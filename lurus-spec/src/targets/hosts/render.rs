@@ -7,7 +7,7 @@ use crate::literal::{HostName, Name};
 use crate::plan::ir::Plan;
 use crate::plan::{Cost, Index, Member, Symbol, Text, Workload};
 use crate::targets::clients::{CLIENTS, clients};
-use crate::targets::compose::{Delivery, Deployed, Services, write};
+use crate::targets::compose::{Delivery, Deployed, Scripts, Services, write};
 use crate::targets::hosts::firewall::Firewall;
 use crate::targets::hosts::machine::machines;
 use crate::targets::hosts::time_servers::TimeServers;
@@ -90,7 +90,9 @@ fn host_tree(
         };
         (deployed, with_names(network, workload, member, fill))
     });
-    let deployed = deployed.collect();
+    let mut scripts = Scripts::default();
+    let deployed = deployed.inspect(|(own, _)| scripts.add(own)).collect();
+    scripts.put(&mut tree);
     let mut workloads = members.iter().map(|(workload, _)| workload);
     let networks = match workloads.any(|workload| inside::is_inside(workload)) {
         true => inside::network(plan),

@@ -27,12 +27,13 @@ pub(super) const RULES: &[Rule] = &[
     super::firewall::EXPOSED,
 ];
 
-const CANNOT_GIVE: Rule = Rule {
+pub(super) const CANNOT_GIVE: Rule = Rule {
     code: "L0903",
     ensures: "Ensure a K3S pod can have what its member needs.",
     explain: "\
 On `k3s`, all pods of a group have one template. They run as a user that is not root, and cannot see their host. So they cannot
-have files of one host, or kernel settings that reach beyond the pod. Variables may differ between members only by values that
+have files of one host, capabilities other than `NET_BIND_SERVICE`, setuid programs, a host name or a limit of processes of their own,
+or kernel settings that reach beyond the pod. Variables may differ between members only by values that
 Kubernetes knows about a pod, and by whether the member is the first. Per-host agents, with one member on each host, may read
 directories of the host, but have no data, no secrets and no connections of their own.
 

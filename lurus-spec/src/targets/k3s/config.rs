@@ -44,6 +44,11 @@ pub(super) fn config_name(workload: &Workload) -> String {
     format!("{}-config", workload.name)
 }
 
+/// A key without the characters that paths allow and ConfigMaps do not.
+fn escaped(key: &str) -> String {
+    key.replace('+', "_2B").replace('@', "_40")
+}
+
 /// The files of a directory that its members read, as the template of a group mounts them; their texts go to `data`.
 pub(super) fn directory<'a>(
     filler: &Filler<'_>,
@@ -76,7 +81,7 @@ pub(super) fn directory<'a>(
     for (file, texts) in read.into_iter().zip(texts) {
         let name = &file.name;
         if alike(&texts) {
-            let key = format!("{folder}.{name}");
+            let key = escaped(&format!("{folder}.{name}"));
             files.insert(key.clone(), file);
             data.extend(texts.into_iter().next().map(|text| (key.clone(), text)));
             if of_member {
@@ -91,7 +96,7 @@ pub(super) fn directory<'a>(
         }
         for (member, text) in workload.members.iter().zip(texts) {
             let own = own_folder(workload, member);
-            let key = format!("{own}.{folder}.{name}");
+            let key = escaped(&format!("{own}.{folder}.{name}"));
             items.insert(format!("{own}/{name}"), key.clone());
             files.insert(key.clone(), file);
             data.insert(key, text);

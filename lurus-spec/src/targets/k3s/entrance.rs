@@ -45,20 +45,29 @@ impl Template<'_> {
         let script = format!(
             "end=$(($(date +%s) + {longest})); for server; do until nc -w 2 \"${{server%:*}}\" \"${{server##*:}}\" -e true || [ \"$(date +%s)\" -ge \"$end\" ]; do sleep 1; done; done"
         );
-        // Kubernetes would replace `$(NAME)`.
-        let script = script.replace('$', "$$");
-        let rights = restricted(true)
-            .with("runAsUser", NOBODY)
-            .with("runAsGroup", NOBODY);
-        let entrance = map([("name", "wait-for-servers")])
-            .with("image", shell(self).to_string())
-            .with("imagePullPolicy", "IfNotPresent")
-            .with("command", seq(["sh", "-c", &script, "sh"]))
-            .with("args", seq(servers))
-            .with("resources", resources(Size::mib(16), LEAST))
-            .with("securityContext", rights);
-        Some(entrance)
+        Some(helper(self, "wait-for-servers", &script, servers))
     }
+}
+
+/// An init container that runs a shell script.
+pub(super) fn helper(
+    template: &Template<'_>,
+    name: &str,
+    script: &str,
+    arguments: Vec<String>,
+) -> Node {
+    // Kubernetes would replace `$(NAME)`.
+    let script = script.replace('$', "$$");
+    let rights = restricted(true, [])
+        .with("runAsUser", NOBODY)
+        .with("runAsGroup", NOBODY);
+    map([("name", name)])
+        .with("image", shell(template).to_string())
+        .with("imagePullPolicy", "IfNotPresent")
+        .with("command", seq(["sh", "-c", &script, "sh"]))
+        .with_filled("args", seq(arguments))
+        .with("resources", resources(Size::mib(16), LEAST))
+        .with("securityContext", rights)
 }
 
 /// The image with the shell, from where the site has the images of K3S.

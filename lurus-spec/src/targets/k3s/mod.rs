@@ -32,8 +32,10 @@ mod ranges;
 mod read;
 mod recipe;
 mod render;
+mod restricted;
 mod room;
 mod script;
+mod secret_files;
 mod start;
 mod state;
 mod storage;
@@ -48,6 +50,7 @@ use crate::file_tree::FileTree;
 use crate::literal::{Cidr, Name};
 use crate::model::{Identity, Inventory, TargetFeature, Upgrade, VersionStep};
 use crate::plan::{Act, Elections, Member, Plan, Platform, PlatformService, Role, Text, ir};
+use crate::report::Report;
 use crate::targets::hosts::Hosts;
 use crate::targets::k3s::ranges::Ranges;
 use crate::targets::{Access, BookStep, Kept, Names, SecretCopies, Target};
@@ -182,6 +185,12 @@ impl Target for K3s {
 
     fn rules(&self) -> &'static [Rule] {
         check::RULES
+    }
+
+    fn check_ir(&self, plan: &ir::Plan) -> Report {
+        let mut report = self.check(plan);
+        restricted::check(plan, &mut report);
+        report
     }
 
     fn render(&self, plan: &Plan) -> FileTree {

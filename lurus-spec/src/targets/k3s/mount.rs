@@ -27,7 +27,10 @@ impl Template<'_> {
             map([("name", name), ("mountPath", mount.to_string())]).with("readOnly", true)
         };
         let directories = self.directories.iter().zip(0..);
-        let config = directories.flat_map(|(directory, number)| {
+        let settings = self.settings();
+        let whole =
+            directories.filter(|(directory, _)| settings.files_in(directory.dir).is_empty());
+        let config = whole.flat_map(|(directory, number)| {
             let (name, mount) = (format!("config-{number}"), &directory.dir.mount);
             if !directory.of_member {
                 return vec![read(name, mount)];
@@ -48,9 +51,15 @@ impl Template<'_> {
         let data = data.map(|volume| writable(volume.name.to_owned(), volume.mount.to_string()));
         let shared_volumes = workload.shared_volumes.iter();
         let shared_volumes =
-            shared_volumes.map(|shared| writable(shared.name.to_owned(), shared.mount.to_string()));
+            shared_volumes.map(
+                |shared| match settings.read_only_shares.contains(&shared.mount) {
+                    true => read(shared.name.to_owned(), &shared.mount),
+                    false => writable(shared.name.to_owned(), shared.mount.to_string()),
+                },
+            );
         let scratch = self.scratch().zip(0..);
-        let scratch = scratch.map(|(path, number)| writable(format!("scratch-{number}"), path));
+        let scratch =
+            scratch.map(|(path, number)| writable(format!("scratch-{number}"), path.to_string()));
         let shared = workload.resources.shared_memory;
         let shared = shared.map(|_| writable("shared-memory".to_owned(), "/dev/shm".to_owned()));
         let provided = workload.provided.iter();
@@ -68,14 +77,14 @@ impl Template<'_> {
             .chain(shared)
             .chain(provided)
             .chain(tls)
-            .chain(of_host))
+            .chain(of_host)
+            .chain(self.file_mounts()))
     }
 
     /// The paths for temporary files.
-    fn scratch(&self) -> impl Iterator<Item = String> {
+    fn scratch(&self) -> impl Iterator<Item = &AbsPath> {
         let workload = self.workload;
-        let paths = workload.scratch.iter().chain(&workload.scratch_programs);
-        paths.map(ToString::to_string)
+        workload.scratch.iter().chain(&workload.scratch_programs)
     }
 
     /// The volumes of the pods besides those that the group claims.
@@ -108,8 +117,12 @@ impl Template<'_> {
             Some(volume(name, "persistentVolumeClaim", claim))
         });
         let scratch = self.scratch().zip(0..);
-        let scratch = scratch
-            .map(|(_, number)| in_memory(format!("scratch-{number}"), workload.scratch_share()));
+        let scratch = scratch.map(|(path, number)| {
+            in_memory(
+                format!("scratch-{number}"),
+                self.settings().scratch_size(workload, path),
+            )
+        });
         let shared = workload.resources.shared_memory;
         let shared = shared.map(|size| in_memory("shared-memory".to_owned(), size));
         let provided = workload.provided.iter().map(|provided| {
@@ -132,7 +145,8 @@ impl Template<'_> {
             .chain(shared)
             .chain(provided)
             .chain(tls)
-            .chain(of_host))
+            .chain(of_host)
+            .chain(self.secret_files_volume()))
     }
 
     /// The variable with the name of the folder that [`own_folder`] gives a member, and the field that it is from.

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::file_tree::{TextImpact, digest};
 use crate::literal::{Duration, Name, Size};
-use crate::plan::{ConfigDir, Kind, Member, MemberPort, Text, Workload};
+use crate::plan::{ConfigDir, Container, Kind, Member, MemberPort, Text, Workload};
 use crate::targets::encryption::{CLIENT_AUTH, client_auth};
 use crate::targets::k3s::address::pod;
 use crate::targets::k3s::config::{Directory, directory};
@@ -64,6 +64,10 @@ impl<'a> Template<'a> {
         self.directories.iter().flat_map(impacts).collect()
     }
 
+    pub(super) fn settings(&self) -> &'a Container {
+        &self.filler.details.workload(&self.workload.name).container
+    }
+
     pub(super) fn members(&self) -> &'a [Member] {
         self.part.members(self.workload)
     }
@@ -95,7 +99,7 @@ impl<'a> Template<'a> {
         // So does another recipe, whose image keeps its name.
         let recipe = self.workload.build.as_ref();
         let recipe = recipe.map(|build| short_digest(&build.recipe));
-        let migration = (MIGRATION, command_digest(self.workload));
+        let migration = (MIGRATION, command_digest(self.workload, self.settings()));
         let digests = [("config", digest), ("recipe", recipe), migration].into_iter();
         let digests = digests.filter_map(|(name, digest)| Some((identity.mark(name), digest?)));
         let metadata = map([("labels", labels)]).with_filled("annotations", map(digests));
@@ -148,7 +152,10 @@ impl<'a> Template<'a> {
             .with_some("tolerations", of_hosts.then(everything))
             .with_filled("affinity", self.affinity())
             .with_filled("topologySpreadConstraints", self.spread())
-            .with_filled("initContainers", seq(self.entrance()))
+            .with_filled(
+                "initContainers",
+                seq(self.fill_secrets().into_iter().chain(self.entrance())),
+            )
             .with("containers", seq([self.container()]))
             .with_filled("volumes", self.volumes())
     }
@@ -163,6 +170,10 @@ impl<'a> Template<'a> {
             .with("runAsNonRoot", true)
             .with_some("runAsUser", user.map(|(user, _)| user))
             .with_some("runAsGroup", user.map(|(_, group)| group))
+            .with_filled(
+                "supplementalGroups",
+                seq(self.settings().groups.iter().copied()),
+            )
             .with_some("fsGroup", user.map(|(_, group)| group))
             .with_some("fsGroupChangePolicy", user.map(|_| "OnRootMismatch"))
             .with("seccompProfile", map([("type", "RuntimeDefault")]))
@@ -230,6 +241,15 @@ impl<'a> Template<'a> {
             true => LEAST,
             false => LEAST_OF_STORES,
         };
+        let settings = self.settings();
+        let entrypoint = match self.is_migration {
+            true => &settings.migration_entrypoint,
+            false => &settings.entrypoint,
+        };
+        let entrypoint = match &entrypoint[..] {
+            [] => seq(workload.program),
+            words => seq(words.iter().map(|word| word.replace('$', "$$"))),
+        };
         let pull_policy = match self.filler.plan.may_pull(workload) {
             true => "IfNotPresent",
             false => "Never",
@@ -238,7 +258,7 @@ impl<'a> Template<'a> {
             .with("name", workload.name.to_string())
             .with("image", workload.image.to_string())
             .with("imagePullPolicy", pull_policy)
-            .with_filled("command", seq(workload.program))
+            .with_filled("command", entrypoint)
             .with_filled("args", seq(arguments))
             .with_filled("env", self.environment())
             .with_filled("ports", seq(ports))
@@ -247,7 +267,10 @@ impl<'a> Template<'a> {
             .with_some("livenessProbe", self.live())
             .with_some("readinessProbe", self.ready())
             .with_some("lifecycle", self.lifecycle())
-            .with("securityContext", restricted(workload.read_only))
+            .with(
+                "securityContext",
+                restricted(workload.read_only, settings.capabilities.iter().copied()),
+            )
             .with_filled("volumeMounts", self.mounts())
     }
 
@@ -258,7 +281,7 @@ impl<'a> Template<'a> {
     }
 
     /// Variables that others refer to come first: Kubernetes reads them in this order.
-    fn environment(&self) -> Node {
+    pub(super) fn environment(&self) -> Node {
         let identity = self.filler.plan.identity();
         let workload = self.workload;
         let mut refers = BTreeSet::new();
@@ -344,11 +367,14 @@ pub(super) fn resources(memory: Size, processor: &str) -> Node {
 }
 
 /// The rights of a container, as the namespace demands them.
-pub(super) fn restricted(read_only: bool) -> Node {
+pub(super) fn restricted(read_only: bool, added: impl IntoIterator<Item = &'static str>) -> Node {
     map([
         ("allowPrivilegeEscalation", Node::Bool(false)),
         ("readOnlyRootFilesystem", Node::Bool(read_only)),
-        ("capabilities", map([("drop", seq(["ALL"]))])),
+        (
+            "capabilities",
+            map([("drop", seq(["ALL"]))]).with_filled("add", seq(added)),
+        ),
     ])
 }
 

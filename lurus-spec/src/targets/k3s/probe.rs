@@ -33,7 +33,10 @@ impl Template<'_> {
                 .expect("a checked plan asks all members of a group the same"),
             // Only the port of the program is known.
             (None, None) => {
-                let first = self.workload.members.first()?.ports.first()?;
+                let mut ports = self.workload.members.first()?.ports.iter();
+                // An application may use such a port for UDP alone.
+                let first =
+                    ports.find(|port| !(port.datagrams && self.settings().has_unknown_image))?;
                 self.asked(&Probe {
                     port: first.name.clone(),
                     asks: Ask::Tcp,

@@ -16,7 +16,10 @@ use crate::yaml::{Node, document, documents, map, seq};
 
 pub(super) fn render(plan: &ir::Plan) -> FileTree {
     let mut tree = FileTree::default();
-    let filler = Filler::of(plan);
+    let filler = Filler {
+        details: &plan.details,
+        ..Filler::of(plan)
+    };
     let asked = asked(&filler);
     let mut resources = Vec::new();
     let header = header(&plan.cluster);

@@ -6,7 +6,7 @@ use crate::file_tree::{File, FileTree, header};
 use crate::literal::{Name, Port};
 use crate::plan::{Index, Member, Plan, PortName, Symbol, Workload, ir};
 use crate::targets::clients::{CLIENTS, clients};
-use crate::targets::compose::{Delivery, Deployed, write};
+use crate::targets::compose::{Delivery, Deployed, Scripts, write};
 use crate::targets::local::address::{Addresses, addresses, dynamic_range, of_member};
 use crate::targets::local::{WHOLE, secrets, startup};
 use crate::targets::referred::port;
@@ -20,8 +20,9 @@ pub(super) fn render(plan: &ir::Plan) -> FileTree {
         stacks.entry(&workload.stack).or_default().push(workload);
     }
     let mut include = Vec::new();
+    let mut scripts = Scripts::default();
     for (stack, workloads) in &stacks {
-        engine.stack(&mut tree, plan, stack, workloads);
+        engine.stack(&mut tree, &mut scripts, plan, stack, workloads);
         let file = file_name(stack.as_str());
         include.push(match startup::after_migrations(plan, stack) {
             Some(order) => {
@@ -41,6 +42,7 @@ pub(super) fn render(plan: &ir::Plan) -> FileTree {
     let whole = document(&header(&plan.cluster), &whole);
     tree.put(file_name(WHOLE), File::text(whole));
     tree.put(secrets::SCRIPT, secrets::script(plan));
+    scripts.put(&mut tree);
     super::migration::put(&mut tree, plan);
     let fill = |member: &Member, symbol: &Symbol| engine.fill(member, symbol);
     tree.put(CLIENTS, clients(plan, &engine.index, &fill, &[]));
@@ -63,7 +65,14 @@ impl<'a> Engine<'a> {
         }
     }
 
-    fn stack(&self, tree: &mut FileTree, plan: &ir::Plan, stack: &Name, workloads: &[&Workload]) {
+    fn stack(
+        &self,
+        tree: &mut FileTree,
+        scripts: &mut Scripts,
+        plan: &ir::Plan,
+        stack: &Name,
+        workloads: &[&Workload],
+    ) {
         let fill = |member: &Member, symbol: &Symbol| self.fill(member, symbol);
         let beside = |member: &Member| &self.index.named(&member.name).0.stack == stack;
         let (mut members, mut networks) = (Vec::new(), BTreeSet::new());
@@ -78,6 +87,7 @@ impl<'a> Engine<'a> {
                     beside: &beside,
                     delivery: Delivery::Replaced,
                 };
+                scripts.add(&deployed);
                 members.push((deployed, self.connection(workload, member, &joined)));
             }
             networks.extend(joined);
@@ -134,14 +144,16 @@ impl<'a> Engine<'a> {
         let published = ports.filter(|port| workload.published.contains(&port.name));
         let ports = published.filter_map(|port| {
             let outside = self.published(member, &port.name)?;
-            Some(format!("127.0.0.1:{outside}:{}", port.port))
+            let tcp = format!("127.0.0.1:{outside}:{}", port.port);
+            let udp = port.datagrams.then(|| format!("{tcp}/udp"));
+            Some([tcp].into_iter().chain(udp))
         });
         let sysctls = workload.kernel.iter();
         let sysctls = sysctls.map(|setting| (setting.key, setting.value.as_str()));
         Node::empty_map()
             .with("hostname", member.name.to_string())
             .with("networks", map(networks))
-            .with_filled("ports", seq(ports))
+            .with_filled("ports", seq(ports.flatten()))
             .with_filled("sysctls", map(sysctls))
     }
 

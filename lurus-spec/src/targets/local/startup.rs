@@ -73,7 +73,12 @@ fn is_guarded(plan: &plan::Plan, migrating: &Workload) -> bool {
 }
 
 fn migration(engine: &Engine<'_>, plan: &Plan, workload: &Workload, command: &[String]) -> Node {
-    let service = engine.one_off(plan, workload, &[]);
+    let service = match &plan.details_of(workload).container.migration_entrypoint[..] {
+        [] => engine.one_off(plan, workload, &[]),
+        words => engine
+            .one_off(plan, workload, &["entrypoint"])
+            .with("entrypoint", verbatim(words)),
+    };
     let service = service.with("command", verbatim(command));
     if is_guarded(plan, workload) {
         return service.with("scale", 0_u32);

@@ -1,0 +1,51 @@
+//! Variables from the text of an env file.
+
+use crate::product::service::Service;
+use crate::product::service::container::refused;
+use crate::report::Origin;
+
+impl Service {
+    /// Calls [`env`](Self::env) for each `NAME=value` line: `.env_file(include_str!("web.env"))`. The text is committed, so it is no
+    /// place for secrets.
+    ///
+    /// Default: none. A change recreates the container.
+    #[track_caller]
+    #[must_use = "a setter returns the component that it changed"]
+    pub fn env_file(mut self, text: &str) -> Self {
+        for (number, line) in (1..).zip(text.trim_start_matches('\u{FEFF}').lines()) {
+            let line = line.trim();
+            if line.is_empty() || line.starts_with('#') {
+                continue;
+            }
+            match assignment(line) {
+                Some((name, value)) => self = self.env(name, value),
+                None => {
+                    // The line may hold a secret.
+                    let line = format!("line {number}");
+                    let why = format!(
+                        "{line} of the env file is no `NAME=value` on one line without escapes; set this variable with `.env(…)`"
+                    );
+                    self.meta
+                        .accept::<()>("env", refused(&line, why), &Origin::caller());
+                }
+            }
+        }
+        self
+    }
+}
+
+/// `None` for a line that Compose would not take literally.
+fn assignment(line: &str) -> Option<(&str, &str)> {
+    let (name, value) = line
+        .strip_prefix("export ")
+        .unwrap_or(line)
+        .split_once('=')?;
+    let quoted = value.trim_start();
+    let Some(quote) = quoted.chars().next().filter(|c| matches!(c, '"' | '\'')) else {
+        return Some((name.trim(), value.split(" #").next()?.trim()));
+    };
+    let (value, rest) = quoted[1..].split_once(quote)?;
+    let has_escapes = value.ends_with('\\') || quote == '"' && value.contains('\\');
+    let ends = rest.is_empty() || rest.trim_start().starts_with('#');
+    (ends && !has_escapes).then_some((name.trim(), value))
+}

@@ -1,0 +1,308 @@
+//! The files of a service: their setters, and their templates for a target.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::fmt;
+
+use crate::component::{IntoValue, Part, Value};
+use crate::file_tree::digest;
+use crate::literal::{AbsPath, EnvName, Input, SecretName};
+use crate::model::Setting;
+use crate::plan::{
+    Body, ConfigDir, ConfigFile, Cost, FileMount, Piece, Spelling, Symbol, Text, Whose, checked,
+};
+use crate::product::service::Service;
+use crate::product::service::container::refused;
+use crate::product::service::container_check::is_within;
+use crate::report::Origin;
+
+/// The content of a file: text, or text joined with values.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` cannot be the content of a file",
+    label = "neither text nor a value",
+    note = "for a file that holds only a secret, write `Value::from(secret!(\"mail-token\"))`"
+)]
+pub trait FileText {
+    /// The content.
+    fn into_content(self) -> Value;
+}
+
+#[diagnostic::do_not_recommend]
+impl<T: Into<String>> FileText for T {
+    fn into_content(self) -> Value {
+        Value::from(self.into())
+    }
+}
+
+impl FileText for Value {
+    fn into_content(self) -> Value {
+        self
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct MountedFile {
+    pub(super) path: AbsPath,
+    pub(super) value: Value,
+}
+
+/// A value for a placeholder in files.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Fill {
+    pub(super) placeholder: String,
+    pub(super) value: Value,
+}
+
+impl MountedFile {
+    /// The bytes that the author wrote.
+    pub(super) fn size(&self) -> usize {
+        self.value.texts().map(str::len).sum()
+    }
+}
+
+/// The text itself is in a file of its own, where `diff` shows what has changed.
+impl fmt::Display for MountedFile {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} ({} bytes)", self.path, self.size())?;
+        let mut values = self
+            .value
+            .parts()
+            .iter()
+            .filter(|part| !matches!(part, Part::Text(_)));
+        values.try_for_each(|part| write!(f, " {part}"))
+    }
+}
+
+impl fmt::Display for Fill {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{}={}",
+            self.placeholder,
+            self.value.to_string().replace('\n', "\\n")
+        )
+    }
+}
+
+/// The files of a service on one target.
+#[derive(Debug, Default)]
+pub(super) struct Lowered {
+    pub(super) config: Vec<ConfigDir>,
+    pub(super) mounts: Vec<FileMount>,
+    /// See [`FileMount::VARIABLE`].
+    pub(super) variables: BTreeMap<EnvName, Text>,
+}
+
+impl Service {
+    /// Lets the program read this text at this path: `.file("/app/app.toml", include_str!("app.toml"))`. Add addresses and secrets
+    /// with `+`, or with [`fill`](Self::fill).
+    ///
+    /// Default: none. Each call adds one. A change restarts the program.
+    #[track_caller]
+    #[must_use = "a setter returns the component that it changed"]
+    pub fn file(mut self, path: impl Into<Input<AbsPath>>, text: impl FileText) -> Self {
+        let origin = Origin::caller();
+        if let Some(path) = self.meta.take("file", path.into(), &origin) {
+            let value = text.into_content();
+            self.files
+                .push(Setting::new(MountedFile { path, value }, origin));
+        }
+        self
+    }
+
+    /// Replaces a placeholder in all its files: `.fill("@PASSWORD@", db.password())`.
+    ///
+    /// Default: none. Each call adds one. A change recreates the container.
+    #[track_caller]
+    #[must_use = "a setter returns the component that it changed"]
+    pub fn fill(mut self, placeholder: &str, value: impl IntoValue) -> Self {
+        let origin = Origin::caller();
+        let placeholder = match placeholder.is_empty() || placeholder.contains(char::is_control) {
+            true => refused(
+                placeholder,
+                "a placeholder is a text on one line; write one such as `@PASSWORD@`",
+            ),
+            false => Input::Valid(placeholder.to_owned()),
+        };
+        if let Some(placeholder) = self.meta.accept("fill", placeholder, &origin) {
+            let value = value.into_value();
+            self.fills
+                .push(Setting::new(Fill { placeholder, value }, origin));
+        }
+        self
+    }
+
+    /// The values in its variables and files, each with its place.
+    pub(super) fn placed_values(&self) -> impl Iterator<Item = (&Value, &Origin)> {
+        let variables = self
+            .variables
+            .iter()
+            .map(|set| (&set.value.value, &set.origin));
+        variables.chain(self.file_values())
+    }
+
+    pub(super) fn file_values(&self) -> impl Iterator<Item = (&Value, &Origin)> {
+        let files = self.files.iter().map(|set| (&set.value.value, &set.origin));
+        files.chain(self.fills.iter().map(|set| (&set.value.value, &set.origin)))
+    }
+
+    /// The content of a file with its placeholders replaced, for the rules that read it.
+    pub(super) fn content(&self, file: &MountedFile) -> Value {
+        let fills = self
+            .fills
+            .iter()
+            .map(|set| (set.value.placeholder.as_str(), &set.value.value));
+        let fills = Vec::from_iter(fills);
+        file.value
+            .parts()
+            .iter()
+            .fold(Value::default(), |all, part| {
+                let Part::Text(text) = part else {
+                    return all + Value::new([part.clone()]);
+                };
+                split(text, &fills)
+                    .into_iter()
+                    .fold(all, |all, (text, value)| match value {
+                        Some(value) => all + text + *value,
+                        None => all + text,
+                    })
+            })
+    }
+
+    /// `is_given` says whether a secret may have any character.
+    pub(super) fn lowered_files(
+        &self,
+        mut resolve: impl FnMut(&Value) -> Text,
+        is_given: impl Fn(&SecretName) -> bool,
+    ) -> Lowered {
+        let fills = self.fills.iter().map(|set| &set.value);
+        let fills: Vec<(&str, Text)> = fills
+            .map(|fill| (fill.placeholder.as_str(), resolve(&fill.value)))
+            .collect();
+        let mut lowered = Lowered::default();
+        let mut directories: BTreeMap<AbsPath, Vec<ConfigFile>> = BTreeMap::new();
+        for MountedFile { path, value } in self.files.iter().map(|set| &set.value) {
+            let text = filled(&resolve(value), &fills);
+            let has_secrets = text.secrets().next().is_some();
+            let body = if has_secrets {
+                Body::Plain(template(&text, &is_given, &mut lowered.variables))
+            } else if text.holes().next().is_some() {
+                Body::Plain(text)
+            } else {
+                Body::Verbatim(text.tokens())
+            };
+            let (directory, path) = (self.directory_of(path), path.clone());
+            let file = ConfigFile::new(path.file_name().to_owned(), body, Cost::Restart);
+            directories.entry(directory.clone()).or_default().push(file);
+            lowered.mounts.push(FileMount {
+                directory,
+                path,
+                has_secrets,
+            });
+        }
+        lowered.config = directories
+            .into_iter()
+            .map(|(mount, files)| ConfigDir { mount, files })
+            .collect();
+        lowered
+    }
+
+    /// The directory of the plan that holds a file: its own, unless that overlaps another mount or shares its name with another
+    /// directory, which no plan allows.
+    fn directory_of(&self, path: &AbsPath) -> AbsPath {
+        let Some(own) = path.parent() else {
+            return checked("/top-level");
+        };
+        let contains = |other: &AbsPath| is_within(other.as_str(), own.as_str());
+        let is_inside = |other: &AbsPath| is_within(own.as_str(), other.as_str());
+        let others = self.files.iter().filter_map(|set| set.value.path.parent());
+        let mut others = others.filter(|other| *other != own);
+        let (executable, scratch) = self.scratch_directories();
+        let clashes = others.any(|other| contains(&other) || other.file_name() == own.file_name())
+            || self
+                .volume_settings()
+                .any(|(_, path, _)| contains(path) || is_inside(path))
+            || executable.iter().chain(&scratch).any(contains);
+        match clashes {
+            true => checked(&format!(
+                "/{:.32}-{:.8}",
+                own.file_name(),
+                digest(own.as_str().as_bytes())
+            )),
+            false => own,
+        }
+    }
+}
+
+/// The texts between placeholders, each with the value that follows. Of two placeholders at one place, the longer one counts.
+fn split<'a, T>(mut text: &'a str, fills: &'a [(&str, T)]) -> Vec<(&'a str, Option<&'a T>)> {
+    let mut parts = Vec::new();
+    loop {
+        let found = fills
+            .iter()
+            .filter_map(|(name, value)| Some((text.find(name)?, name.len(), value)));
+        let Some((at, length, value)) = found.min_by_key(|(at, length, _)| (*at, Reverse(*length)))
+        else {
+            parts.push((text, None));
+            return parts;
+        };
+        parts.push((&text[..at], Some(value)));
+        text = &text[at + length..];
+    }
+}
+
+fn filled(text: &Text, fills: &[(&str, Text)]) -> Text {
+    let mut pieces = Vec::new();
+    for piece in text.pieces() {
+        let Piece::Literal(literal) = piece else {
+            pieces.push(piece.clone());
+            continue;
+        };
+        for (text, value) in split(literal, fills) {
+            pieces.push(Piece::Literal(text.to_owned()));
+            pieces.extend(value.into_iter().flat_map(Text::pieces).cloned());
+        }
+    }
+    pieces.into_iter().collect()
+}
+
+/// The text with a mark for each secret, whose variable is added. A mark without a name stands for the author's own `@secret:`.
+fn template(
+    text: &Text,
+    is_given: &impl Fn(&SecretName) -> bool,
+    variables: &mut BTreeMap<EnvName, Text>,
+) -> Text {
+    let mark = |name: &str| format!("{}{name}@", FileMount::MARK);
+    let mut before = String::new();
+    let is_text = |piece: &Piece| matches!(piece, Piece::Literal(_));
+    let runs = text
+        .pieces()
+        .chunk_by(|one, next| is_text(one) && is_text(next));
+    let pieces = runs.map(|run| {
+        let [Piece::Hole(symbol)] = run else {
+            let literal = Text::from_iter(run.iter().cloned()).tokens();
+            before += &literal;
+            return Piece::Literal(literal.replace(FileMount::MARK, &mark("")));
+        };
+        let Whose::Secret(secret, _) = symbol.whose() else {
+            return Piece::Hole(symbol.clone());
+        };
+        // In a file, a quote or a tag ends a URL too.
+        let word = before
+            .rsplit(['"', '\'', '<', '>', '\n'])
+            .next()
+            .unwrap_or_default();
+        let plain = Symbol::Secret(secret.clone());
+        let spelled = Text::from_iter([Piece::Literal(word.to_owned()), Piece::Hole(plain)])
+            .in_urls(is_given);
+        let spelling = spelled
+            .secrets()
+            .next()
+            .map_or(Spelling::Plain, |(_, spelling)| spelling);
+        let name = spelling.variable(secret);
+        let value = spelled.holes().cloned().map(Piece::Hole).collect();
+        variables.insert(checked(&format!("{}{name}", FileMount::VARIABLE)), value);
+        Piece::Literal(mark(name.as_str()))
+    });
+    pieces.collect()
+}

@@ -1,0 +1,157 @@
+//! The scripts beside a compose file that services need: one fills secrets into files, and one compares images with the description.
+
+use std::collections::BTreeSet;
+
+use crate::file_tree::{File, FileTree, header};
+use crate::plan::{FileMount, Workload};
+use crate::targets::compose::Deployed;
+use crate::targets::shell::line;
+
+/// The script that fills secrets into files. A folder has it if one of its workloads [`has_secret_files`].
+#[doc(hidden)]
+pub const FILL_SECRETS: &str = "fill-secrets.sh";
+
+/// The folder that it writes. Docker names it if a file is missing, and so tells what to run.
+#[doc(hidden)]
+pub const FILLED: &str = "provided/made-by-fill-secrets.sh";
+
+/// The script that compares images with the description. A folder has it if one of its workloads is an application.
+#[doc(hidden)]
+pub const CHECK_IMAGES: &str = "check-images.sh";
+
+/// Whether secrets are filled into files of a workload.
+#[doc(hidden)]
+pub fn has_secret_files(workload: &Workload) -> bool {
+    file_secrets(workload).next().is_some()
+}
+
+fn file_secrets(workload: &Workload) -> impl Iterator<Item = &str> {
+    let variables = workload.env.keys();
+    variables.filter_map(|name| name.as_str().strip_prefix(FileMount::VARIABLE))
+}
+
+/// The lines that the members of one folder add to its scripts.
+#[derive(Debug, Default)]
+pub(in crate::targets) struct Scripts {
+    header: String,
+    secrets: BTreeSet<String>,
+    fills: String,
+    checks: String,
+}
+
+impl Scripts {
+    pub(in crate::targets) fn add(&mut self, deployed: &Deployed<'_>) {
+        let workload = deployed.workload;
+        if workload.connections.is_none() && !has_secret_files(workload) {
+            return;
+        }
+        self.header = header(&deployed.plan.cluster);
+        self.secrets
+            .extend(file_secrets(workload).map(|name| line(["secret", name]) + "\n"));
+        for file in deployed.single_files() {
+            if let Some(filled) = &file.filled {
+                self.fills += &(line(["fill", &file.generated, filled]) + "\n");
+            }
+        }
+        self.checks += &format!("        ({})\n", deployed.member.name);
+        for check in checks(deployed) {
+            self.checks += &format!("            {check}\n");
+        }
+        self.checks += "            ;;\n";
+    }
+
+    pub(in crate::targets) fn put(self, tree: &mut FileTree) {
+        let Self {
+            header,
+            secrets,
+            fills,
+            checks,
+        } = self;
+        let script = |text: String| File::text(format!("#!/bin/sh\n# {header}\n{text}"));
+        if !secrets.is_empty() {
+            let functions = concat!(
+                include_str!("fill_secrets.sh"),
+                include_str!("../fill_template.sh")
+            );
+            let secrets = String::from_iter(secrets);
+            tree.put(
+                FILL_SECRETS,
+                script(format!("{functions}\n{secrets}{fills}finish\n")),
+            );
+        }
+        if !checks.is_empty() {
+            let functions = include_str!("check_images.sh");
+            let other =
+                "        (*) echo \"no service here has a member $member\" >&2 && exit 2 ;;";
+            let main = format!(
+                "for member; do\n    case $member in\n{checks}{other}\n    esac\ndone\nexit $status\n"
+            );
+            tree.put(CHECK_IMAGES, script(format!("{functions}{main}")));
+        }
+    }
+}
+
+/// The calls of the functions of `check_images.sh` for a member.
+fn checks(deployed: &Deployed<'_>) -> Vec<String> {
+    let Deployed {
+        plan,
+        workload,
+        member,
+        ..
+    } = *deployed;
+    let container = deployed.container();
+    if !container.has_unknown_image {
+        return Vec::new();
+    }
+    let project = plan.identity().project();
+    let own = workload.volumes.iter();
+    let own = own.map(|volume| (Workload::volume(member, volume), &volume.mount, "own"));
+    let shared = workload.shared_volumes.iter();
+    let shared = shared
+        .filter_map(|volume| Some((plan.shared_volume(member, volume)?, &volume.mount, "shared")));
+    let mut volumes: Vec<_> = own.chain(shared).collect();
+    let described = (volumes.iter().map(|(_, path, _)| *path))
+        .chain(&workload.scratch)
+        .chain(&workload.scratch_programs)
+        .chain(&container.anonymous_volumes)
+        .chain(container.host_mounts.iter().map(|mount| &mount.path));
+    let (name, image) = (
+        format!("{project}-{}-1", member.name),
+        workload.image.to_string(),
+    );
+    let head = ["image", workload.name.as_str(), &name, &image];
+    let mut lines = vec![line(
+        head.into_iter().chain(described.map(|path| path.as_str())),
+    )];
+
+    volumes.retain(|(_, path, _)| !container.read_only_shares.contains(*path));
+    if !volumes.is_empty() {
+        let may_chown = ["CHOWN", "DAC_OVERRIDE"]
+            .iter()
+            .any(|name| container.capabilities.contains(name));
+        let head = [
+            "runs_as".to_owned(),
+            workload.user.clone().unwrap_or_default(),
+            may_chown.to_string(),
+        ];
+        lines.push(line(
+            head.into_iter()
+                .chain(container.groups.iter().map(u32::to_string)),
+        ));
+    }
+    for (volume, path, whose) in volumes {
+        lines.push(line([
+            "volume",
+            &format!("{project}_{volume}"),
+            path.as_str(),
+            whose,
+        ]));
+    }
+    lines.extend(
+        container
+            .host_mounts
+            .iter()
+            .map(|mount| line(["host_path", mount.source.as_str()])),
+    );
+    lines
+}
