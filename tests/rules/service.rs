@@ -226,8 +226,8 @@ pub(crate) fn l0419() -> Cluster {
     cluster.add(
         Service::new("web", ImageRef::new("app"))
             .on(NODES)
-            .env("DB_HOST", pg.primary().host())
-            .env("NATS_HOST", nats.host()),
+            .env("DB", pg.primary().host() + ":" + pg.primary().port())
+            .env("NATS", nats.host() + ":" + nats.port()),
     );
     cluster
 }
