@@ -10,6 +10,7 @@ mod environment;
 mod firewall;
 mod follow_up;
 mod hostile;
+mod http;
 pub(crate) mod images;
 mod inventory;
 mod k3s;

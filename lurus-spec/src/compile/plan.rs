@@ -49,6 +49,10 @@ pub fn lower_ir(checked: &Checked<'_>, target: &dyn Platform) -> ir::Plan {
         rotations.extend(turned.map(|rotation| (rotation.secret.clone(), rotation)));
     }
     workloads.sort_by(|a, b| a.name.cmp(&b.name));
+    details.served = lowering.served_details();
+    for workload in &workloads {
+        details.workload_mut(&workload.name).probe_headers = lowering.probe_headers(&workload.name);
+    }
     let order = order(checked, &workloads);
     host_services.sort_by(|a, b| a.member.name.cmp(&b.member.name));
     client_access.sort_by(|a, b| (a.protocol, &a.component).cmp(&(b.protocol, &b.component)));

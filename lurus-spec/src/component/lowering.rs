@@ -6,13 +6,14 @@
 mod address;
 mod edge;
 mod flow;
+mod http;
 mod names;
 mod tls;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::component::observe::{WrittenRule, silent};
-use crate::component::{Account, Declaration, Declarations, Group, Site};
+use crate::component::{Account, Declaration, Declarations, Group, Http, Site, name_of};
 use crate::literal::{AbsPath, Duration, Image, Name, Port};
 use crate::model::Meta;
 use crate::plan::{
@@ -40,6 +41,8 @@ pub struct Lowering<'a> {
     arriving: BTreeMap<Name, Vec<usize>>,
     /// Groups whose addresses a client looks up only once.
     pinned: BTreeSet<&'a Name>,
+    /// Of every described component, whether this target runs it or not.
+    http: BTreeMap<&'a Name, Http>,
 }
 
 impl<'a> Lowering<'a> {
@@ -76,7 +79,10 @@ impl<'a> Lowering<'a> {
                 Entry::Role { .. } | Entry::Outside(_) => None,
             })
             .collect();
+        let described = site.described.components.iter();
+        let http = described.map(|component| (name_of(component.as_ref()), component.http_role()));
         Self {
+            http: http.collect(),
             site,
             platform,
             declarations,

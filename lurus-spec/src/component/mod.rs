@@ -16,6 +16,7 @@ mod data;
 mod declare;
 mod edge;
 mod endpoint;
+mod http;
 mod leftover;
 mod lowering;
 mod outside;
@@ -49,6 +50,9 @@ pub use edge::{Edge, EdgeOptions, ServedName};
 pub use endpoint::{
     Account, Endpoint, EndpointRef, HandedOn, Login, Reach, Right, Served, Transport,
 };
+#[doc(hidden)]
+pub use http::Http;
+pub(crate) use http::{HttpRoute, HttpSite};
 pub(crate) use leftover::Detailed;
 pub use leftover::Leftover;
 pub use lowering::{Lowering, Peer, Reached};
@@ -169,6 +173,12 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
     /// The claim [`Cluster::recovers`](crate::component::Cluster::recovers) is checked against it.
     fn promises(&self, _site: &Site<'_>, _store: &Name) -> Option<Promise> {
         None
+    }
+
+    /// Its routes as a built-in proxy, or its probes as an application.
+    #[doc(hidden)]
+    fn http_role(&self) -> Http {
+        Http::default()
     }
 
     /// The workloads to run. Called only after every check of the description has passed.

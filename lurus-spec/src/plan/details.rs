@@ -12,6 +12,8 @@ use crate::literal::Name;
 #[non_exhaustive]
 pub struct Details {
     workloads: BTreeMap<Name, WorkloadDetails>,
+    /// By the names of the edges.
+    pub(crate) served: BTreeMap<crate::literal::DomainName, super::ServedDetails>,
 }
 
 impl Details {
@@ -42,5 +44,5 @@ pub struct WorkloadDetails {
     /// `up` runs such a task, because `local` has no scheduler.
     pub before_first_run: Option<String>,
     /// The headers of its HTTP probes, by name.
-    pub probe_headers: BTreeMap<String, String>,
+    pub(crate) probe_headers: BTreeMap<String, String>,
 }

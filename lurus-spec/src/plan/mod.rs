@@ -70,6 +70,7 @@ mod edge;
 mod flow;
 mod gate;
 mod host_service;
+mod http;
 mod index;
 #[doc(hidden)]
 pub mod ir;
@@ -116,6 +117,7 @@ pub use edge::{Access, Destination, Edge, Route, ServedName};
 pub use flow::{Egress, EgressNetwork, Flow, Ingress, Outside, Remote};
 pub use gate::{Gate, GatedStep};
 pub use host_service::{Floating, HostFile, HostService, KernelSetting};
+pub(crate) use http::{DeniedPath, ServedDetails};
 pub use index::Index;
 pub use member::{Member, MemberPort};
 pub(crate) use migration::after_migrations;

@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use crate::component::{Endpoint, EndpointRef, HandedOn};
+use crate::component::{Endpoint, EndpointRef, HandedOn, HttpRoute, HttpSite};
 use crate::literal::{DomainName, Duration, Input, LiteralError, literal};
 use crate::model::{CertificateName, Refused, Setting, accept, accept_meant};
 use crate::plan::{self, checked};
@@ -69,6 +69,7 @@ pub struct VirtualHost {
     pub(super) name: DomainName,
     pub(super) below: bool,
     pub(super) routes: Vec<Route>,
+    pub(super) denied: Vec<RoutePath>,
     pub(super) redirect: Option<Setting<DomainName>>,
     pub(super) refused: Vec<Refused>,
 }
@@ -81,6 +82,7 @@ pub struct Route {
     pub(in crate::product) to: EndpointRef,
     pub(in crate::product) streaming: bool,
     pub(in crate::product) sticky: bool,
+    pub(in crate::product) assets: bool,
     pub(in crate::product) timeout: Option<Setting<Duration>>,
     pub(in crate::product) origin: Origin,
     pub(in crate::product) refused: Vec<Refused>,
@@ -110,6 +112,7 @@ impl VirtualHost {
             name: name.unwrap_or_else(|| checked("unnamed.invalid")),
             below: false,
             routes: Vec::new(),
+            denied: Vec::new(),
             redirect: None,
             refused,
         }
@@ -129,6 +132,16 @@ impl VirtualHost {
     pub fn route(self, path: impl Into<Input<RoutePath>>, to: impl Into<EndpointRef>) -> Self {
         let route = Route::new(path, to);
         self.with(route)
+    }
+
+    /// Refuses requests whose path begins with `path`, whatever the routes say. The path of a service's `.metrics(…)` is refused
+    /// without this, unless a route has exactly that path.
+    #[track_caller]
+    #[must_use]
+    pub fn deny(mut self, path: impl Into<Input<RoutePath>>) -> Self {
+        let path = accept_meant(&mut self.refused, "deny", path.into(), Origin::caller());
+        self.denied.extend(path);
+        self
     }
 
     /// Redirects every request permanently to the same path and query at another domain name, in place of routes.
@@ -168,6 +181,7 @@ impl Route {
             to: to.into(),
             streaming: false,
             sticky: false,
+            assets: false,
             timeout: None,
             origin,
             refused,
@@ -190,6 +204,13 @@ impl Route {
         self
     }
 
+    /// For files with a hash in their name, which only some instances have during a release: after a 404, Nginx asks the others.
+    #[must_use]
+    pub fn assets(mut self) -> Self {
+        self.assets = true;
+        self
+    }
+
     /// The longest pause between two parts of a request or an answer, in seconds; the timeout of the server unless set.
     #[track_caller]
     #[must_use]
@@ -202,6 +223,14 @@ impl Route {
 }
 
 impl VirtualHost {
+    pub(super) fn site(&self) -> HttpSite {
+        HttpSite {
+            name: Some(self.name.clone()),
+            routes: self.routes.iter().map(Route::http_route).collect(),
+            denied: self.denied.iter().map(ToString::to_string).collect(),
+        }
+    }
+
     /// The names that it serves: its own and, if it has them, all below it.
     pub(super) fn names(&self) -> Vec<CertificateName> {
         let below = self.below.then(|| checked(&format!("*.{}", self.name)));
@@ -213,6 +242,15 @@ impl VirtualHost {
 }
 
 impl Route {
+    pub(in crate::product) fn http_route(&self) -> HttpRoute {
+        HttpRoute {
+            path: self.path.to_string(),
+            to: self.to.clone(),
+            assets: self.assets,
+            origin: self.origin.clone(),
+        }
+    }
+
     /// Whether its requests are gRPC calls.
     pub(in crate::product) fn is_grpc(&self) -> bool {
         self.to.endpoint == plan::Route::GRPC
@@ -270,7 +308,8 @@ impl fmt::Display for VirtualHost {
         let redirect = self.redirect.iter();
         let redirect = redirect.map(|to| format!("redirects to {}", to.value));
         let routes = self.routes.iter().map(ToString::to_string);
-        let routes: Vec<String> = routes.chain(redirect).collect();
+        let denied = self.denied.iter().map(|path| format!("denies {path}"));
+        let routes: Vec<String> = routes.chain(denied).chain(redirect).collect();
         let below = if self.below { " and below" } else { "" };
         write!(f, "{}{below} ({})", self.name, routes.join(", "))
     }
@@ -288,6 +327,9 @@ impl fmt::Display for Route {
         }
         if self.sticky {
             write!(f, ", sticky")?;
+        }
+        if self.assets {
+            write!(f, ", assets")?;
         }
         if let Some(timeout) = &self.timeout {
             write!(f, ", {}", timeout.value)?;

@@ -1,5 +1,6 @@
 //! The generated Nginx and Caddy as the edge, with real requests: behind proxies, sticky sessions, gRPC, redirects and headers.
 
+mod framework;
 mod network;
 
 use std::collections::BTreeSet;

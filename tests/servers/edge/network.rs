@@ -12,7 +12,7 @@ use crate::compiled::read;
 use crate::rules::site::images;
 
 /// Nginx in the foreground. Its words are separated by spaces, so the directive has a tab.
-const NGINX: &str = "nginx -c /etc/test.conf -g daemon\toff;";
+pub(super) const NGINX: &str = "nginx -c /etc/test.conf -g daemon\toff;";
 
 /// The containers of a test, which are removed with it. The first one is the backend, and has the namespace.
 pub(super) struct Network {
@@ -98,7 +98,14 @@ impl Network {
         self.start(image, read(compiled, &path), command);
     }
 
-    fn inside(&self, program: &str) -> Command {
+    /// Runs a command in the first container, which has the image of Nginx.
+    pub(super) fn exec(&self) -> Command {
+        let mut command = Command::new("docker");
+        command.args(["exec", &self.containers[0]]);
+        command
+    }
+
+    pub(super) fn inside(&self, program: &str) -> Command {
         let mut command = Command::new("nsenter");
         command.args(["--target", &self.process, "--net", program]);
         command

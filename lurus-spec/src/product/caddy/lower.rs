@@ -7,8 +7,8 @@ use serde::Serialize;
 use crate::component::{Lowering, Reached, is_since};
 use crate::literal::{DomainName, Duration, Size};
 use crate::plan::{
-    Body, ConfigDir, ConfigFile, Cost, Health, Resources, Stop, Symbol, Text, Volume, Workload,
-    checked,
+    Body, ConfigDir, ConfigFile, Cost, DeniedPath, Health, Resources, Stop, Symbol, Text, Volume,
+    Workload, checked,
 };
 use crate::product::balancer::{self, HEALTHY, low_ports, time};
 use crate::product::caddy::{
@@ -51,6 +51,8 @@ pub(super) struct Configuration {
     /// The name whose certificate a proxy gets that asks for no name.
     pub(super) default_name: String,
     pub(super) redirects: Vec<Redirection>,
+    /// A regular expression for the paths that it refuses; empty if there are none.
+    pub(super) denied: String,
     /// The longest path first.
     pub(super) routes: Vec<Handler>,
 }
@@ -84,6 +86,8 @@ pub(super) struct Handler {
     pub(super) servers: String,
     /// The path of the server's readiness check; empty if it has none.
     pub(super) health: String,
+    /// The headers of that check, each as its name and value.
+    pub(super) health_headers: Vec<String>,
     pub(super) timeout: String,
     pub(super) streaming: bool,
     pub(super) sticky: bool,
@@ -194,6 +198,7 @@ fn configuration(caddy: &Caddy, lowering: &Lowering<'_>) -> Configuration {
         proxy_protocol: access.proxy_protocol,
         default_name: default_name.unwrap_or_default(),
         redirects: redirects.collect(),
+        denied: DeniedPath::pattern(&lowering.denied_paths(&caddy.site(caddy.domains.first()))),
         admin: ADMIN,
         bind: Symbol::OwnBind.token(),
         sites: sites(caddy, lowering),
@@ -285,7 +290,11 @@ fn handler(caddy: &Caddy, route: &Route, lowering: &Lowering<'_>) -> Handler {
     let health = lowering
         .entry(&route.to)
         .and_then(|(group, port)| lowering.readiness(group, port));
+    let headers = lowering.probe_headers(&route.to.component).into_iter();
     Handler {
+        health_headers: headers
+            .map(|(name, value)| format!("{name} {value}"))
+            .collect(),
         path: route.path.to_string(),
         servers,
         health: health.unwrap_or_default().to_owned(),

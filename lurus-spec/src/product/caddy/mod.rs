@@ -15,8 +15,8 @@ mod private_name;
 mod tests;
 
 use crate::component::{
-    self, Call, Component, Data, Declaration, EdgeOptions, Endpoint, EndpointRef, Group, Lowering,
-    Reach, Survival, Whereabouts, place,
+    self, Call, Component, Data, Declaration, EdgeOptions, Endpoint, EndpointRef, Group, Http,
+    HttpSite, Lowering, Reach, Survival, Whereabouts, place,
 };
 use crate::literal::{Cidr, DomainName, Duration, Input, Port, Size};
 use crate::model::{Meta, Refused, Setting};
@@ -62,6 +62,10 @@ pub struct Caddy {
         call = r#".redirect("www.shop.example.com", "shop.example.com")"#
     )]
     redirects: Vec<Setting<Redirect>>,
+    /// Refuses requests whose path begins so, whatever the routes say. With a domain name, the path of a service's `.metrics(…)` is
+    /// refused without this, unless a route has exactly that path.
+    #[option(each = "deny", cost = "reload")]
+    denied: Vec<Setting<super::route::RoutePath>>,
     /// A network from which a CDN or a load balancer connects to a Caddy with a domain name. Its
     /// `X-Forwarded-For` is trusted for the client's address, and its `X-Forwarded-Proto` for whether
     /// the client used HTTPS.
@@ -170,6 +174,18 @@ impl Caddy {
     fn instance_memory(&self) -> Size {
         self.meta.memory_or(Size::mib(384))
     }
+
+    fn site(&self, name: Option<&Setting<DomainName>>) -> HttpSite {
+        HttpSite {
+            name: name.map(|set| set.value.clone()),
+            routes: self.routes().map(Route::http_route).collect(),
+            denied: self
+                .denied
+                .iter()
+                .map(|set| set.value.to_string())
+                .collect(),
+        }
+    }
 }
 
 impl Component for Caddy {
@@ -244,6 +260,14 @@ impl Component for Caddy {
             "Caddy obtains new certificates.",
             "Caddy 会重新获取证书。",
         )))
+    }
+
+    fn http_role(&self) -> Http {
+        let names = self.domains.iter().map(Some).chain([None]);
+        Http {
+            sites: names.map(|name| self.site(name)).collect(),
+            ..Http::default()
+        }
     }
 
     fn platform_service(&self) -> Option<PlatformService> {

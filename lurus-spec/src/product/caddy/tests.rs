@@ -16,7 +16,10 @@ fn the_template_reads_what_it_is_given() {
     let example = Configuration {
         sites: vec![Site::default()],
         redirects: vec![Redirection::default()],
-        routes: vec![Handler::default()],
+        routes: vec![Handler {
+            health_headers: vec![String::new()],
+            ..Handler::default()
+        }],
         ..Configuration::default()
     };
     let mistakes = check_against(include_str!("Caddyfile.hbs"), &example);

@@ -331,7 +331,13 @@ impl Registration<'_> {
             Ask::Http(path) => ("http", format!("http://{probed}{path}")),
             Ask::Tcp => ("tcp", probed.to_string()),
         };
+        let headers = lowering.probe_headers(self.group);
+        let has_headers = self.ready.asks != Ask::Tcp && !headers.is_empty();
+        let headers = headers
+            .into_iter()
+            .map(|(name, value)| (name, seq([value])));
         let check = map([check])
+            .with_some("header", has_headers.then(|| map(headers)))
             .with("name", "ready")
             .with("interval", ASK_EVERY)
             .with("timeout", ANSWER_WITHIN);

@@ -47,6 +47,8 @@ pub(super) struct Backend {
     pub(super) bind: String,
     /// The path of the HTTP health check. Without one, a member is healthy while it accepts connections.
     pub(super) path: Option<String>,
+    /// The public name that this check asks for, as the edge does.
+    pub(super) host: Option<String>,
     /// Whether only the master of these Redis servers may be used.
     pub(super) has_master: bool,
     pub(super) servers: Vec<Server>,
@@ -69,6 +71,7 @@ pub(super) fn backends(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Backen
                     Symbol::OwnPort(balanced.name.into())
                 ),
                 path: path.filter(|_| !lowering.is_tls(group, port)),
+                host: lowering.probe_headers(group).remove("Host"),
                 has_master: false,
                 twin: None,
                 servers: peers

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::component::{Lowering, Reached};
 use crate::literal::{Duration, Name};
-use crate::plan::{Comparison, Draining, Symbol, Text};
+use crate::plan::{Comparison, Draining, PortName, Symbol, Text};
 use crate::product::balancer::{ASKED_EVERY, destinations};
 use crate::product::nginx::Nginx;
 use crate::words::Words;
@@ -21,13 +21,8 @@ pub(super) fn draining(nginx: &Nginx, lowering: &Lowering<'_>) -> Option<Drainin
     for (group, port) in groups.filter(|(group, _)| lowering.members(group).len() > 1) {
         let behind = called_on_own_host(group, lowering);
         for server in lowering.members(group) {
-            if let Some(path) = lowering.readiness(group, port) {
-                let address = Symbol::Lasting(server.name.clone(), port.clone());
-                let url = format!("http://{address}{path}");
-                let check = ["wget", "-q", "-T", "4", "-O", "/dev/null", &url];
-                let check = check.map(|word| Text::from(word.to_owned()));
-                checks.insert(server.name.clone(), check.to_vec());
-            }
+            let check = check(lowering, group, port, &server.name);
+            checks.extend(check.map(|check| (server.name.clone(), check)));
             let behind = behind.iter().flat_map(|group| lowering.members(group));
             let here = behind.filter(|member| member.host == server.host);
             for member in here.chain([server]) {
@@ -44,6 +39,32 @@ pub(super) fn draining(nginx: &Nginx, lowering: &Lowering<'_>) -> Option<Drainin
         checks,
         proxy_delay: Duration::secs(ASKED_EVERY + 1),
     })
+}
+
+/// The command with which Nginx runs the HTTP readiness check of a server; `None` if it has none.
+pub(super) fn check(
+    lowering: &Lowering<'_>,
+    group: &Name,
+    port: &PortName,
+    server: &Name,
+) -> Option<Vec<Text>> {
+    const CONNECT: &str =
+        r#"at=$1 probe=$2; shift 2; exec nc -w 4 "${at%:*}" "${at##*:}" -e sh -c "$probe" sh "$@""#;
+    let path = lowering.readiness(group, port)?;
+    let address = Symbol::Lasting(server.clone(), port.clone()).token();
+    let mut headers = lowering.probe_headers(group);
+    headers
+        .entry("Host".to_owned())
+        .or_insert_with(|| address.clone());
+    let probe = include_str!("probe.sh")
+        .lines()
+        .filter(|line| !line.starts_with('#'));
+    let probe = probe.collect::<Vec<_>>().join("; ");
+    let words = ["sh", "-c", CONNECT, "sh", &address, &probe, path].map(str::to_owned);
+    let headers = headers
+        .iter()
+        .map(|(name, value)| format!("{name}: {value}"));
+    Some(words.into_iter().chain(headers).map(Text::from).collect())
 }
 
 /// The groups to which a member of this one sends HTTP requests on its own host only, directly or through others.

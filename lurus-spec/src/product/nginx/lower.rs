@@ -8,8 +8,8 @@ use crate::component::{EndpointRef, Lowering, is_since};
 use crate::literal::{AbsPath, Cidr, Duration, Size};
 use crate::model::Certificate;
 use crate::plan::{
-    Body, ClientAccess, ConfigDir, ConfigFile, Content, Cost, Health, KernelSetting, Provided,
-    Resources, Stop, Symbol, Text, Workload, checked,
+    Body, ClientAccess, ConfigDir, ConfigFile, Content, Cost, DeniedPath, Health, KernelSetting,
+    Provided, Resources, Stop, Symbol, Text, Workload, checked,
 };
 use crate::product::balancer::{HEALTHY, destinations, low_ports, time};
 use crate::product::nginx::access::Proxies;
@@ -109,6 +109,8 @@ pub(super) struct Host {
     pub(super) certificate: String,
     pub(super) key: String,
     pub(super) routes: Vec<Location>,
+    /// A regular expression for the paths that it refuses. Empty if there are none.
+    pub(super) denied: String,
     /// The host and port to which every request is redirected. Empty if it has routes.
     pub(super) redirect: String,
 }
@@ -121,6 +123,7 @@ pub(super) struct Location {
     pub(super) timeout: String,
     pub(super) streaming: bool,
     pub(super) grpc: bool,
+    pub(super) assets: bool,
 }
 
 /// The command that loads a changed `nginx.conf`. Nginx keeps the old configuration if the new one is invalid.
@@ -348,9 +351,29 @@ fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
             .as_ref()
             .map_or_else(String::new, |set| set.value.as_secs().to_string()),
         scrapers: scrapers(nginx, lowering),
-        upstreams: upstreams.collect(),
+        upstreams: upstreams.chain(asset_upstreams(nginx, lowering)).collect(),
         hosts,
     }
+}
+
+/// Their servers have no names, and so are never drained: the last old instance has the only assets for the pages that it has just sent.
+fn asset_upstreams(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Upstream> {
+    let endpoints = destinations(nginx.routes().filter(|route| route.assets)).into_keys();
+    let upstreams = endpoints.map(|endpoint| {
+        let mut servers = servers(endpoint, lowering);
+        servers.iter_mut().for_each(|server| server.member.clear());
+        Upstream {
+            name: asset_upstream(endpoint),
+            sticky: false,
+            zone: zone(servers.len()),
+            servers,
+        }
+    });
+    upstreams.collect()
+}
+
+fn asset_upstream(endpoint: &EndpointRef) -> String {
+    format!("{}.assets", upstream(endpoint))
 }
 
 /// The size of an upstream's zone in KiB. Nginx does not start unless all servers fit, and each takes more than 1 KiB.
@@ -455,12 +478,14 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, lowering: &Lowering<'_>) -> H
     let location = |route: &Route| Location {
         path: route.path.to_string(),
         upstream: match choice(&route.to, lowering) {
+            _ if route.assets => asset_upstream(&route.to),
             Some(choice) => format!("${}", choice.variable),
             None => upstream(&route.to),
         },
         timeout: time(nginx.patience(route).value),
         streaming: route.streaming,
         grpc: route.is_grpc(),
+        assets: route.assets,
     };
     // The port that the client used leads only to this Nginx.
     let redirect = host
@@ -471,6 +496,7 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, lowering: &Lowering<'_>) -> H
             None => to.value.to_string(),
         });
     Host {
+        denied: DeniedPath::pattern(&lowering.denied_paths(&host.site())),
         redirect: redirect.unwrap_or_default(),
         name: host
             .names()

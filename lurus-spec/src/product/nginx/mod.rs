@@ -16,8 +16,8 @@ mod serving;
 mod tests;
 
 use crate::component::{
-    self, Component, Declaration, Edge, EdgeOptions, Endpoint, EndpointRef, Group, Lowering, Need,
-    Reach, ServedName, Survival, place, place_beside,
+    self, Component, Declaration, Edge, EdgeOptions, Endpoint, EndpointRef, Group, Http, Lowering,
+    Need, Reach, ServedName, Survival, place, place_beside,
 };
 use crate::literal::{Cidr, DomainName, Duration, Port, Size};
 use crate::model::{Certificate, Described, Meta, Refused, Setting};
@@ -388,6 +388,14 @@ impl Component for Nginx {
         let of_certificates = self.certificates.iter().flat_map(|set| &set.value.refused);
         let refused = self.meta.refused.iter();
         refused.chain(of_hosts).chain(of_certificates).collect()
+    }
+
+    fn http_role(&self) -> Http {
+        let hosts = self.virtual_hosts.iter();
+        Http {
+            sites: hosts.map(|host| host.value.site()).collect(),
+            ..Http::default()
+        }
     }
 
     fn platform_service(&self) -> Option<PlatformService> {

@@ -291,7 +291,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
         )
 }
 
-/// Adds the alerts about instances that fail the readiness check which their host runs.
+/// Adds the alerts about instances that keep crashing, or fail the readiness check which their host runs.
 fn with_readiness(group: RuleGroup) -> RuleGroup {
     let series = Probe::SERIES;
     let of = |host: &str, member: &str| {
@@ -301,7 +301,25 @@ fn with_readiness(group: RuleGroup) -> RuleGroup {
     };
     let (one, other) = (of("h", "web-1"), of("i", "web-2"));
     let service = [("job", "$name"), ("service", "web")];
+    let restarts = one.replace(series, Probe::RESTARTS);
     group
+        .alert(
+            Alert::new(
+                "ServiceRestarting",
+                Severity::Warning,
+                Duration::minutes(1),
+                format!("max by (job, host, service, member) (increase({}{{$job}}[15m])) > 2.5", Probe::RESTARTS),
+            )
+            .says(
+                "{{ $labels.member }} on {{ $labels.host }} keeps crashing",
+                "Its program has exited at least three times in 15 minutes. Read its log, and check its memory limit.",
+            )
+            .fires(
+                &[(&restarts, "0+1x60")],
+                &[service.as_slice(), &[("host", "h"), ("member", "web-1")]].concat(),
+            )
+            .silent(&[(&restarts, "7 7 8x60")]),
+        )
         .alert(
             Alert::new(
                 "ServiceInstanceNotReady",

@@ -72,7 +72,7 @@ pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload>
         connections: Some(connections(service, &env, lowering)),
         env,
         host_names,
-        health: service.health(|port| match service.fixed(port) {
+        health: service.health(lowering, |port| match service.fixed(port) {
             // The check runs inside the instance, which has its own network.
             Some(number) => format!("127.0.0.1:{number}"),
             None => format!("{}:{}", Symbol::OwnAddress, Symbol::OwnPort(port.clone())),

@@ -52,7 +52,7 @@ mod tests;
 
 use crate::component::observe::Metrics;
 use crate::component::{
-    Call, Component, Data, Declaration, Endpoint, EndpointRef, Group, GroupMember, GroupPort,
+    Call, Component, Data, Declaration, Endpoint, EndpointRef, Group, GroupMember, GroupPort, Http,
     IntoValue, Lowering, More, Need, Part, Reach, SecretDeclaration, Site, Survival, Value,
     Whereabouts, place_on,
 };
@@ -252,7 +252,10 @@ pub struct Service {
     /// The program in the image that can run the health check from inside an instance.
     #[option(default = "nothing", cost = "recreate", plain, values(ProbeTool))]
     probe_with: Option<Setting<ProbeTool>>,
-    /// The URL path of its metrics, on its first port.
+    /// The `Host` header of its HTTP checks.
+    #[option(default = "the name of the first route to it", cost = "recreate")]
+    probe_host: Option<Setting<crate::literal::DomainName>>,
+    /// The URL path of its metrics, on its first port. Edges do not serve it.
     #[option(
         default = "none",
         cost = "reload",
@@ -639,7 +642,7 @@ impl Service {
     #[must_use = "a setter returns the component that it changed"]
     pub fn metrics(mut self, path: &'static str) -> Self {
         let origin = Origin::caller();
-        let given = Input::<UrlPath>::from(path);
+        let given = Input::<probe::MetricsPath>::from(path);
         if self.meta.accept("metrics", given, &origin).is_some() {
             self.metrics = Some(Setting::new(path, origin));
         }
@@ -745,12 +748,17 @@ impl Service {
 
     /// The health check that runs inside an instance; `at` gives `address:port` of a port. `None` if the image has no
     /// program for it.
-    fn health(&self, at: impl Fn(&PortName) -> String) -> Option<Health> {
+    fn health(&self, lowering: &Lowering<'_>, at: impl Fn(&PortName) -> String) -> Option<Health> {
         let tool = self.probe_with.as_ref()?;
         let mut health = tool.value.health(self.ready().as_ref(), at)?;
         health.interval = self.probe_interval_or_default().value;
         health.timeout = self.probe_timeout_or_default().value;
         health.retries = self.probe_retries_or_default().value;
+        let headers = lowering.probe_headers(&self.meta.name.value);
+        let url = health.command.pop();
+        health
+            .command
+            .extend(tool.value.headers(&headers).into_iter().chain(url));
         if let Some(set) = &self.start_timeout {
             health.start_period = set.value;
         }
@@ -934,6 +942,14 @@ impl Component for Service {
             survival: vec![Survival::any(what, instances.member_names())],
             groups: vec![instances],
             ..Declaration::default()
+        }
+    }
+
+    fn http_role(&self) -> Http {
+        Http {
+            is_application: true,
+            probe_host: self.probe_host.as_ref().map(|set| set.value.clone()),
+            ..Http::default()
         }
     }
 

@@ -22,7 +22,7 @@ pub(super) fn operations(service: &Service, lowering: &Lowering<'_>) -> Vec<Proc
         let (english, chinese) = (include_str!("runs.md.hbs"), include_str!("runs.zh.md.hbs"));
         return runbook(english, chinese, &data);
     }
-    let health = service.health(|port| {
+    let health = service.health(lowering, |port| {
         if let Some(number) = service.fixed(port) {
             return format!("127.0.0.1:{number}");
         }

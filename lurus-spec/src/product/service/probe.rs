@@ -3,6 +3,7 @@
 //! Input: a path or a port from the description. Output: a [`Probe`] over the network, and a command inside the instance
 //! if its image has a program for that. Nothing here depends on a particular application.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::literal::{Duration, Input, LiteralError, literal};
@@ -11,13 +12,30 @@ use crate::plan::{Ask, Health, PortName, Probe, Text};
 use crate::report::Origin;
 
 literal! {
-    /// The path of a URL: `/`, then letters, digits and `-`, `.`, `_`, `~`, `/`; at most 256 characters.
+    /// The path of a URL with its query: `/`, then letters, digits and `-._~/:@+,%?=&`; at most 256 characters.
     ///
-    /// Good: `/readyz`, `/api/status`. Bad: `readyz`, `/a b`, `/a?b=c`, `http://gateway/readyz`.
+    /// Good: `/readyz`, `/health?ready=1`. Bad: `readyz`, `/a b`, `/a#b`, `http://gateway/readyz`.
     ///
     /// Exists because a path is written into probes, load balancer configuration and command arguments: with these
     /// characters it needs no escaping in any of them.
     pub struct UrlPath(check_url_path);
+}
+
+literal! {
+    /// A [`UrlPath`] without a query or percent-encoding, which Prometheus would encode again.
+    pub(super) struct MetricsPath(check_metrics_path);
+}
+
+fn check_metrics_path(text: &str) -> Result<(), LiteralError> {
+    check_url_path(text)?;
+    match text.contains(['?', '%']) {
+        true => Err(LiteralError::not_a(
+            "a path of metrics",
+            text,
+            "write it without `?` and `%`, as in `/metrics`",
+        )),
+        false => Ok(()),
+    }
 }
 
 const LONGEST_PATH: usize = 256;
@@ -27,14 +45,14 @@ fn check_url_path(text: &str) -> Result<(), LiteralError> {
         && text.len() <= LONGEST_PATH
         && text
             .bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || b"-._~/".contains(&byte));
+            .all(|byte| byte.is_ascii_alphanumeric() || b"-._~/:@+,%?=&".contains(&byte));
     if fits {
         return Ok(());
     }
     Err(LiteralError::not_a(
         "a URL path",
         text,
-        "write `/`, then letters, digits, `-`, `.`, `_`, `~` and `/`, as in `/readyz`",
+        "write `/`, then letters, digits and `-._~/:@+,?=&`, as in `/readyz`; percent-encode anything else",
     ))
 }
 
@@ -55,7 +73,8 @@ pub struct Check {
 
 #[lurus_macros::manual]
 impl Check {
-    /// Sends `GET` for this path: a status from 200 to 399 is a success.
+    /// Sends `GET` for this path: a status from 200 to 399 is a success, except a redirect to the same path over HTTPS. The request
+    /// has the `Host` of the first route to the service, and `X-Forwarded-Proto: https`.
     #[track_caller]
     pub fn http(path: impl Into<Input<UrlPath>>) -> Self {
         let mut refused = Vec::new();
@@ -153,6 +172,16 @@ impl ProbeTool {
             Self::Command(words) => words.iter().map(|word| Text::literal(word)).collect(),
         };
         Some(Health::command(command, START_PERIOD))
+    }
+
+    /// The arguments that send these headers.
+    pub(super) fn headers(&self, headers: &BTreeMap<String, String>) -> Vec<Text> {
+        let sent = headers
+            .iter()
+            .filter(|_| matches!(self, Self::Wget | Self::Curl));
+        let words =
+            sent.flat_map(|(name, value)| ["--header".to_owned(), format!("{name}: {value}")]);
+        words.map(Text::from).collect()
     }
 }
 

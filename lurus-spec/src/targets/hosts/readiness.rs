@@ -3,9 +3,11 @@
 //! In: a plan. Out: for each host, a script beside its files that runs the checks, and a systemd timer that records the results for the
 //! metrics of the host. A host whose metrics nobody collects gets no timer.
 
+use std::collections::BTreeMap;
+
 use crate::file_tree::{File, header};
 use crate::literal::Duration;
-use crate::plan::{Ask, Cost, Member, Plan, Probe, Workload, told_by_tasks};
+use crate::plan::{Ask, Cost, Kind, Member, Plan, Probe, Workload, ir, told_by_tasks};
 use crate::targets::hosts::{Hosts, task};
 use crate::targets::shell;
 
@@ -15,15 +17,34 @@ pub(super) const SCRIPT: &str = "readiness.sh";
 /// How long a new container is not reported, unless its service sets a time to start.
 const STARTING: Duration = Duration::minutes(3);
 
+/// Runs its arguments, which print where the answer redirects to. A redirect to the same path over HTTPS comes from a middleware, and
+/// says nothing about the application.
+const UNLESS_UPGRADED: &str = concat!(
+    r#"to=$("$@") || exit; case $to in https://*) [ "/${to#https://*/}" != "$0" ] || "#,
+    r#"{ echo "GET $0 redirects to HTTPS: let the application trust X-Forwarded-Proto" >&2; exit 1; } ;; esac"#
+);
+
 /// The readiness check of a member in words, and the command with which its host runs it. The member's image needs no tool for that.
-pub(super) fn check(workload: &Workload, member: &Member) -> Option<[String; 2]> {
+fn check(
+    workload: &Workload,
+    member: &Member,
+    headers: &BTreeMap<String, String>,
+) -> Option<[String; 2]> {
     let probe = workload.gate.as_ref()?;
     let (address, port) = (member.address, member.port(&probe.port)?);
     Some(match &probe.asks {
         Ask::Http(path) => {
             let url = format!("http://{address}:{port}{path}");
-            let curl = ["curl", "-fsSg", "-m", "4", "-o", "/dev/null", "--noproxy"];
-            let line = shell::line(curl.into_iter().chain([&*address.to_string(), &url]));
+            let address = address.to_string();
+            let headers = headers
+                .iter()
+                .map(|(name, value)| format!("{name}: {value}"));
+            let headers: Vec<String> = headers.collect();
+            let mut words = vec!["sh", "-c", UNLESS_UPGRADED, path];
+            words.extend("curl -fsSg -m 4 -o /dev/null -w %{redirect_url}".split(' '));
+            words.extend(headers.iter().flat_map(|header| ["-H", header]));
+            words.extend(["--noproxy", &address, &url]);
+            let line = shell::line(words);
             [format!("answer GET {path}"), line]
         }
         Ask::Tcp => {
@@ -34,21 +55,27 @@ pub(super) fn check(workload: &Workload, member: &Member) -> Option<[String; 2]>
     })
 }
 
-/// The script of a host with these members; `None` if none of them has a check.
-pub(super) fn script(plan: &Plan, members: &[(&Workload, &Member)]) -> Option<File> {
+/// The script of a host with these members; `None` if none of them has a check or is an application.
+pub(super) fn script(plan: &ir::Plan, members: &[(&Workload, &Member)]) -> Option<File> {
     let reports = members.iter().filter_map(|(workload, member)| {
-        let [_, check] = check(workload, member)?;
+        let [_, check] = check(workload, member, &plan.details_of(workload).probe_headers)?;
         let starting = workload.start_timeout.unwrap_or(STARTING).as_secs();
         let (service, name) = (&workload.name, &member.name);
         Some(format!("report {service} {name} {starting} {check} &\n"))
     });
     let reports: String = reports.collect();
+    let applications = members
+        .iter()
+        .filter(|(workload, _)| workload.connections.is_some() && workload.kind == Kind::Service);
+    let counts = applications
+        .map(|(workload, member)| format!("restarts {} {} &\n", workload.name, member.name));
+    let counts: String = counts.collect();
     let (project, series) = (plan.identity().project(), Probe::SERIES);
-    (!reports.is_empty()).then(|| {
+    (!reports.is_empty() || !counts.is_empty()).then(|| {
         File::text(format!(
             r#"#!/bin/sh
 # {header}
-# Runs the readiness check of each instance on this host, and prints the results as metrics.
+# Runs the readiness check of each instance on this host, counts its restarts, and prints the results as metrics.
 
 # report SERVICE MEMBER SECONDS CHECK…: prints nothing for a container that fails its check within so long of its creation.
 report() {{
@@ -64,22 +91,53 @@ report() {{
     echo "{series}{{service=\"$service\",member=\"$member\"}} $ready"
 }}
 
+# restarts SERVICE MEMBER
+restarts() {{
+    systemctl --quiet is-active docker &&
+        count=$(timeout 10 docker inspect --format '{{{{.RestartCount}}}}' "{project}-$2-1" 2> /dev/null) &&
+        echo "{restarts}{{service=\"$1\",member=\"$2\"}} $count"
+}}
+
 echo '# TYPE {series} gauge'
 {reports}wait
+echo '# TYPE {restarts} counter'
+{counts}wait
 "#,
+            restarts = Probe::RESTARTS,
             header = header(&plan.cluster),
         ))
     })
 }
 
+fn gate(
+    workload: &Workload,
+    member: &Member,
+    headers: &BTreeMap<String, String>,
+) -> Option<[String; 2]> {
+    let [what, line] = check(workload, member, headers)?;
+    let host = member.host.as_str();
+    Some([what, shell::remote(host, &line, shell::Terminal::None)])
+}
+
 impl Hosts {
+    /// What a member has to answer before the next one is replaced, in words, and the command with which its host asks it.
+    pub fn gate(workload: &Workload, member: &Member) -> Option<[String; 2]> {
+        gate(workload, member, &BTreeMap::new())
+    }
+
+    /// [`gate`](Self::gate), with the headers that the member gets from its edge.
+    #[doc(hidden)]
+    pub fn gate_ir(plan: &ir::Plan, workload: &Workload, member: &Member) -> Option<[String; 2]> {
+        gate(workload, member, &plan.details_of(workload).probe_headers)
+    }
+
     /// The command that succeeds if a member passes the readiness check of the files from before the rollout that is under way.
     pub fn passes_former_check(plan: &Plan, member: &Member) -> String {
         let script = format!("{}/before/{SCRIPT}", Hosts::state_folder(plan));
         let run = shell::line(["sudo", "sh", &script]);
         let run = shell::remote(member.host.as_str(), &run, shell::Terminal::None);
-        let passed = format!("member=\"{}\"}} 1", member.name);
-        format!("{run} | {}", shell::line(["grep", "-qF", &passed]))
+        let passed = format!("^{}.*member=\"{}\"}} 1", Probe::SERIES, member.name);
+        format!("{run} | {}", shell::line(["grep", "-q", &passed]))
     }
 }
 

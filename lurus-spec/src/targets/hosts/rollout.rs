@@ -239,14 +239,6 @@ impl Hosts {
         Some(shell::remote(host, &line, shell::Terminal::None))
     }
 
-    /// What a member has to answer before the next one is replaced, in words, and the command with which its host asks it. The
-    /// member's image needs no tool for that.
-    pub fn gate(workload: &Workload, member: &Member) -> Option<[String; 2]> {
-        let [what, line] = super::readiness::check(workload, member)?;
-        let host = member.host.as_str();
-        Some([what, shell::remote(host, &line, shell::Terminal::None)])
-    }
-
     /// The command that recreates members although their containers are as described, and notes it for whoever repeats the rollout.
     pub fn renew(plan: &Plan, host: &str, members: &str) -> String {
         let (folder, state) = (Hosts::folder(plan), Hosts::state_folder(plan));

@@ -15,14 +15,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::literal::{DomainName, Duration, HostName, Name, Port};
-use crate::plan::{Access, Destination, Edge, Plan, Platform as _, PortName, Route, ServedName};
+use crate::plan::{
+    Access, Destination, Edge, Plan, Platform as _, PortName, Route, ServedName, ir,
+};
 use crate::report::{Origin, Report};
 use crate::targets::k3s::address::namespace;
 use crate::targets::k3s::check::{ENDS, ONCE};
 use crate::targets::k3s::group::head;
 use crate::targets::k3s::network::pods_in;
 use crate::targets::k3s::pod::{certificate, int, on_hosts};
-use crate::targets::k3s::{K3s, backend};
+use crate::targets::k3s::{K3s, backend, denied};
 use crate::targets::numbers::seconds;
 use crate::yaml::{Node, map, seq};
 
@@ -49,13 +51,19 @@ const SUITES: &[&str] = &[
 ];
 
 /// The Ingress of each name, and the Services that only they use.
-pub(super) fn objects(plan: &Plan) -> Vec<Node> {
+pub(super) fn objects(plan: &ir::Plan) -> Vec<Node> {
     let mut objects = backend::services(plan);
     for edge in &plan.edges {
         for name in &edge.names {
-            objects.push(ingress(plan, edge, name, true));
-            if serves_plain(edge) {
-                objects.push(ingress(plan, edge, name, false));
+            let denied = denied::paths(plan, name);
+            for is_tls in [true]
+                .into_iter()
+                .chain(serves_plain(edge).then_some(false))
+            {
+                objects.push(ingress(plan, edge, name, is_tls, &[]));
+                if !denied.is_empty() {
+                    objects.push(ingress(plan, edge, name, is_tls, &denied));
+                }
             }
         }
     }
@@ -74,8 +82,14 @@ fn unused_backend(edge: &Edge) -> Option<Node> {
     routes.find_map(backend::of)
 }
 
-/// The Ingress of a name for the HTTPS port, or for the HTTP port.
-fn ingress(plan: &Plan, edge: &Edge, name: &ServedName, is_tls: bool) -> Node {
+/// The Ingress of a name for the HTTPS port, or for the HTTP port: that of its routes, or the one that refuses the `denied` paths.
+fn ingress(
+    plan: &Plan,
+    edge: &Edge,
+    name: &ServedName,
+    is_tls: bool,
+    denied: &[(String, &str)],
+) -> Node {
     let host = name.name.as_str();
     let below = name.below.then(|| format!("*.{host}"));
     let hosts = || std::iter::once(host).chain(below.as_deref());
@@ -84,10 +98,19 @@ fn ingress(plan: &Plan, edge: &Edge, name: &ServedName, is_tls: bool) -> Node {
     let routes = routes.filter_map(|route| Some((route.path.as_str(), backend::of(route)?)));
     let redirected = name.redirect.as_ref().and_then(|_| unused_backend(edge));
     let paths = routes.chain(redirected.map(|backend| ("/", backend)));
-    let paths = paths.map(|(path, backend)| {
-        map([("path", path), ("pathType", "Prefix")]).with("backend", backend)
-    });
-    let paths: Vec<Node> = paths.collect();
+    let entry = |path: &str, kind: &str, backend: Node| {
+        map([("path", path), ("pathType", kind)]).with("backend", backend)
+    };
+    let refuses = !denied.is_empty();
+    let (paths, middlewares, suffix): (Vec<Node>, _, _) = if refuses {
+        let paths = denied
+            .iter()
+            .filter_map(|(path, kind)| Some(entry(path, kind, unused_backend(edge)?)));
+        (paths.collect(), vec![denied::middleware(plan)], ".denied")
+    } else {
+        let paths = paths.map(|(path, backend)| entry(path, "Prefix", backend));
+        (paths.collect(), handling(plan, edge, name, is_tls), "")
+    };
     let rules = hosts().map(|host| {
         let paths = map([("paths", seq(paths.iter().cloned()))]);
         map([("host", Node::str(host))]).with("http", paths)
@@ -95,7 +118,7 @@ fn ingress(plan: &Plan, edge: &Edge, name: &ServedName, is_tls: bool) -> Node {
     let spec = map([("ingressClassName", Node::str(CONTROLLER))])
         .with_some("tls", is_tls.then(|| seq([tls])))
         .with("rules", seq(rules));
-    let handled: Vec<String> = handling(plan, edge, name, is_tls)
+    let handled: Vec<String> = middlewares
         .into_iter()
         .map(|(name, _)| format!("{SPACE}-{name}@kubernetescrd"))
         .collect();
@@ -108,7 +131,11 @@ fn ingress(plan: &Plan, edge: &Edge, name: &ServedName, is_tls: bool) -> Node {
         (format!("{ANNOTATION}.middlewares"), &handled.join(",")),
     ]);
     let annotations = annotations.with_some(format!("{ANNOTATION}.tls"), is_tls.then_some("true"));
-    let metadata = map([("name", object)])
+    let annotations = annotations.with_some(
+        format!("{ANNOTATION}.priority"),
+        refuses.then_some(denied::PRIORITY),
+    );
+    let metadata = map([("name", object + suffix)])
         .with("namespace", namespace(plan.identity()))
         .with("annotations", annotations);
     head("networking.k8s.io/v1", "Ingress", metadata).with("spec", spec)
@@ -136,7 +163,7 @@ pub(super) fn settings(plan: &Plan) -> Vec<(String, Vec<Node>)> {
     let chart = of_controller("helm.cattle.io/v1", "HelmChartConfig", CONTROLLER)
         .with("spec", map([("valuesContent", values)]));
     // The chart installs these kinds. Until they exist, K3S keeps retrying this file.
-    let mut used = BTreeMap::new();
+    let mut used = BTreeMap::from([denied::middleware(plan)]);
     for edge in &plan.edges {
         for name in &edge.names {
             used.extend(handling(plan, edge, name, !serves_plain(edge)));
@@ -436,4 +463,28 @@ fn has_port(plan: &Plan, group: &Name, port: &PortName) -> bool {
     let workload = plan.workload(group);
     let first = workload.and_then(|workload| workload.members.first());
     first.is_some_and(|member| member.port(port).is_some())
+}
+
+/// Warns of routes for assets, because the controller does not ask another pod after a 404.
+pub(super) fn assets(plan: &ir::Plan, report: &mut Report) {
+    for edge in &plan.edges {
+        let names = edge.names.iter();
+        let details = names.filter_map(|name| plan.details.served.get(&name.name));
+        for origin in details.flat_map(|details| &details.assets) {
+            report.push(
+                ENDS.warning(format!(
+                    "assets can get a 404 during a release on `{}`",
+                    K3s.name()
+                ))
+                .primary(
+                    origin.clone(),
+                    "the ingress controller asks only one instance",
+                )
+                .help(format!(
+                    "keep `{}` as a component with `cluster.keep(…)`",
+                    edge.component
+                )),
+            );
+        }
+    }
 }

@@ -12,6 +12,7 @@ mod check;
 mod command;
 mod config;
 mod controller;
+mod denied;
 mod dns;
 mod edge;
 mod election;
@@ -190,6 +191,7 @@ impl Target for K3s {
     fn check_ir(&self, plan: &ir::Plan) -> Report {
         let mut report = self.check(plan);
         restricted::check(plan, &mut report);
+        edge::assets(plan, &mut report);
         report
     }
 

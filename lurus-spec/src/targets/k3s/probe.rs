@@ -87,6 +87,15 @@ impl Template<'_> {
             Ask::Http(path) => {
                 let scheme = is_tls(self.workload, &probe.port).then_some("HTTPS");
                 let get = map([("path", Node::str(path.as_str())), port]);
+                let headers = &self
+                    .filler
+                    .details
+                    .workload(&self.workload.name)
+                    .probe_headers;
+                let each = headers
+                    .iter()
+                    .map(|(name, value)| map([("name", name.as_str()), ("value", value)]));
+                let get = get.with_some("httpHeaders", (!headers.is_empty()).then(|| seq(each)));
                 map([("httpGet", get.with_some("scheme", scheme))])
             }
             Ask::Tcp => map([("tcpSocket", map([port]))]),

@@ -106,7 +106,7 @@ pub(crate) fn serves(
     member: &Member,
     seconds: Option<u64>,
 ) -> Option<String> {
-    let [what, asks] = Hosts::gate(workload, member)?;
+    let [what, asks] = Hosts::gate_ir(plan, workload, member)?;
     let seconds = start_limit(workload, seconds);
     Some(passes(
         plan,

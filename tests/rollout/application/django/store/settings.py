@@ -7,7 +7,10 @@ RELEASE = int(os.environ["RELEASE"])
 
 # Nothing is signed.
 SECRET_KEY = "unused"
-ALLOWED_HOSTS = ["*"]
+ALLOWED_HOSTS = ["store.example.com"]
+MIDDLEWARE = ["django.middleware.security.SecurityMiddleware", "django.middleware.common.CommonMiddleware"]
+SECURE_SSL_REDIRECT = True
+SECURE_PROXY_SSL_HEADER = ("HTTP_X_FORWARDED_PROTO", "https")
 INSTALLED_APPS = ["store"]
 ROOT_URLCONF = "store.urls"
 USE_I18N = False

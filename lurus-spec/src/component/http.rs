@@ -1,0 +1,46 @@
+//! How HTTP requests travel through a cluster, as its proxies and applications describe it.
+
+use crate::component::EndpointRef;
+use crate::literal::DomainName;
+use crate::report::Origin;
+
+/// The part that a component has in serving HTTP.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Http {
+    /// What it serves as a proxy.
+    pub(crate) sites: Vec<HttpSite>,
+    /// Whether its probes have to look like the requests of users: frameworks refuse other host names, and plain HTTP.
+    pub(crate) is_application: bool,
+    /// The `Host` header of its probes, if the description sets one.
+    pub(crate) probe_host: Option<DomainName>,
+}
+
+/// The routes of one name.
+#[derive(Clone, Debug)]
+pub(crate) struct HttpSite {
+    /// `None` for the requests of other components.
+    pub(crate) name: Option<DomainName>,
+    pub(crate) routes: Vec<HttpRoute>,
+    /// The beginnings of the paths that it refuses.
+    pub(crate) denied: Vec<String>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct HttpRoute {
+    pub(crate) path: String,
+    pub(crate) to: EndpointRef,
+    pub(crate) assets: bool,
+    pub(crate) origin: Origin,
+}
+
+impl HttpSite {
+    /// The route that gets a request.
+    pub(crate) fn route(&self, path: &str) -> Option<&HttpRoute> {
+        let matching = self
+            .routes
+            .iter()
+            .filter(|route| path.starts_with(&route.path));
+        matching.max_by_key(|route| route.path.len())
+    }
+}

@@ -1,0 +1,91 @@
+//! Follows requests from the public names through all proxies, also those that the target replaces with its own edge.
+
+use std::collections::BTreeMap;
+
+use crate::component::{EndpointRef, HttpSite, Lowering};
+use crate::literal::{DomainName, Name};
+use crate::plan::{DeniedPath, ServedDetails, sorted};
+
+impl Lowering<'_> {
+    /// The headers with which an application is probed: those that it gets from its edge. Empty for other components.
+    pub(crate) fn probe_headers(&self, component: &Name) -> BTreeMap<String, String> {
+        let own = self.http.get(component).filter(|own| own.is_application);
+        let host = own.and_then(|own| {
+            let mut public = self.public_sites();
+            let routed = || Some(public.find(|(_, site)| self.reaches(site, component))?.0);
+            own.probe_host.as_ref().or_else(routed)
+        });
+        let headers = host.map(|host| [("Host", host.as_str()), ("X-Forwarded-Proto", "https")]);
+        let headers = headers.into_iter().flatten();
+        headers
+            .map(|(name, value)| (name.to_owned(), value.to_owned()))
+            .collect()
+    }
+
+    /// The paths that a site refuses: those that it or a proxy behind it denies, and, at a public name, those of metrics.
+    pub(crate) fn denied_paths(&self, site: &HttpSite) -> Vec<DeniedPath> {
+        let declarations = self.declarations().filter(|_| site.name.is_some());
+        let metrics = declarations.flat_map(|(_, declaration)| &declaration.metrics);
+        let public = metrics.filter(|metrics| {
+            // A route with this very path publishes them on purpose.
+            let is_meant = site.routes.iter().any(|route| route.path == metrics.path);
+            let answering = self.destination(site, metrics.path);
+            let group = answering.and_then(|endpoint| self.endpoint(endpoint)?.group());
+            !is_meant && group == Some((&metrics.group, &metrics.port))
+        });
+        let public = public.map(|metrics| metrics.path.trim_end_matches('/').to_owned());
+        let own = site.denied.iter().cloned().map(DeniedPath::Prefix);
+        let behind = site.routes.iter().flat_map(|route| {
+            let further = self.proxy(&route.to).into_iter();
+            let denied = further.flat_map(|proxy| self.denied_paths(proxy));
+            denied.filter_map(|(DeniedPath::Exact(path) | DeniedPath::Prefix(path))| {
+                let path = if route.path.starts_with(&path) {
+                    route.path.clone()
+                } else {
+                    path
+                };
+                (site.route(&path)?.to == route.to).then_some(DeniedPath::Prefix(path))
+            })
+        });
+        sorted(public.map(DeniedPath::Exact).chain(own).chain(behind))
+    }
+
+    /// The details of every public name.
+    pub(crate) fn served_details(&self) -> BTreeMap<DomainName, ServedDetails> {
+        let each = self.public_sites().map(|(name, site)| {
+            let assets = site.routes.iter().filter(|route| route.assets);
+            let details = ServedDetails {
+                denied: self.denied_paths(site),
+                assets: assets.map(|route| route.origin.clone()).collect(),
+            };
+            (name.clone(), details)
+        });
+        each.collect()
+    }
+
+    fn public_sites(&self) -> impl Iterator<Item = (&DomainName, &HttpSite)> {
+        let sites = self.http.values().flat_map(|http| &http.sites);
+        sites.filter_map(|site| Some((site.name.as_ref()?, site)))
+    }
+
+    /// The routes behind an endpoint, if it belongs to a proxy. The checks refuse proxies that form a circle.
+    fn proxy(&self, endpoint: &EndpointRef) -> Option<&HttpSite> {
+        let mut sites = self.http.get(&endpoint.component)?.sites.iter();
+        sites.find(|site| site.name.is_none())
+    }
+
+    fn reaches(&self, site: &HttpSite, component: &Name) -> bool {
+        site.routes.iter().any(|route| match self.proxy(&route.to) {
+            Some(proxy) => self.reaches(proxy, component),
+            None => route.to.component == *component,
+        })
+    }
+
+    fn destination<'s>(&'s self, site: &'s HttpSite, path: &str) -> Option<&'s EndpointRef> {
+        let to = &site.route(path)?.to;
+        match self.proxy(to) {
+            Some(proxy) => self.destination(proxy, path),
+            None => Some(to),
+        }
+    }
+}
