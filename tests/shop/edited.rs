@@ -4,6 +4,7 @@
 //! `NATS_IMAGE` adds the applications for drivers that the template has no values for.
 //! `STORE_IMAGE` adds a Django application, and `GALLERY_IMAGE` two services with a volume.
 //! `CACHE_MEMORY` and `RELEASE` make the edits of the tutorial.
+//! With `WORKER_CRASHES=yes`, the worker of that application exits some seconds after each start.
 //! Out: the commands, for the edited description.
 
 // The literal macros refer to this name.

@@ -40,6 +40,12 @@ pub(crate) fn with_store(mut shop: Cluster, image: Image) -> Cluster {
     );
     // By their names, these two would come before `store`.
     let worker = "python3 -m celery --app=store.tasks worker --pool=solo --without-gossip --without-mingle --without-heartbeat";
+    let crashes = std::env::var("WORKER_CRASHES").is_ok_and(|value| value == "yes");
+    let worker = if crashes {
+        "timeout 12 sleep 60"
+    } else {
+        worker
+    };
     shop.add(
         service("celery")
             .on([nodes[0], nodes[2]])

@@ -107,6 +107,18 @@ broken_release() {
     runs_everywhere "$good_store"
 }
 
+# A worker has no readiness check, and this one looks fine at first.
+crashing_worker() {
+    local before
+    before=$(starts celery-2@3)
+    describe WORKER_CRASHES=yes
+    refuses "celery-1 has crashed since it was released" lurus rollout shop --yes
+    [ "$(starts celery-2@3)" = "$before" ] || fail "a crashing release has reached the second worker"
+    [[ $(containers '{{.Args}}' celery-1@1) == *celery* ]] || fail "celery-1 was not rolled back"
+    describe WORKER_CRASHES=no
+    rolled_out
+}
+
 migration_runs() { ask 'SELECT CASE WHEN is_called THEN last_value ELSE 0 END FROM migration_runs'; }
 has_begun() { [ "$(migration_runs)" != 0 ]; }
 migration_script() { on node-1 pgrep --delimiter , --full '^sh .*/migrate-store\.sh'; }
