@@ -20,7 +20,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/reboots.sh
 . tests/rollout/reboots.sh
 
-scenarios=(new_hosts refused first_start drivers open_ports daily_work good_release broken_release failed_migration out_of_service second_account killed_set_up dead_host replaced_host rebooted_host no_write_lost)
+scenarios=(new_hosts refused first_start drivers open_ports daily_work good_release broken_release crashing_worker failed_migration out_of_service second_account killed_set_up dead_host replaced_host rebooted_host no_write_lost)
 optional+=" rotated_passwords rebooted_hosts uploads"
 program=shop package=tests/shop
 programs() { get_programs shop shop shop-edited; }
