@@ -19,8 +19,10 @@ cd "$(dirname "$0")/../.."
 . tests/rollout/daily.sh
 # shellcheck source=tests/rollout/reboots.sh
 . tests/rollout/reboots.sh
+# shellcheck source=tests/rollout/guards.sh
+. tests/rollout/guards.sh
 
-scenarios=(new_hosts refused first_start drivers open_ports daily_work good_release broken_release crashing_worker failed_migration out_of_service second_account killed_set_up dead_host replaced_host rebooted_host no_write_lost)
+scenarios=(new_hosts refused first_start drivers open_ports daily_work good_release checkout_behind newer_compose broken_release crashing_worker failed_migration out_of_service crashing_release second_account killed_set_up dead_host replaced_host rebooted_host no_write_lost)
 optional+=" rotated_passwords rebooted_hosts uploads"
 program=shop package=tests/shop
 programs() { get_programs shop shop shop-edited; }
@@ -93,6 +95,7 @@ new_hosts() {
     prepare_drivers
     build_store
     docker tag "$(pinned web)" "$urgent"
+    docker tag "$(pinned web)" "$repaired"
     "$machines" up node-1=10.0.0.11 node-2=10.0.0.12
     "$machines" up --data-root /srv/docker --ssh-port 2222 node-3=10.0.0.13
     # The first sudo leaves a file in the home folder.
