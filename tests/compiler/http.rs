@@ -20,7 +20,9 @@ fn web() -> Service {
 fn behind_both(web: Service, paths: &[&'static str]) -> Cluster {
     let mut cluster = empty();
     let web = cluster.add(web).http();
-    let caddy = Caddy::new("caddy").on([NODE_1]).route("/", web.clone());
+    let caddy = Caddy::new("caddy")
+        .on([NODE_1])
+        .with(Route::new("/", web.clone()));
     let caddy = cluster.add(caddy.deny("/admin"));
     let host = VirtualHost::new("shop.example.com").route("/", caddy.http());
     let routes = paths

@@ -116,7 +116,7 @@ fn nginx_finds_assets_and_hides_private_paths() {
 fn caddy_and_haproxy_probe_as_users_ask() {
     let (mut cluster, web) = application(READY);
     let caddy = Caddy::new("caddy").on([NODE_1]).domain(NAME);
-    cluster.add(caddy.route("/", web.http()).deny("/admin"));
+    cluster.add(caddy.with(Route::new("/", web.http())).deny("/admin"));
     let mut network = running();
     network.caddy(&pinned("caddy"), &compiled(&cluster), 1);
     assert_private_paths(&network);
