@@ -4,6 +4,7 @@ mod alerts;
 mod callers;
 mod commands;
 mod connections;
+mod containers;
 mod determinism;
 mod encryption;
 mod environment;

@@ -32,6 +32,7 @@ mod citus;
 mod clickhouse;
 mod collected;
 mod consul;
+mod container;
 pub(crate) mod edge;
 mod encryption;
 mod etcd;
@@ -276,6 +277,8 @@ const CASES: &[(&str, Case)] = &[
     ("L1253", Case::Described(text::l1253)),
     ("L1254", Case::Described(text::l1254)),
     ("L1255", Case::Described(text::l1255)),
+    ("L1270", Case::Described(container::l1270)),
+    ("L1271", Case::Described(container::l1271)),
     ("L1301", Case::Described(backups::l1301)),
     ("L1302", Case::Described(backups::l1302)),
     ("L1303", Case::Described(backups::l1303)),

@@ -12,5 +12,6 @@ mod redis_access;
 mod registry;
 mod release;
 mod store_copies;
+mod third_party;
 mod variables;
 mod verify;

@@ -3,6 +3,7 @@
 //! [`restart`] turns that choice into [`stage`]s, with the commands of a target's [`runtime`], the product's [`checks`] and what
 //! [`watch`] has asked. A [`session`] shows them, asks, takes the [`lock`], and hands them to the [`runner`].
 
+pub(crate) mod advice;
 pub(crate) mod answer;
 pub(crate) mod checks;
 pub(crate) mod crashes;
@@ -11,6 +12,7 @@ pub(crate) mod fail_back;
 #[cfg(test)]
 mod faults;
 pub(crate) mod history;
+pub(crate) mod image_check;
 pub(crate) mod lock;
 pub(crate) mod migration;
 pub(crate) mod pause;

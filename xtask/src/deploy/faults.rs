@@ -77,7 +77,11 @@ impl Hosts {
             "{FUNCTIONS}cd '{folder}'\n{}group={group} {settings}\n",
             include_str!("faults.sh")
         );
-        let mut shell = Shell { folder, prelude };
+        let mut shell = Shell {
+            advisor: Default::default(),
+            folder,
+            prelude,
+        };
         let workload = plan.workload(&group.parse().unwrap()).unwrap();
         let runtime = runtime::of(On::Hosts, plan);
         let hosts = Vec::from_iter(workload.members.iter().map(|one| one.host.as_str()));

@@ -44,7 +44,7 @@ ssh() {
         *' ps '*) call=containers ;;
         *curl* | *readiness.sh* | *pg_isready*) call=ready ;;
         *' take' | *'/put'*) call=files ;;
-        *' logs '* | *' true' | *" true'") call=other ;;
+        *' logs '* | *' events '* | *' true' | *" true'") call=other ;;
         *) unsafe "an unknown call: $*" && return 1 ;;
     esac
     case $* in *web-1*) member=web-1 ;; *web-2*) member=web-2 ;; *) member=$group-$number ;; esac

@@ -44,6 +44,11 @@ docker_on() {
 show_log() {
     echo "the last lines of the log of $1:" >&2
     probe "docker_on '$host' logs --tail 15 $project-$1-1" >&2 || true
+    # A restart clears the state, and Docker keeps only its latest events.
+    if probe "docker_on '$host' inspect --format '{{.State.OOMKilled}}' $project-$1-1 &&
+        docker_on '$host' events --since 10m --until 0s --filter container=$project-$1-1 --filter event=oom --format true" | grep -x true >/dev/null; then
+        echo "(OOMKilled: it has reached its memory limit)" >&2
+    fi
 }
 
 # waits_for MEMBER WHAT HOW: says that a member is still awaited, and sleeps. Fails with the end of its log once `limit` seconds have passed
@@ -269,7 +274,11 @@ released() {
             sleep 1
             continue
         fi
-        [ -z "$pod" ] || kubectl logs -n "$1" "$pod" --tail=15 >&2 || true
+        if [ -n "$pod" ]; then
+            echo "the last lines of the log of $pod:"
+            kubectl logs -n "$1" "$pod" --tail=15 || true
+            kubectl get pod -n "$1" "$pod" -o 'jsonpath={.status.containerStatuses[0].lastState.terminated.reason}' | grep -x OOMKilled || true
+        fi >&2
         if [ "$former" != "$today" ]; then
             # The revision before this one may be of another release that failed.
             number=$(kubectl get controllerrevision -n "$1" "$former" -o 'jsonpath={.revision}') || return

@@ -13,6 +13,7 @@ use camino::Utf8Path;
 use lurus_spec::ir::Plan;
 use lurus_spec::targets::hosts::quoted;
 
+use super::advice::Advisor;
 use super::answer::is_unknown;
 use super::pause::{Pauses, watching};
 use super::progress::Progress;
@@ -39,6 +40,7 @@ pub(crate) struct Shell<'a> {
     pub(crate) folder: &'a Utf8Path,
     /// What each shell reads first: functions that lines call.
     pub(crate) prelude: String,
+    pub(crate) advisor: Advisor,
 }
 
 /// Secrets that a stage is about. Nothing that is printed shows them.
@@ -77,7 +79,11 @@ impl<'a> Shell<'a> {
             "{FUNCTIONS}{}unset time_limit{hidden}\n",
             remote::ssh_function(plan)
         );
-        Self { folder, prelude }
+        Self {
+            folder,
+            prelude,
+            advisor: Advisor::of(plan),
+        }
     }
 
     /// Does every step. Stops after the first stage in which one has failed. Returns how long components had nobody who leads.
@@ -131,6 +137,7 @@ impl<'a> Shell<'a> {
         for (label, stopped) in &failures {
             let why = stopped.why.trim_end().replace('\n', "\n  ");
             eprint(&format!("{ERROR}failed:{ERROR:#} {label}\n  {why}\n"));
+            eprint(&self.advisor.for_output(&why));
         }
         let Some((label, first)) = failures.first() else {
             return Ok(pause);
@@ -241,7 +248,11 @@ mod tests {
 
     fn shell(folder: &Utf8Path) -> Shell<'_> {
         let prelude = FUNCTIONS.to_owned();
-        Shell { folder, prelude }
+        Shell {
+            folder,
+            prelude,
+            advisor: Default::default(),
+        }
     }
 
     /// A folder for three stages, the second of which fails until somebody has made the file `fixed`.

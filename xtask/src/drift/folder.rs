@@ -9,6 +9,7 @@ use fs_err as fs;
 use lurus_spec::file_tree::digest;
 use lurus_spec::ir::Plan;
 use lurus_spec::targets::Holder;
+use lurus_spec::targets::compose::FILLED;
 use walkdir::WalkDir;
 
 use super::{Finding, Kind, few, rollout};
@@ -89,7 +90,7 @@ impl Folder {
         others.retain(|path| is_certificate(path));
         let changed = self.files.iter().filter(|(path, here)| {
             let is_reported = others.contains(&path.as_str())
-                || (*path == SECRETS && has_other_values)
+                || ((*path == SECRETS || path.starts_with(FILLED)) && has_other_values)
                 // It follows from the certificates.
                 || (path.ends_with(Holder::ENDS) && !others.is_empty());
             there.get(path.as_str()) != Some(&here.as_str()) && !is_reported
@@ -117,7 +118,7 @@ impl Folder {
 }
 
 fn is_certificate(path: &str) -> bool {
-    path.starts_with("provided/") && !path.ends_with(Holder::ENDS)
+    path.starts_with("provided/") && !path.starts_with(FILLED) && !path.ends_with(Holder::ENDS)
 }
 
 /// The names that have one digest here and another in an answer.

@@ -124,6 +124,7 @@ impl Rollout<'_> {
             let shell = Shell {
                 folder: workspace.runbook_root("rollout")?,
                 prelude: self.shell.prelude.clone(),
+                advisor: self.shell.advisor.clone(),
             };
             let rollout = Rollout {
                 pass,

@@ -133,6 +133,7 @@ impl Files {
             plan
         };
         let shell = Shell {
+            advisor: Default::default(),
             folder: workspace.generated.parent().unwrap_or(&workspace.root),
             prelude: format!(
                 "export PATH={}:$PATH\n{FUNCTIONS}",

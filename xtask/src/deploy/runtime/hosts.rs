@@ -6,6 +6,7 @@ use std::sync::{Mutex, PoisonError};
 use lurus_spec::ir::Plan;
 use lurus_spec::plan::Act;
 use lurus_spec::targets::Target;
+use lurus_spec::targets::compose::{FILL_SECRETS, has_secret_files};
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::docker::{
@@ -95,7 +96,20 @@ impl Runtime for OnHosts<'_> {
                 self.install(host).into_iter().collect()
             }
             // The whole folder could have other changes, or lack the certificates that are on the host.
-            Reason::Secrets => vec![Hosts::put(self.plan, host, ".env")],
+            Reason::Secrets => {
+                let mut own = self
+                    .plan
+                    .members()
+                    .filter(|(_, member)| member.host.as_str() == host);
+                let mut lines = vec![Hosts::put(self.plan, host, ".env")];
+                if own.any(|(workload, _)| has_secret_files(workload)) {
+                    lines.push(format!(
+                        "ssh {host} sudo sh {}/{FILL_SECRETS}",
+                        Hosts::folder(self.plan)
+                    ));
+                }
+                lines
+            }
             // All members get them before the first one reads them.
             Reason::Certificates | Reason::ExpiredCertificates => Vec::new(),
             Reason::Requested => Vec::new(),

@@ -6,6 +6,7 @@ use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::Builder;
 use crate::changes::Action;
+use crate::deploy::image_check;
 use crate::deploy::stage::{Stage, Step, StepKind};
 
 /// An image with a Dockerfile.
@@ -25,6 +26,7 @@ impl Builder<'_, '_> {
         let mut pulled: BTreeMap<&str, BTreeMap<String, &str>> = BTreeMap::new();
         let mut loaded: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
         let mut built: BTreeMap<String, Built<'_>> = BTreeMap::new();
+        let mut starting: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         for action in actions {
             let (Action::Start(_, round, rebuilds) | Action::Exchange(_, round, rebuilds)) = action
             else {
@@ -36,6 +38,7 @@ impl Builder<'_, '_> {
                     continue;
                 }
                 for name in members {
+                    starting.entry(host).or_default().push(name);
                     let Some((workload, _)) = self.member(name) else {
                         continue;
                     };
@@ -122,6 +125,10 @@ impl Builder<'_, '_> {
         }
         self.stages.push(Stage::of(steps));
         self.stages.push(Stage::of(copies));
+        let checks = starting
+            .iter()
+            .filter_map(|(host, members)| image_check::on_host(self.plan, host, members));
+        self.stages.push(Stage::of(checks.collect()));
     }
 
     /// The command that tells a host that a rollout has brought this image.

@@ -145,6 +145,7 @@ impl Place {
         let names: Vec<String> = names.iter().map(ToString::to_string).collect();
         let prelude = format!("{FUNCTIONS}fails='{}'{PROGRAMS}", self.fails);
         let shell = Shell {
+            advisor: Default::default(),
             folder: self.root(),
             prelude,
         };

@@ -67,7 +67,11 @@ fn a_port_that_still_serves_the_old_certificate_is_named_with_both_serial_number
         tls::make(&folder.join(name)).unwrap();
     }
     let prelude = format!("{FUNCTIONS}ssh() {{ shift; \"$@\"; }}\n");
-    let shell = Shell { folder, prelude };
+    let shell = Shell {
+        advisor: Default::default(),
+        folder,
+        prelude,
+    };
     let [old, new] = ["old", "new"].map(|name| {
         let line = format!("openssl x509 -noout -serial -in {name}/tls.crt");
         shell.ask(&line).unwrap().trim().replace("serial=", "")

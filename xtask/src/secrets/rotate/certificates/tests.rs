@@ -41,6 +41,7 @@ fn rotate(place: &Place, on: On, first: Phase, fails: &str) -> (Result<(), Failu
     let root = place.workspace.generated.parent().unwrap();
     fs::write(root.join("log"), "").unwrap();
     let shell = Shell {
+        advisor: Default::default(),
         folder: root,
         prelude: format!("fails='{fails}'{PROGRAMS}"),
     };
