@@ -119,6 +119,8 @@ fn everywhere(text: &str) -> Vec<Cluster> {
         web().env("ARGUMENTS", text),
         web().file("/etc/web/web.conf", text),
         web().command(["serve", text]),
+        web().file("/etc/web/web.conf", "@A@").fill("@A@", text),
+        web().entrypoint(["start", text]),
         web().setup(["prepare", text]),
         web().migrate(["migrate", text]),
         web().probe_with(ProbeTool::command(["probe", text])),
@@ -161,6 +163,15 @@ fn options_of_other_components_are_read_too() {
         "`.token()`",
     );
     is_fine(hook("https://example.com/hook?token="));
+
+    let mut cluster = empty();
+    let prometheus = super::collected::prometheus(&mut cluster);
+    let prometheus = cluster.add(prometheus);
+    let grafana = Grafana::new("grafana").on(NODES).datasource(&prometheus);
+    let json =
+        r#"{"uid": "crm", "title": "CRM", "panels": [], "links": [{"url": "/?api_key=hunter2"}]}"#;
+    cluster.add(grafana.dashboard("crm", json));
+    finds(cluster, "Warning L1213", "`.dashboard` of `grafana`");
 }
 
 fn alerts(receiver: Receiver) -> Cluster {
@@ -310,6 +321,7 @@ fn nothing_is_substituted_and_no_shell_is_implied() {
         let words = || words.iter().copied();
         for service in [
             web().command(words()),
+            web().entrypoint(words()),
             web().migrate(words()),
             web().setup(words()),
             web().probe_with(ProbeTool::command(words())),
@@ -437,6 +449,12 @@ fn a_mail_login_is_any_word() {
         "{file}"
     );
     finds(alerts(mail.login("two words")), "Error L0102", "one word");
+}
+
+#[test]
+fn a_region_is_spelled_as_its_store_spells_it() {
+    let bucket = Bucket::new("https://s3.example.com", "backups").region("RegionOne");
+    assert!(bucket.to_string().contains("(RegionOne)"), "{bucket}");
 }
 
 #[test]

@@ -31,9 +31,9 @@ literal! {
 }
 
 literal! {
-    /// The region of a bucket: lower-case letters, digits and `-`.
+    /// The region of a bucket: letters, digits, `_` and `-`.
     ///
-    /// Good: `eu-central-1`, `auto`. Bad: `EU`, `eu central`.
+    /// Good: `eu-central-1`, `auto`, `RegionOne`. Bad: `eu central`.
     ///
     /// Exists because it is a part of the signature of each request.
     pub struct Region(check_region);
@@ -242,13 +242,13 @@ fn check_bucket(text: &str) -> Result<(), LiteralError> {
 }
 
 fn check_region(text: &str) -> Result<(), LiteralError> {
-    let is_inside = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
+    let is_inside = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
     if (1..=63).contains(&text.len()) && text.chars().all(is_inside) {
         return Ok(());
     }
     Err(LiteralError::not_a(
         "a region",
         text,
-        "write lower-case letters, digits and `-`, as in `eu-central-1`",
+        "write letters, digits, `_` and `-`, as in `eu-central-1`",
     ))
 }

@@ -146,7 +146,7 @@ fn literal_addresses(view: &View<'_>, report: &mut Report) {
             report.push(
                 LITERAL_ADDRESS
                     .warning(format!("{place} of `{name}` has the address of a component as text"))
-                    .primary(typed.origin.clone(), format!("`{host}` is where `{}` runs", name_of(*other)))
+                    .primary(typed.origin.clone(), format!("`{host}` is an address of `{}`", name_of(*other)))
                     .note("the firewall has no rule for this connection, and other targets have other addresses")
                     .help(help(*other, declaration))
                     // The line may have a password, too.
