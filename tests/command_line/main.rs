@@ -3,6 +3,7 @@
 mod base;
 mod daily;
 mod danger;
+mod local_secrets;
 mod place;
 mod sealed;
 mod secrets;

@@ -15,6 +15,7 @@ fn clusters() -> Vec<Cluster> {
     match std::env::var("TEAM") {
         Ok(name) => vec![team(&name)],
         Err(_) if std::env::var("LARGE").is_ok() => vec![stores().without_target("local"), cache()],
+        Err(_) if std::env::var("KEYS").is_ok() => vec![keys()],
         Err(_) => vec![stores(), cache()],
     }
 }
@@ -50,6 +51,43 @@ fn team(name: &str) -> Cluster {
             other => panic!("there is no feature {other}"),
         }
     }
+    cluster
+}
+
+/// Every form of key, a third-party secret inside a URL, and every kind of certificate.
+fn keys() -> Cluster {
+    let (node, domain) = ([hosts::NODE_1], "shop.example.com");
+    let mut cluster = empty("keys").development().encryption(Encryption::Required);
+    let cache = cluster.add(Redis::new("cache").on(node));
+    let pg = cluster.add(
+        ManagedPostgres::new("pg")
+            .host("pg.example.com")
+            .database("app"),
+    );
+    let mut web = Service::new("web", released::inventory::images::GATEWAY)
+        .on(node)
+        .port("http", 8000)
+        .env("DATABASE_URL", pg.primary().dsn("app"))
+        .env("REDIS_URL", cache.url())
+        .env("REDIS_CA_FILE", cache.url().ca_file());
+    for (variable, name, key) in [
+        ("A", "data-key", Key::any().never_rotated()),
+        ("B", "hex", Key::hex(64)),
+        ("C", "letters", Key::alphanumeric(200)),
+        ("D", "bytes", Key::base64(64)),
+        ("E", "url-bytes", Key::base64_url(200)),
+    ] {
+        web = web.env(variable, cluster.key(name, key));
+    }
+    let web = cluster.add(web);
+    cluster.add(
+        Nginx::new("edge")
+            .on(node)
+            .certificate(Certificate::new("web").covers(domain))
+            .serves(VirtualHost::new(domain).route("/", web.http())),
+    );
+    cluster.add(Prometheus::new("prometheus").on(node));
+    cluster.add(NodeExporter::new("node-exporter").on(node));
     cluster
 }
 

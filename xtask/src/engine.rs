@@ -108,6 +108,17 @@ impl LocalProject {
         command.args(option).status().map_err(missing)
     }
 
+    /// Deletes the project's volumes that no container has. `down --volumes` leaves those of members that are no longer described.
+    pub(crate) fn remove_unused_volumes(&self) -> Result<(), Failure> {
+        let Some(project) = self.files()?.name else {
+            return Ok(());
+        };
+        let own = format!("--filter=label=com.docker.compose.project={project}");
+        let left = query(&["volume", "ls", "--quiet", "--filter=dangling=true", &own])?;
+        left.lines()
+            .try_for_each(|volume| query(&["volume", "rm", volume]).map(drop))
+    }
+
     /// The combined content of the compose files.
     pub(crate) fn files(&self) -> Result<ComposeFile, Failure> {
         let mut command = self.command(&["config", "--format", "json"]);

@@ -65,6 +65,16 @@ impl Running {
         })
     }
 
+    /// What to add to the failure of a command that may have been meant for `local`, which is the default of `up` and `status`.
+    pub(crate) fn other_target(&self) -> &'static str {
+        match self.on {
+            On::Hosts => {
+                "\nfor the cluster that `up` has started on this machine, add `--on local`"
+            }
+            On::Local | On::K3s => "",
+        }
+    }
+
     /// A shell that runs this line.
     pub(crate) fn shell(&self, line: &str) -> Command {
         remote::process::shell(&format!("{}{line}", self.prelude))

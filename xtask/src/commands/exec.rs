@@ -134,8 +134,9 @@ fn choose<'c>(cluster: &'c Running, name: &str) -> Result<(&'c Workload, &'c Mem
         None => "runs",
     };
     Err(Failure::Machine(format!(
-        "no member of {name} {problem}{}",
-        reasons.collect::<Vec<_>>().concat()
+        "no member of {name} {problem}{}{}",
+        reasons.collect::<Vec<_>>().concat(),
+        cluster.other_target()
     )))
 }
 

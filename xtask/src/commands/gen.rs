@@ -103,7 +103,9 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     print(&match outcome {
         Outcome::Fresh => format!("{GOOD}fresh:{GOOD:#} {of} in {folder}, {took:.2} s\n"),
         Outcome::Written(changes) => {
-            let written = named(&changes.stale).len() + named(&changes.missing).len();
+            // Files of no cluster, such as `.gitattributes`, are not in the total either.
+            let written = changes.stale.iter().chain(&changes.missing);
+            let written = written.filter(|path| tree.get(path).is_some()).count();
             format!(
                 "{}{GOOD}written:{GOOD:#} {written} and {} removed, of {of} in {folder}, {took:.2} s\n",
                 list(&changes, ["changed", "new", "removed"]),

@@ -18,7 +18,10 @@ Enter third-party secrets, such as a mail server's password, in generated/shop/l
 If one is missing, the command names it and starts nothing.
 
 Running services that have not changed are left alone. Changed ones are recreated by a rolling
-restart: primary last, with the component's own check between two members.")]
+restart: primary last, with the component's own check between two members.
+
+It returns once replicas stream, the edge reaches its services and each store has its first
+backup, and prints the addresses.")]
 pub(crate) struct Up {
     /// The cluster's name
     cluster: String,
@@ -31,6 +34,9 @@ pub(crate) struct Up {
     /// Recreate all changed services at once: faster, but it interrupts clients
     #[arg(long)]
     at_once: bool,
+    /// Start services without running their migrations
+    #[arg(long)]
+    skip_migrations: bool,
     /// Show the steps of the rolling restart, and change nothing
     #[arg(long)]
     plan: bool,
@@ -56,7 +62,7 @@ pub(crate) fn up(workspace: &Workspace, arguments: &Up) -> Result<Verdict, Failu
         build: arguments.build,
         at_once: arguments.at_once,
         only_shows: arguments.plan,
-        skips_migrations: false,
+        skips_migrations: arguments.skip_migrations,
     };
     local::up(workspace, &arguments.cluster, &options)
 }

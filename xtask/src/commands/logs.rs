@@ -94,8 +94,9 @@ fn dump(cluster: &Running, logs: &[Log<'_>]) -> Result<Verdict, Failure> {
     match unread.is_empty() {
         true => Ok(Verdict::Fine),
         false => Err(Failure::Machine(format!(
-            "cannot read the log of {}: see its lines above",
-            unread.join(", ")
+            "cannot read the log of {}: see its lines above{}",
+            unread.join(", "),
+            cluster.other_target()
         ))),
     }
 }

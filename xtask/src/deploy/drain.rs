@@ -100,9 +100,17 @@ String::new()
 
 /// The command with which a load balancer runs the readiness check of a member. It also succeeds if that load balancer is down.
 pub(super) fn check(target: &dyn Target, plan: &Plan, member: &Member) -> Option<String> {
-    edges(plan).find_map(|(edge, draining)| {
+    let others = plan.workloads.iter();
+    let mut others = others.filter(|other| other.members.iter().all(|own| own.name != member.name));
+    others.find_map(|edge| {
         let asker = edge.members.first()?;
-        let check = target.asks(plan, asker, draining.checks.get(&member.name)?)?;
+        // The only instance of a service is never drained.
+        let drained = edge
+            .draining
+            .as_ref()
+            .and_then(|own| own.checks.get(&member.name));
+        let words = drained.or(plan.details_of(edge).serving.get(&member.name))?;
+        let check = target.asks(plan, asker, words)?;
         let is_down = quoted(&["is_down", &is_up(target, plan, asker)?]);
         Some(format!("{check} || {is_down}"))
     })

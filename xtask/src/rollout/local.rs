@@ -2,6 +2,7 @@
 
 mod migrations;
 mod rolling;
+mod settle;
 mod states;
 
 use std::collections::BTreeMap;
@@ -60,6 +61,7 @@ pub(crate) fn up(
     cluster: &str,
     options: &Options,
 ) -> Result<Verdict, Failure> {
+    let begin = Instant::now();
     let description = description::compiled(workspace, Some(cluster), Warnings::Hidden)?;
     On::Local.announce(cluster);
     description.must_be_fresh(workspace)?;
@@ -114,6 +116,16 @@ pub(crate) fn up(
     )?;
     if !options.only_shows {
         encryption::forget(workspace, cluster)?;
+        if let Some(plan) = plan {
+            let secrets: Vec<&str> = values.values().map(String::as_str).collect();
+            settle::wait(workspace, &description.compiled[0], plan, options, &secrets)?;
+        }
+        print(&format!(
+            "{GOOD}up:{GOOD:#} {cluster}, {} ready after {} s\n{}",
+            count(project.files()?.started().count(), "service"),
+            begin.elapsed().as_secs(),
+            plan.map(settle::addresses).unwrap_or_default()
+        ))?;
     }
     Ok(Verdict::Fine)
 }
@@ -179,12 +191,7 @@ fn start(
         progress.show(all - waiting.len(), &waiting);
         if waiting.is_empty() {
             progress.end();
-            put_back(workspace, description)?;
-            return print(&format!(
-                "{GOOD}up:{GOOD:#} {cluster}, {} ready after {:.0} s; `cargo xtask status {cluster}` reports drift\n",
-                count(all, "service"),
-                start.elapsed().as_secs_f64()
-            ));
+            return put_back(workspace, description);
         }
         if start.elapsed() >= bound {
             progress.end();
@@ -208,8 +215,11 @@ pub(crate) fn down(
     On::Local.announce(cluster);
     let project = LocalProject::open(workspace, cluster)?;
     states::remember(workspace, &project, cluster, volumes)?;
-    let volumes = volumes.then_some("--volumes");
-    if !project.down(volumes)?.success() {
+    let status = project.down(volumes.then_some("--volumes"))?;
+    if volumes {
+        project.remove_unused_volumes()?;
+    }
+    if !status.success() {
         return Err(project.failed(workspace, "down"));
     }
     print(&format!("{GOOD}down:{GOOD:#} {cluster}\n"))?;

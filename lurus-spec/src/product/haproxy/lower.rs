@@ -219,7 +219,7 @@ fn databases(haproxy: &HaProxy, postgres: &PostgresRef, lowering: &Lowering<'_>)
 /// For each instance, the command that succeeds once it routes writes to the primary.
 pub(super) fn serving(haproxy: &HaProxy, lowering: &Lowering<'_>) -> BTreeMap<Name, Vec<Text>> {
     // A server counts as active before its first check.
-    const ROUTES: &str = "wget -q -T 4 -O - $0 | grep postgres_rw | grep -cE '(active_servers.*|L[47]OK..) 1$' | grep -qx 2";
+    const ROUTES: &str = "wget -q -T 4 -O - $0 | grep postgres_rw | grep -cE '(active_servers.*|server=.*L[47]OK..) 1$' | grep -qx 2";
     let instances = lowering.peers(&haproxy.meta.name.value, STATS).into_iter();
     let checks = instances
         .filter(|_| haproxy.postgres.is_some())

@@ -1,7 +1,7 @@
 //! Docker on this machine.
 
 use lurus_spec::ir::Plan;
-use lurus_spec::plan::Act;
+use lurus_spec::plan::{Act, Member, Workload};
 use lurus_spec::targets::Target;
 use lurus_spec::targets::compose::ComposeFile;
 use lurus_spec::targets::hosts::quoted;
@@ -35,6 +35,28 @@ impl<'p> OnLocal<'p> {
     pub(crate) fn with_files(plan: &'p Plan, file: &str, files: &'p ComposeFile) -> Self {
         let (file, files) = (file.to_owned(), Some(files));
         Self { plan, file, files }
+    }
+
+    /// The line that waits until a member serves its clients; `None` if no workload can tell.
+    pub(crate) fn serving(
+        &self,
+        workload: &Workload,
+        member: &Member,
+        timeout: Option<u64>,
+    ) -> Option<String> {
+        let mut askers = self.plan.workloads.iter();
+        let asks = askers.find_map(|asker| {
+            let words = self.plan.details_of(asker).serving.get(&member.name)?;
+            Local.asks(self.plan, asker.members.first()?, words)
+        })?;
+        let seconds = start_limit(workload, timeout);
+        Some(passes(
+            self.plan,
+            "",
+            member,
+            seconds,
+            ["serve clients", &asks],
+        ))
     }
 }
 
@@ -82,7 +104,8 @@ impl Runtime for OnLocal<'_> {
         let lines = with_container(members).flat_map(|one| {
             // This machine may have no route to the containers, so a load balancer asks.
             let check = drain::check(&Local, plan, one.member);
-            let check = check.filter(|_| one.is_running && one.workload.health.is_none());
+            let is_awaited = one.is_running || one.reason == Reason::Requested;
+            let check = check.filter(|_| is_awaited && one.workload.health.is_none());
             let seconds = start_limit(one.workload, None);
             let what = "pass its readiness check";
             [

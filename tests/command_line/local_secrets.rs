@@ -1,0 +1,106 @@
+//! `local/secrets.sh` and `secrets --on local` accept each other's files.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::PathBuf;
+use std::process::Command;
+
+use crate::place::{End, Place};
+
+const STORE: &str = "keys/local/secrets/.env";
+const SECRETS: &str = "secrets keys --on local";
+
+/// The generated files, and a double of Docker that has no volumes.
+fn generated() -> Place {
+    let place = Place::empty();
+    xtask(&place, "gen", 0);
+    place.write("../docker", "#!/bin/sh\n");
+    fs::set_permissions(place.path("../docker"), fs::Permissions::from_mode(0o755)).unwrap();
+    place
+}
+
+#[track_caller]
+fn xtask(place: &Place, typed: &str, code: i32) -> End {
+    End::of(place.command(typed).env("KEYS", "1"), code)
+}
+
+#[track_caller]
+fn script(place: &Place, code: i32) -> End {
+    let (own, path) = (place.root.path().display(), std::env::var("PATH").unwrap());
+    let mut shell = Command::new("sh");
+    shell.arg(place.path("keys/local/secrets.sh"));
+    End::of(shell.env("PATH", format!("{own}:{path}")), code)
+}
+
+/// Replaces the line of a secret in the store, or deletes it.
+fn enter(place: &Place, name: &str, value: Option<&str>) {
+    let (text, begin) = (place.read(STORE), format!("{name}="));
+    let others = text
+        .split_inclusive('\n')
+        .filter(|line| !line.starts_with(&begin));
+    let own = value.map(|value| format!("{begin}{value}\n"));
+    place.write(STORE, &others.chain(own.as_deref()).collect::<String>());
+}
+
+/// The mode and the text of each file, except the command's cache.
+fn files(place: &Place) -> BTreeMap<PathBuf, (u32, String)> {
+    let entries = walkdir::WalkDir::new(place.dir()).into_iter();
+    let paths = entries.map(|entry| entry.unwrap().into_path());
+    paths
+        .filter(|path| path.is_file() && !path.ends_with("examined.txt"))
+        .map(|path| {
+            let name = path.to_str().unwrap();
+            let file = (place.mode(name), place.read(name));
+            (path, file)
+        })
+        .collect()
+}
+
+#[track_caller]
+fn changes_nothing(place: &Place, run: impl FnOnce() -> End) {
+    let before = files(place);
+    run();
+    let after = files(place);
+    for path in before.keys().chain(after.keys()) {
+        assert_eq!(before.get(path), after.get(path), "{}", path.display());
+    }
+}
+
+#[test]
+fn the_command_keeps_what_the_script_has_created() {
+    let place = generated();
+    script(&place, 1).says("PG_APP_PASSWORD: ");
+    for value in ["plain", "$HOME `id` #1 密码%s", "it's \"$x\"\\n", "ends\\"] {
+        enter(&place, "PG_APP_PASSWORD", Some(value));
+        script(&place, 0).says("0 created").hides(value);
+        assert_eq!(place.mode("keys/local/provided"), 0o700);
+        assert_eq!(place.mode(STORE), 0o600);
+        changes_nothing(&place, || xtask(&place, SECRETS, 0).hides("warning"));
+    }
+    assert!(!place.path("keys/.env").exists());
+}
+
+#[test]
+fn the_script_keeps_what_the_command_has_created() {
+    let place = generated();
+    xtask(&place, SECRETS, 1);
+    enter(&place, "PG_APP_PASSWORD", Some("a token"));
+    xtask(&place, SECRETS, 0);
+    changes_nothing(&place, || script(&place, 0));
+}
+
+#[test]
+fn the_script_never_replaces_a_password_that_data_may_need() {
+    let place = generated();
+    script(&place, 1);
+    enter(&place, "DATA_KEY", None);
+    changes_nothing(&place, || script(&place, 1).says("DATA_KEY was changed"));
+    fs::remove_file(place.path(STORE)).unwrap();
+    changes_nothing(&place, || script(&place, 1).says(".env is missing"));
+    fs::remove_file(place.path("keys/local/.env")).unwrap();
+    for (docker, why) in [("echo volume", "has data"), ("exit 1", "start Docker")] {
+        place.write("../docker", &format!("#!/bin/sh\n{docker}\n"));
+        changes_nothing(&place, || script(&place, 1).says(why));
+    }
+}
