@@ -25,7 +25,8 @@ inside() { docker exec "lurus-minimal-$1-1" sh -c "$2"; }
 
 postgres() {
     up pg-ha
-    expect 'replicas: 2' inside pg-1 "psql -U postgres -Atc \"SELECT 'replicas: ' || count(*) FROM pg_stat_replication\""
+    local role='PGPASSWORD=$ROLE_APP_PASSWORD psql -U lurus -d lurus_billing'
+    expect 'replicas: 2' inside pg-1 "$role -h pgbouncer-1 -p 6432 -Atc \"SELECT 'replicas: ' || count(*) FROM pg_stat_replication\""
 }
 
 redis() {
