@@ -69,6 +69,19 @@ const LAYERS: &[&str] = &[
     "commands",
 ];
 
+/// The modules of `secrets` and of `secrets::sealed`. Each may only use the ones before it.
+const SECRETS: [(&str, &str); 2] = [
+    (
+        "secrets",
+        "advice file scope form declared store copies filled distribute value certificate provided backup tls served separate hosts \
+         guard sealed scratch keep fetch set rotate",
+    ),
+    (
+        "secrets/sealed",
+        "readers age identity envelope item folder key index working merge save leaver lint team",
+    ),
+];
+
 /// Words that name the environment.
 const WORLD: &[&str] = &[
     "std::env",
@@ -159,6 +172,39 @@ fn no_command_imports_another_and_no_layer_a_later_one() {
         );
     }
     assert!(arrows > 300, "only {arrows} uses were read");
+}
+
+/// A module may not use its parent either, which uses all of them.
+#[test]
+fn the_modules_of_secrets_import_in_one_direction() {
+    for (parent, order) in SECRETS {
+        let folder = Path::new("../xtask/src").join(parent);
+        let place = |module: &str| order.split(' ').position(|known| known == module);
+        let mut arrows = 0;
+        for file in sources(&folder) {
+            let path = file.strip_prefix(&folder).expect("it is below the folder");
+            let shown = path.display().to_string();
+            if shown.contains("tests") {
+                continue;
+            }
+            let own = shown.split(['/', '.']).next().and_then(place);
+            assert!(own.is_some(), "{parent}/{shown} is not in SECRETS");
+            let text = fs::read_to_string(&file).expect("a source is UTF-8");
+            let program = text.split("mod tests {").next().unwrap_or_default();
+            let up = "super::".repeat(path.components().count());
+            let program = program.replace(&format!("super::{up}"), "outside::");
+            let absolute = format!("crate::{}::", parent.replace('/', "::"));
+            for path in [used(&program, &up), used(&program, &absolute)].concat() {
+                let other = path.split("::").next().and_then(place);
+                assert!(
+                    other.is_some() && other <= own,
+                    "{parent}/{shown} uses {path}"
+                );
+                arrows += 1;
+            }
+        }
+        assert!(arrows > 50, "only {arrows} uses were read in {parent}");
+    }
 }
 
 /// A folder of `product` has one product, or a family: a folder for each of its products, and one for what they share.

@@ -4,10 +4,15 @@
 //! next to it, with the secrets that it uses. Values are never printed.
 //!
 //! Third-party secrets, such as the password of a mail server, are entered by people and never generated.
+//!
+//! Imports have one direction, from commands down to files; `tests/architecture.rs` has the order.
 
+mod advice;
 mod backup;
 mod certificate;
 mod copies;
+mod declared;
+mod distribute;
 mod fetch;
 mod file;
 mod filled;
@@ -29,27 +34,24 @@ mod tests;
 pub(crate) mod tls;
 mod value;
 
-use std::collections::BTreeMap;
-
 use lurus_spec::ir::Compiled;
-use lurus_spec::literal::Name;
-use lurus_spec::plan::Platform as _;
-use lurus_spec::targets::local::Local;
 
+pub(crate) use self::declared::compiled;
+pub(crate) use self::guard::unfinished;
 pub(crate) use self::hosts::Unreachable;
 use self::keep::{Edited, update};
+pub(crate) use self::keep::{keep, must_be_deployed};
 pub(crate) use self::rotate::rotate;
-use crate::description::{self, Warnings};
+pub(crate) use self::scope::Scope;
+pub(crate) use self::scratch::Scratch;
+pub(crate) use self::set::set;
+pub(crate) use self::store::Absent;
+use crate::drift::few;
 use crate::outcome::{Failure, Verdict};
 use crate::sync::Lock;
 use crate::target::On;
 use crate::terminal::{ERROR, GOOD, WARNING, eprint, print};
 use crate::workspace::Workspace;
-
-pub(crate) use self::keep::{keep, must_be_deployed};
-pub(crate) use self::scope::Scope;
-pub(crate) use self::scratch::Scratch;
-pub(crate) use self::set::set;
 
 /// Creates the secrets that a cluster lacks, and copies them to where its members read them.
 pub(crate) fn create(
@@ -78,7 +80,7 @@ pub(crate) fn create(
         if scopes.contains(&Scope::Deployed) {
             sealed::open(workspace, compiled)?;
             if guard::is_ci() && sealed::is_sealed(workspace, compiled) {
-                guard::must_be_complete(workspace, compiled)?;
+                must_be_complete(workspace, compiled)?;
             }
             guard::must_not_run(workspace, compiled, unreachable, &hosts::ask(compiled))?;
         }
@@ -141,61 +143,22 @@ pub(crate) fn share(workspace: &Workspace, compiled: &Compiled) -> Result<(), Fa
     sealed::remind(workspace, compiled)
 }
 
-/// The cluster of this name. Which secrets it has, and who reads them, follows from its description.
-pub(crate) fn compiled(
-    workspace: &Workspace,
-    cluster: &str,
-) -> Result<description::Description, Failure> {
-    let description = description::compiled(workspace, Some(cluster), Warnings::Hidden);
-    description.inspect_err(|failure| {
-        if *failure == Failure::Refused {
-            eprint(&format!(
-                "the secrets of {cluster} are unchanged: they follow from its description, so fix that first\n"
-            ));
-        }
-    })
-}
-
-/// What stands before the target in [`stepwise_change`].
-const ON: &str = " --on ";
-
-/// The command that changes these secrets of a running cluster, or goes on with what was interrupted there.
-fn stepwise_change(cluster: &str, names: &[&str], target: &str) -> String {
-    let mut command = format!("cargo xtask secrets rotate {cluster}");
-    for name in names {
-        command += &format!(" {name}");
+/// Fails with whom to ask if anything would have to be generated.
+pub(crate) fn must_be_complete(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
+    let (missing, cluster) = (guard::to_generate(workspace, compiled)?, &compiled.name);
+    if missing.is_empty() {
+        return Ok(());
     }
-    if target != Local.name() {
-        command += &format!("{ON}{target}");
-    }
-    command
-}
-
-/// The command that copies the secrets of a cluster from its hosts.
-fn fetch_command(cluster: &Name) -> String {
-    format!("cargo xtask secrets fetch {cluster}")
-}
-
-/// The secrets whose change has begun and not ended, each with the command that goes on with it.
-pub(crate) fn unfinished(
-    workspace: &Workspace,
-    compiled: &Compiled,
-    scope: Scope,
-) -> Result<BTreeMap<String, String>, Failure> {
-    let path = workspace.generated.join(compiled.name.as_str());
-    let text = file::read(&scope.store(&path))?.unwrap_or_default();
-    let olds = store::olds(&text).into_iter();
-    let olds = olds.map(|(name, old)| (name, old.command));
-    Ok(olds
-        .chain(tls::unfinished(workspace, compiled, scope)?)
-        .collect())
-}
-
-/// How to handle a secret that others issue, as long as its value is not entered.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Absent {
-    /// It has no value, and is reported as missing.
-    Named,
-    /// It gets a random value, for a test that does not contact other systems.
-    MadeUp,
+    let way = match sealed::reader_names(workspace, compiled)? {
+        Some(readers) => format!(
+            "run `git pull`; if they are new, a reader ({readers}) runs `cargo xtask secrets {cluster}` on a workstation, and commits secrets/"
+        ),
+        None => format!(
+            "a CI job would have the only copy of new ones: ask whoever has the secrets to run `cargo xtask secrets seal {cluster}` and `cargo xtask secrets add-reader {cluster} pipeline PUBLIC_KEY`\nfor a throwaway cluster, first run `cargo xtask secrets {cluster}` in the job"
+        ),
+    };
+    Err(Failure::Machine(format!(
+        "nothing was generated, and {cluster} lacks {}\n{way}",
+        few(&missing)
+    )))
 }

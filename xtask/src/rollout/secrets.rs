@@ -58,7 +58,7 @@ impl Rollout<'_> {
         }
         // What a team deploys is committed first, and a job's files are gone when it ends.
         if sealed::is_sealed(workspace, compiled) || guard::is_ci() {
-            guard::must_be_complete(workspace, compiled)?;
+            secrets::must_be_complete(workspace, compiled)?;
         }
         self.must_have_secrets(options.on)?;
         secrets::must_be_deployed(workspace, compiled)?;

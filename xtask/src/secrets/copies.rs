@@ -245,7 +245,7 @@ mod tests {
     use std::collections::BTreeSet;
     use std::process::Command;
 
-    use super::super::value::random;
+    use super::super::form::random;
     use super::*;
 
     const NASTY: &[&str] = &[

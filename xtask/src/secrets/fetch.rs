@@ -13,13 +13,16 @@ use lurus_spec::plan::{Content, Platform as _, Tls};
 use lurus_spec::targets::compose::answers;
 use lurus_spec::targets::hosts::Hosts;
 
+use super::advice::fetch_command;
 use super::backup::Backup;
+use super::distribute::copy;
 use super::file::{put, read};
+use super::guard::{self, unfinished};
 use super::hosts::{self, Ask, Unreachable};
-use super::keep::{copy, target_of};
 use super::provided::{self, FOLDER};
+use super::scope::{Scope, target_of};
 use super::tls::{self, Fetched, Store};
-use super::{Scope, copies, fetch_command, guard, store, unfinished};
+use super::{copies, store};
 use crate::outcome::Failure;
 use crate::remote::each;
 use crate::sync::Lock;

@@ -51,6 +51,14 @@ pub(super) fn has_form(value: &str, form: KeyForm) -> bool {
     body.is_some_and(|body| body.len() == length && body.bytes().all(fits))
 }
 
+/// The length of a generated value: 43 random characters of 62 are 256 bits.
+pub(super) const MADE: usize = 43;
+
+/// A new value for a secret of this form; of letters and digits if it has none.
+pub(super) fn random(form: Option<KeyForm>) -> Result<String, Failure> {
+    generate(form.unwrap_or(KeyForm::Alphanumeric(MADE)))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -9,11 +9,14 @@ use lurus_spec::targets::compose::{ObservedContainer, answers};
 use lurus_spec::targets::holders;
 use lurus_spec::targets::hosts::Hosts;
 
+use super::advice::fetch_command;
+use super::declared::{declared, stepwise};
+use super::distribute::others;
 use super::file::read;
 use super::hosts::{self, Ask, Unreachable};
-use super::keep::{declared, others, stepwise, target_of};
-use super::{Scope, copies, fetch_command, sealed, store, tls};
-use crate::drift::{few, line_digests, sums};
+use super::scope::{Scope, target_of};
+use super::{copies, store, tls};
+use crate::drift::{line_digests, sums};
 use crate::outcome::Failure;
 use crate::remote::each;
 use crate::workspace::Workspace;
@@ -56,26 +59,6 @@ pub(crate) fn to_generate(
 /// Whether this is a pipeline's job, whose files are gone when it ends.
 pub(crate) fn is_ci() -> bool {
     std::env::var("CI").is_ok_and(|value| !["", "0", "false"].contains(&value.as_str()))
-}
-
-/// Fails with whom to ask if anything would have to be generated.
-pub(crate) fn must_be_complete(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
-    let (missing, cluster) = (to_generate(workspace, compiled)?, &compiled.name);
-    if missing.is_empty() {
-        return Ok(());
-    }
-    let way = match sealed::reader_names(workspace, compiled)? {
-        Some(readers) => format!(
-            "run `git pull`; if they are new, a reader ({readers}) runs `cargo xtask secrets {cluster}` on a workstation, and commits secrets/"
-        ),
-        None => format!(
-            "a CI job would have the only copy of new ones: ask whoever has the secrets to run `cargo xtask secrets seal {cluster}` and `cargo xtask secrets add-reader {cluster} pipeline PUBLIC_KEY`\nfor a throwaway cluster, first run `cargo xtask secrets {cluster}` in the job"
-        ),
-    };
-    Err(Failure::Machine(format!(
-        "nothing was generated, and {cluster} lacks {}\n{way}",
-        few(&missing)
-    )))
 }
 
 /// The secrets whose edited value a rollout would write into the hosts' copies, by the digest of each line that this replaces.
@@ -187,4 +170,19 @@ pub(super) fn must_not_run(
         )));
     }
     Ok(())
+}
+
+/// The secrets whose change has begun and not ended, each with the command that goes on with it.
+pub(crate) fn unfinished(
+    workspace: &Workspace,
+    compiled: &Compiled,
+    scope: Scope,
+) -> Result<BTreeMap<String, String>, Failure> {
+    let path = workspace.generated.join(compiled.name.as_str());
+    let text = read(&scope.store(&path))?.unwrap_or_default();
+    let olds = store::olds(&text).into_iter();
+    let olds = olds.map(|(name, old)| (name, old.command));
+    Ok(olds
+        .chain(tls::unfinished(workspace, compiled, scope)?)
+        .collect())
 }

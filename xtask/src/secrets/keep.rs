@@ -9,14 +9,18 @@ use std::io;
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 use lurus_spec::ir::Compiled;
-use lurus_spec::plan::{Piece, Platform as _, Secret};
+use lurus_spec::plan::{Platform as _, Secret};
 use lurus_spec::targets::hosts::Hosts;
 
+use super::advice::{fetch_command, stepwise_change};
+use super::declared::{declared, in_urls, stepwise};
+use super::distribute::{Differing, copy, others};
 use super::file::{parent, put, read};
+use super::scope::{Scope, target_of};
 use super::separate::{separate, still_shared};
-use super::store::{Found, complete, ended, header, olds, parse, unmarked};
+use super::store::{Absent, Found, complete, ended, header, olds, parse, unmarked};
 use super::value::{judge, warn_of_quotes};
-use super::{Absent, Scope, copies, fetch_command, provided, sealed, stepwise_change, tls};
+use super::{copies, provided, sealed, tls};
 use crate::outcome::Failure;
 use crate::sync::Lock;
 use crate::terminal::{WARNING, count, eprint};
@@ -247,81 +251,6 @@ fn refuse_renamed(
     )))
 }
 
-/// Writes the copies in these folders of a cluster, and returns those that changed. Secrets that are held keep the value that each
-/// copy has. A copy that lacks one gets it from the others of its target: a new host has to join members that may run with an
-/// older value than that in the store.
-pub(super) fn copy(
-    compiled: &Compiled,
-    folder: &Utf8Path,
-    values: &BTreeMap<String, String>,
-    is_wanted: impl Fn(&str) -> bool,
-    is_held: impl Fn(&str) -> bool,
-) -> Result<Vec<Utf8PathBuf>, Failure> {
-    let mut known: BTreeMap<String, BTreeMap<String, String>> = BTreeMap::new();
-    for (inside, others) in differing(compiled, folder, values, &is_wanted)? {
-        let known = known.entry(target_of(&inside).to_owned());
-        let held = others.into_iter().filter(|(name, _)| is_held(name));
-        known.or_insert_with(|| values.clone()).extend(held);
-    }
-    let mut copies = Vec::new();
-    for (inside, wanted) in copies::wanted(compiled) {
-        if !is_wanted(&inside) {
-            continue;
-        }
-        let copy = folder.join(&inside).join(".env");
-        let (before, _) = parse(&read(&copy)?.unwrap_or_default());
-        let store = match Scope::of(&inside) {
-            Scope::Deployed => "the .env of the cluster's folder",
-            Scope::Local => "secrets/.env",
-        };
-        let text = format!(
-            "# Made by `cargo xtask secrets {}` from {store}; do not edit.\n{}",
-            compiled.name,
-            wanted.text_after(&before, &known[target_of(&inside)], &is_held)
-        );
-        fs::create_dir_all(parent(&copy))?;
-        if put(&copy, &text)? {
-            copies.push(copy);
-        }
-        super::filled::refresh(&folder.join(&inside))?;
-    }
-    Ok(copies)
-}
-
-/// The target of the copy in this folder.
-pub(super) fn target_of(inside: &str) -> &str {
-    inside.split('/').next().unwrap_or(inside)
-}
-
-/// The folder of a copy, and values in it, by the names of their secrets.
-type Differing = (String, BTreeMap<String, String>);
-
-/// The secrets of which the copies of a store have other values.
-pub(super) fn others(
-    compiled: &Compiled,
-    scope: Scope,
-    folder: &Utf8Path,
-    values: &BTreeMap<String, String>,
-) -> Result<Vec<Differing>, Failure> {
-    differing(compiled, folder, values, |inside| scope.has(inside))
-}
-
-/// The same for the copies in the wanted folders.
-fn differing(
-    compiled: &Compiled,
-    folder: &Utf8Path,
-    values: &BTreeMap<String, String>,
-    is_wanted: impl Fn(&str) -> bool,
-) -> Result<Vec<Differing>, Failure> {
-    let mut others = Vec::new();
-    let all = copies::wanted(compiled).into_iter();
-    for (inside, wanted) in all.filter(|(inside, _)| is_wanted(inside)) {
-        let (before, _) = parse(&read(&folder.join(&inside).join(".env"))?.unwrap_or_default());
-        others.push((inside, wanted.others(&before, values)));
-    }
-    Ok(others)
-}
-
 /// The secrets whose values some copy has already: they were changed step by step on one target, and the others keep theirs.
 /// The copy of `local` counts too, because a rotation there changed this store until 0.2.0.
 fn carried_out(
@@ -411,36 +340,6 @@ fn refuse(
     Err(Failure::Machine(format!(
         "{store} and its copies disagree about secrets that a running cluster cannot change all at once:{lines}{fetch}\nif {store} has the values that {cluster} runs with, as when it came from a colleague, or if there is no data yet, run `cargo xtask secrets {cluster} --allow-danger{only}`; that only updates the copies in this clone\nif you edited the values to rotate them, run {rotate}\nif you edited or deleted them by mistake, put the values from the copies back into {store} and run the command again"
     )))
-}
-
-/// The secrets that data keeps, or that have steps of their own for a change, by the name of their variable.
-pub(super) fn stepwise(compiled: &Compiled) -> BTreeSet<String> {
-    let plans = || compiled.plans.values();
-    let in_data = plans().flat_map(|plan| &plan.secrets);
-    let in_data = in_data.filter(|secret| secret.in_data);
-    let in_data = in_data.map(|secret| &secret.name);
-    let with_steps = plans().flat_map(|plan| plan.rotations.keys());
-    let all = in_data.chain(with_steps);
-    all.map(|name| name.env_name().to_string()).collect()
-}
-
-/// The secrets of one store, by the name of their variable.
-pub(super) fn declared(compiled: &Compiled, scope: Scope) -> BTreeMap<String, &Secret> {
-    let all = scope.plans(compiled).flat_map(|plan| &plan.secrets);
-    all.map(|secret| (secret.name.env_name().to_string(), secret))
-        .collect()
-}
-
-/// The secrets whose values are parts of URLs, by the name of their variable.
-pub(super) fn in_urls(compiled: &Compiled) -> BTreeSet<String> {
-    let workloads = compiled.plans.values().flat_map(|plan| &plan.workloads);
-    let texts = workloads.flat_map(|workload| workload.env.values());
-    let is_url = |piece: &Piece| matches!(piece, Piece::Literal(text) if text.contains("://"));
-    let urls = texts.filter(|text| text.pieces().iter().any(is_url));
-    let secrets = urls.flat_map(|text| text.secrets());
-    secrets
-        .map(|(name, _)| name.env_name().to_string())
-        .collect()
 }
 
 /// Warns about secrets of hosts that no longer have members. Only the operator knows whether such a host still runs.

@@ -20,8 +20,9 @@ use lurus_spec::plan::{Content, Platform as _};
 use lurus_spec::targets::local::Local;
 use lurus_spec::targets::{SecretCopies, TARGETS};
 
+use super::advice::fetch_command;
+use super::certificate::{self, File};
 use crate::outcome::Failure;
-use crate::secrets::certificate::{self, File};
 use crate::terminal::{ERROR, WARNING, eprint};
 use crate::workspace::Workspace;
 
@@ -70,7 +71,7 @@ pub(crate) fn provide(
                 name,
                 content.files().join(" and "),
                 workspace.shown(&store),
-                super::fetch_command(&compiled.name),
+                fetch_command(&compiled.name),
             ));
         }
     }

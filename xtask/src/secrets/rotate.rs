@@ -25,14 +25,17 @@ use fs_err as fs;
 use self::change::{Change, changes};
 use self::cluster::RunningCluster;
 use self::steps::Task;
-pub(super) use self::steps::obstacle;
+use super::advice::{fetch_command, stepwise_change};
+use super::declared::{compiled, declared, in_urls};
+use super::distribute::{copy, others};
 use super::file::{parent, put, read};
-use super::keep::{copy, declared, in_urls, others, target_of};
+use super::scope::{Scope, target_of};
+use super::scratch::Scratch;
 use super::separate::separate;
 use super::store::{Old, begun, ended, olds, parse};
 use super::tls::Phase;
 use super::value::judge;
-use super::{Scope, Scratch, fetch_command, guard, sealed, stepwise_change};
+use super::{guard, sealed};
 use crate::deploy::runner::Shell;
 use crate::deploy::runtime;
 use crate::deploy::session::Consent;
@@ -65,7 +68,7 @@ pub(crate) fn rotate(
     on: On,
     consent: &Consent,
 ) -> Result<Verdict, Failure> {
-    let description = super::compiled(workspace, name)?;
+    let description = compiled(workspace, name)?;
     on.announce(name);
     description.must_be_fresh(workspace)?;
     workspace.runbook_root("rotate")?;

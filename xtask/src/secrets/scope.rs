@@ -6,8 +6,6 @@ use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::local::Local;
 
-use super::keep::target_of;
-
 /// The targets that share a store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Scope {
@@ -52,4 +50,9 @@ impl Scope {
             .filter(move |(target, _)| self.has(target));
         own.map(|(_, plan)| plan)
     }
+}
+
+/// The target of the copy in this folder.
+pub(super) fn target_of(inside: &str) -> &str {
+    inside.split('/').next().unwrap_or(inside)
 }

@@ -9,7 +9,8 @@ use tempfile::TempDir;
 
 use super::file::{files_below, parent};
 use super::provided::FOLDER;
-use super::{Scope, sealed, tls};
+use super::scope::Scope;
+use super::{sealed, tls};
 use crate::outcome::Failure;
 use crate::workspace::Workspace;
 

@@ -9,11 +9,12 @@ use lurus_spec::ir::Compiled;
 use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::local::Local;
 
+use super::copies;
+use super::declared::declared;
 use super::file::{parent, put, read};
-use super::keep::declared;
+use super::form::random;
+use super::scope::Scope;
 use super::store::{self, begun, ended, olds, parse, with_value};
-use super::value::random;
-use super::{Scope, copies};
 use crate::outcome::Failure;
 use crate::terminal::count;
 use crate::workspace::Workspace;

@@ -6,11 +6,14 @@ use std::io::{self, IsTerminal as _, Read as _};
 use fs_err as fs;
 use lurus_spec::ir::Compiled;
 
+use super::advice::stepwise_change;
+use super::declared::{declared, in_urls};
+use super::distribute::others;
 use super::file::put;
-use super::keep::{declared, in_urls, others, target_of};
+use super::scope::{Scope, target_of};
+use super::sealed;
 use super::store::{self, Found};
 use super::value::{judge, variable};
-use super::{Scope, sealed, stepwise_change};
 use crate::outcome::Failure;
 use crate::sync::Lock;
 use crate::terminal::{GOOD, print};

@@ -7,8 +7,9 @@ use lurus_spec::plan::{Platform as _, Secret};
 use lurus_spec::targets::local::Local;
 use lurus_spec::words::Words;
 
-use super::value::random;
-use super::{Absent, ON, Scope};
+use super::advice::ON;
+use super::form::random;
+use super::scope::Scope;
 use crate::outcome::Failure;
 
 /// Values with their line numbers, by name.
@@ -216,6 +217,15 @@ fn changed(text: &str, change: impl Fn(&str) -> Option<String>) -> String {
     lines
         .map(|line| change(line).unwrap_or_else(|| format!("{line}\n")))
         .collect()
+}
+
+/// How to handle a secret that others issue, as long as its value is not entered.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Absent {
+    /// It has no value, and is reported as missing.
+    Named,
+    /// It gets a random value, for a test that does not contact other systems.
+    MadeUp,
 }
 
 #[cfg(test)]

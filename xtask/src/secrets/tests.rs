@@ -3,6 +3,7 @@
 use std::os::unix::fs::PermissionsExt as _;
 
 use fs_err as fs;
+use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::hosts::Hosts;
 
 use super::guard::{Lacks, lacks, must_not_run};

@@ -21,9 +21,9 @@ use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::{TARGETS, Target};
 
 use self::authority::{Authority, CERTIFICATE};
-use super::Scope;
 use super::certificate::now;
 use super::provided::{FOLDER, make_private, put_readable};
+use super::scope::Scope;
 use crate::outcome::Failure;
 use crate::terminal::{WARNING, eprint};
 use crate::workspace::Workspace;

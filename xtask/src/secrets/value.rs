@@ -1,29 +1,20 @@
-//! The values of secrets: generates new ones, and validates those that people write.
+//! Validates the values that people write.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use camino::Utf8Path;
 use lurus_spec::literal::Name;
-use lurus_spec::model::KeyForm;
 use lurus_spec::plan::Secret;
 use lurus_spec::report::nearest;
 
 use super::copies;
-use super::form::{generate, has_form};
+use super::form::has_form;
 use super::store::Found;
 use crate::outcome::Failure;
 use crate::terminal::{WARNING, eprint};
 
 /// The minimum length of a value: 16 random characters of 62 are 95 bits.
 const SHORTEST: usize = 16;
-
-/// The length of a generated value: 43 random characters of 62 are 256 bits.
-const MADE: usize = 43;
-
-/// A new value for a secret of this form; of letters and digits if it has none.
-pub(super) fn random(form: Option<KeyForm>) -> Result<String, Failure> {
-    generate(form.unwrap_or(KeyForm::Alphanumeric(MADE)))
-}
 
 /// The variable of a secret that is named by it, or by its own name.
 pub(super) fn variable(
@@ -110,7 +101,10 @@ pub(super) fn warn_of_quotes(found: &Found, secrets: &BTreeMap<String, &Secret>,
 
 #[cfg(test)]
 mod tests {
-    use super::super::store::{parse, tests::secret};
+    use lurus_spec::model::KeyForm;
+
+    use super::super::form::{MADE, random};
+    use super::super::store::parse;
     use super::*;
 
     #[test]

@@ -8,9 +8,11 @@ use camino::Utf8Path;
 use lurus_spec::ir::Plan;
 use lurus_spec::plan::{Kind, Secret};
 
+use super::super::declared::obstacle;
+use super::super::form::random;
 use super::super::store::Old;
-use super::super::value::{random, variable};
-use super::steps::{Phase, Task, explained, obstacle, stages};
+use super::super::value::variable;
+use super::steps::{Phase, Task, explained, stages};
 use crate::outcome::Failure;
 use crate::terminal::{HEADING, WARNING, WIDTH, eprint, wrap};
 

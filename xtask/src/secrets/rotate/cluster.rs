@@ -14,7 +14,8 @@ use lurus_spec::plan::{Act, Member, Platform as _};
 use lurus_spec::targets::compose::answers;
 use lurus_spec::targets::hosts::Hosts;
 
-use super::super::{fetch_command, hosts};
+use super::super::advice::fetch_command;
+use super::super::hosts;
 use super::steps::Task;
 use super::{On, pods};
 use crate::commit::Checkout;

@@ -25,18 +25,6 @@ pub(super) struct Task<'p> {
     pub(super) tells: Option<&'p [String]>,
 }
 
-/// Why a secret cannot get a new value while there is data; `None` if it can.
-pub(crate) fn obstacle(plan: &Plan, secret: &Secret) -> Option<String> {
-    match plan.rotations.get(&secret.name) {
-        Some(rotation) if rotation.turns.is_empty() => Some(rotation.explains.to_string()),
-        None if secret.in_data => Some(format!(
-            "{} keeps it in its data, and Lurus does not know how to change it there.",
-            secret.owner
-        )),
-        Some(_) | None => None,
-    }
-}
-
 /// What clients notice while a secret changes.
 pub(super) fn explained(plan: &Plan, secret: &Secret) -> String {
     plan.rotations.get(&secret.name).map_or_else(

@@ -4,9 +4,8 @@ use std::io::{self, Write as _};
 use std::process::{Command, Stdio};
 use std::thread;
 
-use camino::Utf8Path;
+use camino::{Utf8Path, Utf8PathBuf};
 
-use super::identity::Identity;
 use crate::outcome::Failure;
 
 /// What a program printed, or the first line of its error.
@@ -109,4 +108,10 @@ fn run(program: &str, arguments: &[&str], input: &[u8]) -> Result<Answer, Failur
         || output.status.to_string(),
         |(_, why)| why.to_owned(),
     )))
+}
+
+/// An SSH or age key. It is not `Debug`, so that it cannot reach a log.
+pub(super) enum Identity {
+    File(Utf8PathBuf),
+    Text(String),
 }

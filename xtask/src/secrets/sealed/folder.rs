@@ -1,6 +1,7 @@
 //! Reads and writes the committed files in `secrets/<cluster>/`.
 
 use std::collections::BTreeMap;
+use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
 use camino::{Utf8Path, Utf8PathBuf};
@@ -8,10 +9,11 @@ use fs_err as fs;
 use lurus_spec::ir::Compiled;
 
 use super::super::file::{files_below, parent, put, read, remove_with_folders};
+use super::super::provided::FOLDER;
 use super::age;
 use super::envelope::Envelope;
+use super::item::is_item;
 use super::readers::{self, Readers};
-use super::working::is_item;
 use crate::commit::uncommitted;
 use crate::outcome::Failure;
 use crate::remote::each;
@@ -169,4 +171,11 @@ impl<'a> Folder<'a> {
         }
         Ok(uncommitted(&self.path)?.len())
     }
+}
+
+/// Creates the folder of a file below `provided/`, which only its owner can enter.
+pub(super) fn create_folder(folder: &Folder<'_>, file: &Utf8Path) -> Result<(), Failure> {
+    fs::create_dir_all(parent(file))?;
+    let private = std::fs::Permissions::from_mode(0o700);
+    Ok(fs::set_permissions(folder.working().join(FOLDER), private)?)
 }

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 
-use super::age;
+use super::age::{self, Identity};
 use super::readers::is_private;
 use crate::outcome::Failure;
 
@@ -18,12 +18,6 @@ const DEFAULTS: [&str; 2] = [".ssh/id_ed25519", ".ssh/id_rsa"];
 
 /// How to name another key.
 pub(super) const CHOOSE: &str = "set LURUS_KEY_FILE to its path, LURUS_KEY to the key itself, or LURUS_KEY_COMMAND to a command that prints it";
-
-/// An SSH or age key. It is not `Debug`, so that it cannot reach a log.
-pub(super) enum Identity {
-    File(Utf8PathBuf),
-    Text(String),
-}
 
 /// The keys to try, each with where it comes from.
 pub(super) fn find() -> Result<Vec<(String, Identity)>, Failure> {

@@ -9,8 +9,7 @@ use lurus_spec::file_tree::digest;
 
 use super::super::file::{put, read};
 use super::super::provided::FOLDER;
-use super::folder::Folder;
-use super::working::create_folder;
+use super::folder::{Folder, create_folder};
 use crate::outcome::Failure;
 
 pub(crate) const INDEX: &str = "sealed.txt";

@@ -3,9 +3,9 @@
 use fs_err as fs;
 
 use super::super::file::put;
-use super::age::{self, Locked};
+use super::age::{self, Identity, Locked};
 use super::folder::{Folder, KEY, PUBLIC, READERS};
-use super::identity::{self, CHOOSE, Identity};
+use super::identity::{self, CHOOSE};
 use super::readers::{self, Readers};
 use crate::outcome::Failure;
 

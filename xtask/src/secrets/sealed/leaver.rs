@@ -6,10 +6,11 @@ use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::k3s::K3s;
 use lurus_spec::targets::{TARGETS, holders};
 
+use super::super::advice::stepwise_change;
+use super::super::declared::obstacle;
 use super::super::file::{parent, read};
 use super::super::provided::FOLDER;
-use super::super::rotate::obstacle;
-use super::super::{Scope, stepwise_change};
+use super::super::scope::Scope;
 use super::folder::{Folder, READERS};
 use super::readers::{self, Readers};
 use crate::outcome::Failure;

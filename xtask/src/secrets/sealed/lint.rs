@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use fs_err as fs;
 use lurus_spec::ir::Compiled;
 
-use super::super::keep::declared;
-use super::super::{Scope, tls};
+use super::super::declared::declared;
+use super::super::scope::Scope;
+use super::super::tls;
 use super::age::is_complete;
 use super::folder::{Folder, KEY};
 use super::key::published;

@@ -5,12 +5,13 @@ use std::collections::BTreeSet;
 
 use lurus_spec::file_tree::digest;
 
-use super::super::Scope;
+use super::super::scope::Scope;
 use super::super::separate::separate;
 use super::folder::{Folder, Items, KEY, PUBLIC};
 use super::index::Index;
+use super::item::is_secret;
 use super::key::{ClusterKey, Keyring, Opened, published};
-use super::working::{self, is_secret};
+use super::working;
 use crate::deploy::session::refuse;
 use crate::drift::few;
 use crate::outcome::Failure;

@@ -4,38 +4,22 @@
 //! another one. So any clone can resume what another has begun.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::os::unix::fs::PermissionsExt as _;
 
-use camino::Utf8Path;
 use fs_err as fs;
-use lurus_spec::literal::{EnvName, Name};
-use lurus_spec::plan::{Content, Tls};
 
 use super::super::backup::Backup;
-use super::super::file::{self, files_below, parent, put, put_bytes, remove_with_folders};
-use super::super::keep::{copy, others, target_of};
+use super::super::distribute::{copy, others};
+use super::super::file::{self, files_below, put, put_bytes, remove_with_folders};
 use super::super::provided::{self, FOLDER};
-use super::super::{Scope, store, tls};
-use super::folder::{Folder, Items};
+use super::super::scope::{Scope, target_of};
+use super::super::{store, tls};
+use super::folder::{Folder, Items, create_folder};
+use super::item::{is_item, is_secret};
 use crate::outcome::Failure;
 use crate::terminal::eprint;
 
 /// How the line begins that has the value of a target.
 const DEPLOYED: &str = "# Deployed on ";
-
-pub(super) fn is_secret(name: &str) -> bool {
-    name.parse::<EnvName>()
-        .is_ok_and(|name| name.is_upper_case())
-}
-
-/// Whether the team shares what has this name. What follows from other files, or comes from the hosts, stays in the clone.
-pub(super) fn is_item(name: &str) -> bool {
-    match name.split('/').collect::<Vec<_>>()[..] {
-        [FOLDER, Tls::FOLDER, ref inside @ ..] => tls::is_shared(inside),
-        [FOLDER, certificate, Content::CHAIN | Content::KEY] => certificate.parse::<Name>().is_ok(),
-        _ => is_secret(name),
-    }
-}
 
 /// The text of the store. One that `up` of 0.2.0 created has no values of production.
 fn store_text(folder: &Folder<'_>) -> Result<String, Failure> {
@@ -155,42 +139,4 @@ fn back_up<'n>(
         ));
     }
     Ok(())
-}
-
-/// Creates the folder of a file below `provided/`, which only its owner can enter.
-pub(super) fn create_folder(folder: &Folder<'_>, file: &Utf8Path) -> Result<(), Failure> {
-    fs::create_dir_all(parent(file))?;
-    let private = std::fs::Permissions::from_mode(0o700);
-    Ok(fs::set_permissions(folder.working().join(FOLDER), private)?)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_what_the_team_needs_is_an_item() {
-        for shared in [
-            "PG_APP_PASSWORD",
-            "provided/web/tls.key",
-            "provided/tls.d/hosts/rotation.txt",
-            "provided/tls.d/hosts/next/ca.key",
-            "provided/tls.d/k3s/current/pg-1/tls.crt",
-        ] {
-            assert!(is_item(shared), "{shared}");
-        }
-        for own in [
-            "cluster-key",
-            "hosts/node-1/rollout.sh",
-            "provided/sealed.txt",
-            "provided/k3s.d/token",
-            "provided/backup.d/1/.env",
-            "provided/tls.d/local/current/ca.key",
-            "provided/tls.d/hosts/former/ca.key",
-            "provided/tls.d/hosts/current/pg-1/examined.txt",
-            "provided/tls.d/hosts/current/pg-1.new/tls.key",
-        ] {
-            assert!(!is_item(own), "{own}");
-        }
-    }
 }

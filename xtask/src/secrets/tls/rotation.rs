@@ -6,7 +6,7 @@ use fs_err as fs;
 use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::hosts::Hosts;
 
-use super::super::fetch_command;
+use super::super::advice::fetch_command;
 use super::super::file::{put, read};
 use super::authority::CERTIFICATE;
 use super::store::{CURRENT, NEXT, Store};

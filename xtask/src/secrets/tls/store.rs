@@ -19,10 +19,10 @@ use lurus_spec::plan::{Content, Platform as _, Tls};
 use lurus_spec::targets::local::Local;
 use lurus_spec::targets::{Holder, Target, holders};
 
+use super::super::advice::stepwise_change;
 use super::super::certificate::{DAY, SOON, Time};
 use super::super::file::{parent, read};
 use super::super::provided::{FOLDER, make_private, put_readable};
-use super::super::stepwise_change;
 use super::authority::{Authority, CERTIFICATE, KEY, Signed, too_early};
 use super::rotation::{AUTHORITY, CERTIFICATES, Phase, option};
 use super::{entries, fill};

@@ -1,0 +1,69 @@
+//! What a description says about its secrets: which there are, and how each can get a new value.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lurus_spec::ir::{Compiled, Plan};
+use lurus_spec::plan::{Piece, Secret};
+
+use super::scope::Scope;
+use crate::description::{self, Warnings};
+use crate::outcome::Failure;
+use crate::terminal::eprint;
+use crate::workspace::Workspace;
+
+/// The cluster of this name. Which secrets it has, and who reads them, follows from its description.
+pub(crate) fn compiled(
+    workspace: &Workspace,
+    cluster: &str,
+) -> Result<description::Description, Failure> {
+    let description = description::compiled(workspace, Some(cluster), Warnings::Hidden);
+    description.inspect_err(|failure| {
+        if *failure == Failure::Refused {
+            eprint(&format!(
+                "the secrets of {cluster} are unchanged: they follow from its description, so fix that first\n"
+            ));
+        }
+    })
+}
+
+/// The secrets of one store, by the name of their variable.
+pub(super) fn declared(compiled: &Compiled, scope: Scope) -> BTreeMap<String, &Secret> {
+    let all = scope.plans(compiled).flat_map(|plan| &plan.secrets);
+    all.map(|secret| (secret.name.env_name().to_string(), secret))
+        .collect()
+}
+
+/// The secrets that data keeps, or that have steps of their own for a change, by the name of their variable.
+pub(super) fn stepwise(compiled: &Compiled) -> BTreeSet<String> {
+    let plans = || compiled.plans.values();
+    let in_data = plans().flat_map(|plan| &plan.secrets);
+    let in_data = in_data.filter(|secret| secret.in_data);
+    let in_data = in_data.map(|secret| &secret.name);
+    let with_steps = plans().flat_map(|plan| plan.rotations.keys());
+    let all = in_data.chain(with_steps);
+    all.map(|name| name.env_name().to_string()).collect()
+}
+
+/// The secrets whose values are parts of URLs, by the name of their variable.
+pub(super) fn in_urls(compiled: &Compiled) -> BTreeSet<String> {
+    let workloads = compiled.plans.values().flat_map(|plan| &plan.workloads);
+    let texts = workloads.flat_map(|workload| workload.env.values());
+    let is_url = |piece: &Piece| matches!(piece, Piece::Literal(text) if text.contains("://"));
+    let urls = texts.filter(|text| text.pieces().iter().any(is_url));
+    let secrets = urls.flat_map(|text| text.secrets());
+    secrets
+        .map(|(name, _)| name.env_name().to_string())
+        .collect()
+}
+
+/// Why a secret cannot get a new value while there is data; `None` if it can.
+pub(super) fn obstacle(plan: &Plan, secret: &Secret) -> Option<String> {
+    match plan.rotations.get(&secret.name) {
+        Some(rotation) if rotation.turns.is_empty() => Some(rotation.explains.to_string()),
+        None if secret.in_data => Some(format!(
+            "{} keeps it in its data, and Lurus does not know how to change it there.",
+            secret.owner
+        )),
+        Some(_) | None => None,
+    }
+}

@@ -1,0 +1,83 @@
+//! Writes the `.env` copies of a store, and finds those that have other values.
+
+use std::collections::BTreeMap;
+
+use camino::{Utf8Path, Utf8PathBuf};
+use fs_err as fs;
+use lurus_spec::ir::Compiled;
+
+use super::file::{parent, put, read};
+use super::scope::{Scope, target_of};
+use super::store::parse;
+use super::{copies, filled};
+use crate::outcome::Failure;
+
+/// Writes the copies in these folders of a cluster, and returns those that changed. Secrets that are held keep the value that each
+/// copy has. A copy that lacks one gets it from the others of its target: a new host has to join members that may run with an
+/// older value than that in the store.
+pub(super) fn copy(
+    compiled: &Compiled,
+    folder: &Utf8Path,
+    values: &BTreeMap<String, String>,
+    is_wanted: impl Fn(&str) -> bool,
+    is_held: impl Fn(&str) -> bool,
+) -> Result<Vec<Utf8PathBuf>, Failure> {
+    let mut known: BTreeMap<String, BTreeMap<String, String>> = BTreeMap::new();
+    for (inside, others) in differing(compiled, folder, values, &is_wanted)? {
+        let known = known.entry(target_of(&inside).to_owned());
+        let held = others.into_iter().filter(|(name, _)| is_held(name));
+        known.or_insert_with(|| values.clone()).extend(held);
+    }
+    let mut copies = Vec::new();
+    for (inside, wanted) in copies::wanted(compiled) {
+        if !is_wanted(&inside) {
+            continue;
+        }
+        let copy = folder.join(&inside).join(".env");
+        let (before, _) = parse(&read(&copy)?.unwrap_or_default());
+        let store = match Scope::of(&inside) {
+            Scope::Deployed => "the .env of the cluster's folder",
+            Scope::Local => "secrets/.env",
+        };
+        let text = format!(
+            "# Made by `cargo xtask secrets {}` from {store}; do not edit.\n{}",
+            compiled.name,
+            wanted.text_after(&before, &known[target_of(&inside)], &is_held)
+        );
+        fs::create_dir_all(parent(&copy))?;
+        if put(&copy, &text)? {
+            copies.push(copy);
+        }
+        filled::refresh(&folder.join(&inside))?;
+    }
+    Ok(copies)
+}
+
+/// The folder of a copy, and values in it, by the names of their secrets.
+pub(super) type Differing = (String, BTreeMap<String, String>);
+
+/// The secrets of which the copies of a store have other values.
+pub(super) fn others(
+    compiled: &Compiled,
+    scope: Scope,
+    folder: &Utf8Path,
+    values: &BTreeMap<String, String>,
+) -> Result<Vec<Differing>, Failure> {
+    differing(compiled, folder, values, |inside| scope.has(inside))
+}
+
+/// The same for the copies in the wanted folders.
+fn differing(
+    compiled: &Compiled,
+    folder: &Utf8Path,
+    values: &BTreeMap<String, String>,
+    is_wanted: impl Fn(&str) -> bool,
+) -> Result<Vec<Differing>, Failure> {
+    let mut others = Vec::new();
+    let all = copies::wanted(compiled).into_iter();
+    for (inside, wanted) in all.filter(|(inside, _)| is_wanted(inside)) {
+        let (before, _) = parse(&read(&folder.join(&inside).join(".env"))?.unwrap_or_default());
+        others.push((inside, wanted.others(&before, values)));
+    }
+    Ok(others)
+}
