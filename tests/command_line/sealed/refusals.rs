@@ -221,3 +221,43 @@ fn a_value_is_one_line_from_standard_input() {
     clone.ok("printf '\\357\\273\\277hunter2\\r\\n' | xtask secrets set shop MAIL_TOKEN");
     assert_eq!(clone.token(), "hunter2");
 }
+
+#[test]
+fn a_comment_after_a_value_gets_a_warning() {
+    let clone = Laptop::empty();
+    for (value, has_comment, has_quotes) in [
+        ("hunter2 # expires in May", true, false),
+        ("'hunter2'\t#old", true, true),
+        ("hunter#2", false, false),
+    ] {
+        clone.ok("rm -rf generated");
+        clone
+            .place
+            .write(super::STORE, &format!("MAIL_TOKEN={value}\n"));
+        let said = clone
+            .ok("xtask secrets shop --on hosts")
+            .hides("hunter")
+            .said;
+        assert_eq!(said.contains("line 1: the `#`"), has_comment, "{said}");
+        assert_eq!(said.contains("line 1: the quotes"), has_quotes, "{said}");
+        assert_eq!(clone.token(), value);
+    }
+}
+
+#[test]
+#[ignore = "needs age"]
+fn a_note_after_a_name_hides_no_key_from_remove_reader() {
+    let first = Laptop::first();
+    first.colleague();
+    first.ok("age-keygen -o ~/spare; echo \"$(age-keygen -y ~/spare) second (spare)\" >>secrets/shop/readers");
+    first
+        .refuses("xtask secrets seal shop --yes", 1)
+        .says("readers:4: a name has only");
+    let open = "age -d -i ~/spare -o ~/out secrets/shop/cluster-key.age";
+    first.ok("sed -i 's/(spare)/# spare/' secrets/shop/readers; xtask secrets seal shop --yes");
+    first.ok(open);
+    first
+        .ok("xtask secrets remove-reader shop second")
+        .says("remaining readers: first\n");
+    first.run(open, 1).says("no identity matched");
+}

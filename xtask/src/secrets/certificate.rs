@@ -46,6 +46,10 @@ pub(super) struct Certificate {
     pub(super) ends: Time,
     /// The names and addresses that it is for. Clients no longer read a name that is only in its subject.
     pub(super) names: Vec<String>,
+    /// Its key, in words, if that is too short for servers.
+    weak_key: Option<String>,
+    /// The hash function of its signature, if servers no longer accept it.
+    weak_hash: Option<&'static str>,
     /// Its public key, in PEM.
     key: String,
 }
@@ -104,6 +108,20 @@ pub(super) fn look(chain: File<'_>, key: File<'_>, names: &[&str], now: i64) -> 
         ));
         return Ok(looked);
     };
+    for one in &certificates {
+        let (subject, name) = (&one.subject, chain.name);
+        if let Some(key) = &one.weak_key {
+            refuse(format!(
+                "{subject} in {name} has {key}, with which servers refuse to start: get a certificate with an RSA key of at least 2048 bits, or a P-256 key"
+            ));
+        }
+        // Nobody verifies the signature of a root.
+        if let Some(hash) = one.weak_hash.filter(|_| one.issuer != *subject) {
+            refuse(format!(
+                "{subject} in {name} is signed with {hash}, with which servers refuse to start: get a certificate that is signed with SHA-256"
+            ));
+        }
+    }
     if let Some(block) = key_block {
         let public = openssl(&["pkey", "-pubout", "-passin", "pass:"], &block.text)?;
         let owner = |public: &String| certificates.iter().position(|one| one.key == *public);
@@ -141,6 +159,30 @@ pub(super) fn look(chain: File<'_>, key: File<'_>, names: &[&str], now: i64) -> 
     Ok(looked)
 }
 
+/// The key in the output of `openssl x509 -text`, if it is below security level 2, the default of OpenSSL.
+fn weak_key(text: &str) -> Option<String> {
+    let (kind, least) = match word_after(text, "Public Key Algorithm: ")? {
+        "rsaEncryption" | "rsassaPss" => ("an RSA", 2048),
+        "dsaEncryption" => ("a DSA", 2048),
+        "id-ecPublicKey" => ("an EC", 224),
+        _ => return None,
+    };
+    let bits: u32 = word_after(text, "Public-Key: (")?.parse().ok()?;
+    (bits < least).then(|| format!("{kind} key of only {bits} bits"))
+}
+
+/// The same for the hash function of the signature.
+fn weak_hash(text: &str) -> Option<&'static str> {
+    let algorithm = word_after(text, "Signature Algorithm: ")?.to_uppercase();
+    ["MD5", "SHA1"]
+        .into_iter()
+        .find(|hash| algorithm.contains(hash))
+}
+
+fn word_after<'t>(text: &'t str, label: &str) -> Option<&'t str> {
+    text.split_once(label)?.1.split_whitespace().next()
+}
+
 fn damaged(what: &str, name: &str) -> String {
     format!("{what} in {name} is damaged: copy the file again")
 }
@@ -149,7 +191,7 @@ impl Certificate {
     /// Reads a certificate in PEM; `None` if it is none.
     fn read(pem: &str) -> io::Result<Option<Self>> {
         let asked = "x509 -noout -subject -issuer -startdate -enddate -pubkey -text -nameopt RFC2253,-esc_msb \
-                     -certopt no_subject,no_issuer,no_pubkey,no_sigdump,no_validity";
+                     -certopt no_subject,no_issuer,no_sigdump,no_validity";
         let asked: Vec<&str> = asked.split_whitespace().collect();
         let Some(said) = openssl(&asked, pem)? else {
             return Ok(None);
@@ -176,6 +218,8 @@ impl Certificate {
         let read = || {
             Some(Self {
                 pem: pem.to_owned(),
+                weak_key: weak_key(&said),
+                weak_hash: weak_hash(&said),
                 is_authority: said.contains("CA:TRUE"),
                 is_constrained: said.contains("X509v3 Name Constraints"),
                 has_addresses_as_names,

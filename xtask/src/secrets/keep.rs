@@ -19,7 +19,7 @@ use super::file::{parent, put, read};
 use super::scope::{Scope, target_of};
 use super::separate::{separate, still_shared};
 use super::store::{Absent, Found, complete, ended, header, olds, parse, unmarked};
-use super::value::{judge, warn_of_quotes};
+use super::value::{judge, warn_of_syntax};
 use super::{copies, provided, sealed, tls};
 use crate::outcome::Failure;
 use crate::sync::Lock;
@@ -162,7 +162,7 @@ pub(super) fn update(
             "{WARNING}warning:{WARNING:#} {shown} has a value for {name}, which no component declares: delete the line if nothing needs it any more\n"
         ));
     }
-    warn_of_quotes(&found, &secrets, shown);
+    warn_of_syntax(&found, &secrets, shown);
     let text = before.unwrap_or_else(|| header(&compiled.name, scope));
     let (after, made) = complete(text, &found, &secrets, absent)?;
     let after = unmarked(&after);

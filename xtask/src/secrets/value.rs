@@ -76,26 +76,39 @@ pub(super) fn judge(
         .collect()
 }
 
-/// Warns about secrets from others that are in quotes, or that begin or end with a space: other `.env` files need such
-/// quotes, but here they are part of the value.
-pub(super) fn warn_of_quotes(found: &Found, secrets: &BTreeMap<String, &Secret>, shown: &Utf8Path) {
+/// Warns about quotes, spaces and comments around third-party secrets: other `.env` files drop them, but here they are part of the value.
+pub(super) fn warn_of_syntax(found: &Found, secrets: &BTreeMap<String, &Secret>, shown: &Utf8Path) {
     for (name, (value, line)) in found {
-        let is_given = secrets
+        if secrets
             .get(name)
-            .is_some_and(|secret| secret.given.is_some());
-        let is_quoted = ['"', '\'']
-            .iter()
-            .any(|quote| value.len() > 1 && value.starts_with(*quote) && value.ends_with(*quote));
-        let what = match is_quoted {
-            true => "quotes",
-            false if value.trim() != value => "spaces",
-            false => continue,
-        };
-        if is_given {
+            .is_none_or(|secret| secret.given.is_none())
+        {
+            continue;
+        }
+        let warn = |why: String| {
             eprint(&format!(
-                "{WARNING}warning:{WARNING:#} {shown}, line {line}: the {what} around the value of {name} are read as part of it; delete them if they are not\n"
+                "{WARNING}warning:{WARNING:#} {shown}, line {line}: {why}\n"
+            ))
+        };
+        let is_quoted = |text: &str| {
+            let mut quotes = ['"', '\''].into_iter();
+            text.len() > 1 && quotes.any(|quote| text.starts_with(quote) && text.ends_with(quote))
+        };
+        let comment = value.replace('\t', " ").find(" #");
+        let bare = comment.map_or(value.as_str(), |at| value[..at].trim_end());
+        if comment.is_some() {
+            warn(format!(
+                "the `#` and what follows it are read as part of the value of {name}; if that is a comment, move it to a line of its own"
             ));
         }
+        let what = match is_quoted(bare) || is_quoted(value) {
+            true => "quotes",
+            false if bare.trim() != bare => "spaces",
+            false => continue,
+        };
+        warn(format!(
+            "the {what} around the value of {name} are read as part of it; delete them if they are not"
+        ));
     }
 }
 

@@ -22,7 +22,13 @@ struct Given {
     key: String,
 }
 
+const P256: &str = "ec -pkeyopt ec_paramgen_curve:prime256v1";
+
 fn given(names: &[&str]) -> Given {
+    issued(names, [P256, P256], "sha256")
+}
+
+fn issued(names: &[&str], [own_key, ca_key]: [&str; 2], hash: &str) -> Given {
     let folder = tempfile::tempdir().unwrap();
     let folder = Utf8Path::from_path(folder.path()).unwrap();
     let run = |words: &str| {
@@ -31,12 +37,11 @@ fn given(names: &[&str]) -> Given {
         let output = command.output().unwrap();
         assert!(output.status.success(), "{words}: {output:?}");
     };
-    let new = "-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes";
     run(&format!(
-        "req -x509 {new} -days 300 -subj /CN=Authority -keyout ca.key -out ca.crt"
+        "req -x509 -newkey {ca_key} -nodes -days 300 -subj /CN=Authority -keyout ca.key -out ca.crt"
     ));
     run(&format!(
-        "req {new} -subj /CN=shop -keyout own.key -out own.csr"
+        "req -newkey {own_key} -nodes -subj /CN=shop -keyout own.key -out own.csr"
     ));
     let names: Vec<String> = names.iter().map(|name| format!("DNS:{name}")).collect();
     let names = match names.is_empty() {
@@ -45,7 +50,7 @@ fn given(names: &[&str]) -> Given {
     };
     fs::write(folder.join("names"), names).unwrap();
     run(&format!(
-        "x509 -req -in own.csr -CA ca.crt -CAkey ca.key -CAcreateserial -days {LASTS} -extfile names -out own.crt"
+        "x509 -req -{hash} -in own.csr -CA ca.crt -CAkey ca.key -CAcreateserial -days {LASTS} -extfile names -out own.crt"
     ));
     let read = |name: &str| fs::read_to_string(folder.join(name)).unwrap();
     Given {
@@ -210,4 +215,32 @@ fn a_chain_with_a_part_that_is_cut_off_is_refused() {
     refused(joined, key, "is cut off");
     let bundle = own.replace("CERTIFICATE", "PKCS7");
     refused(bundle, key, "openssl pkcs7 -print_certs");
+}
+
+#[test]
+fn short_keys_and_broken_hashes_are_refused_anywhere_in_the_chain() {
+    for (keys, hash, why) in [
+        (
+            ["rsa:1024", P256],
+            "sha256",
+            "CN=shop in tls.crt has an RSA key of only 1024 bits",
+        ),
+        (
+            [P256, "rsa:1024"],
+            "sha256",
+            "CN=Authority in tls.crt has an RSA key",
+        ),
+        (
+            [P256, P256],
+            "sha1",
+            "CN=shop in tls.crt is signed with SHA1",
+        ),
+    ] {
+        let weak = issued(&[], keys, hash);
+        refused(weak.chain(), &weak.key, why);
+    }
+    for keys in [["rsa:2048", P256], [P256, &format!("{P256} -sha1")]] {
+        let good = issued(&[], keys, "sha256");
+        assert_eq!(looked(good.chain(), &good.key, &[], 0).refused, [""; 0]);
+    }
 }

@@ -69,9 +69,18 @@ pub(super) fn checklist(folder: &Folder<'_>, leavers: &Readers) -> Result<String
         ),
         ("Lurus cannot rotate these", Vec::from_iter(fixed)),
     ];
+    let remaining = folder.readers()?;
+    let who = match remaining
+        .iter()
+        .any(|one| leavers.iter().any(|gone| gone.name == one.name))
+    {
+        true => format!("the removed keys of {who}"),
+        false => who,
+    };
     let mut text = format!(
         "{GOOD}removed:{GOOD:#} {who} cannot open what is sealed for {cluster} from now on, but can still read today's values in earlier commits\n"
     );
+    text += &format!("  remaining readers: {}\n", readers::names(&remaining));
     for (title, lines) in sections.iter().filter(|(_, lines)| !lines.is_empty()) {
         text += &format!("{HEADING}{title}:{HEADING:#}\n");
         text.extend(lines.iter().map(|line| format!("  {line}\n")));

@@ -1,4 +1,4 @@
-//! The text of `readers`: on each line, a public key and the name of its owner.
+//! The text of `readers`: on each line, a public key, the name of its owner, and perhaps a `#` comment.
 //!
 //! No problem quotes a line, because somebody may have pasted a private key there.
 
@@ -25,7 +25,15 @@ pub(super) fn is_private(text: &str) -> bool {
     marks.iter().any(|mark| text.contains(mark))
 }
 
-/// The public key at the start of a line, and the words after it.
+/// The rule for the names of new readers. Those that 0.3.0 has confirmed may be any words.
+pub(super) const NAME_RULE: &str = "has only letters, digits and @ . _ - +";
+
+pub(super) fn is_name(name: &str) -> bool {
+    let is_allowed = |c: char| c.is_alphanumeric() || "@._-+".contains(c);
+    !name.is_empty() && name.chars().all(is_allowed) && !is_private(name)
+}
+
+/// The public key at the start of a line, and the name after it.
 pub(super) fn split(line: &str) -> Result<(String, String), &'static str> {
     if is_private(line) {
         return Err(
@@ -44,7 +52,9 @@ pub(super) fn split(line: &str) -> Result<(String, String), &'static str> {
             );
         }
     };
-    Ok((words[..length].join(" "), words[length..].join(" ")))
+    let comment = (length + 1..words.len()).find(|at| words[*at].starts_with('#'));
+    let name = &words[length..comment.unwrap_or(words.len())];
+    Ok((words[..length].join(" "), name.join(" ")))
 }
 
 /// The readers, or every problem after its line number.

@@ -13,7 +13,7 @@ use super::identity::CHOOSE;
 use super::index::Index;
 use super::key::{ClusterKey, Keyring, Opened};
 use super::merge::{Conflicts, merge};
-use super::readers::{self, Reader, Readers};
+use super::readers::{self, NAME_RULE, Reader, Readers};
 use super::save::{remind, save};
 use super::{age, leaver, working};
 use crate::deploy::session::{Consent, refuse};
@@ -41,7 +41,9 @@ pub(crate) fn seal(
         false => return Err(Failure::Machine(folder.restore(KEY, "is missing"))),
     };
     let confirmed = before.as_ref().map(|key| key.readers.clone());
-    let changes = readers::changes(&confirmed.unwrap_or_default(), &listed);
+    let confirmed = confirmed.unwrap_or_default();
+    must_have_names(folder, &text, &confirmed)?;
+    let changes = readers::changes(&confirmed, &listed);
     if !changes.is_empty() {
         print(&format!("the readers of {}:\n{changes}", compiled.name))?;
         consent.confirm("confirm these changes?")?;
@@ -75,6 +77,21 @@ pub(crate) fn seal(
     remind(workspace, compiled)
 }
 
+/// Refuses a new line such as `KEY ann (desktop)`, which `remove-reader ann` would miss.
+fn must_have_names(folder: &Folder<'_>, text: &str, confirmed: &Readers) -> Result<(), Failure> {
+    let problems = (1..).zip(text.lines()).filter_map(|(number, line)| {
+        let (key, name) = readers::split(line).ok()?;
+        let is_fine = readers::is_name(&name) || confirmed.contains(&Reader { name, key });
+        (!is_fine).then(|| {
+            format!(
+                "{}/{READERS}:{number}: a name {NAME_RULE}; write a note as `KEY NAME # NOTE`",
+                folder.shown()
+            )
+        })
+    });
+    refuse(problems.collect())
+}
+
 /// A list whose only reader is the user.
 fn first_list(folder: &Folder<'_>, keyring: &mut Keyring) -> Result<String, Failure> {
     let own = keyring.identities()?.first();
@@ -101,11 +118,10 @@ pub(crate) fn add_reader(
     name: &str,
     key: &str,
 ) -> Result<(), Failure> {
-    let is_word = |c: char| c.is_alphanumeric() || "@._-+".contains(c);
-    if name.is_empty() || !name.chars().all(is_word) || readers::is_private(name) {
-        return Err(Failure::Usage(
-            "the name comes before the key, and has only letters, digits and @ . _ - +".to_owned(),
-        ));
+    if !readers::is_name(name) {
+        return Err(Failure::Usage(format!(
+            "the name comes before the key, and {NAME_RULE}"
+        )));
     }
     let (keys, what) = match Utf8Path::new(key).exists() {
         true => (fs::read_to_string(key)?, key),
