@@ -73,12 +73,12 @@ const LAYERS: &[&str] = &[
 const SECRETS: [(&str, &str); 2] = [
     (
         "secrets",
-        "advice file scope form declared store copies filled distribute value certificate provided backup tls served separate hosts \
+        "advice file scope form declared store copies filled distribute earlier logins value certificate provided backup tls served separate hosts \
          guard sealed scratch keep fetch set rotate",
     ),
     (
         "secrets/sealed",
-        "readers age identity envelope item folder key index working merge save leaver lint team",
+        "readers age identity envelope item label winner folder history key index working merge save resolve recover leaver lint team",
     ),
 ];
 

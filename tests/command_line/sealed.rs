@@ -1,5 +1,8 @@
 //! Secrets in the repository, with the real `age` and real git. `tests/rollout/team.sh` has the same on running hosts.
 
+mod deploys;
+mod merges;
+mod random;
 mod refusals;
 
 use std::collections::BTreeMap;
@@ -14,7 +17,7 @@ const COPY: &str = "shop/hosts/node-1/.env";
 /// A third-party secret with the characters that shells and Compose interpret.
 const TOKEN: &str = "it's \"$HOME\" 密码: #1\\";
 
-/// A clone, and the home folder of its owner. In its shell, `xtask` is the program, and no host answers.
+/// A clone, and the home folder of its owner. In its shell, `xtask` is the program, and no host answers until [`Laptop::deploy`].
 struct Laptop {
     place: Place,
     home: tempfile::TempDir,
@@ -24,7 +27,9 @@ impl Laptop {
     fn empty() -> Self {
         let (place, home) = (Place::empty(), tempfile::tempdir().unwrap());
         let clone = Self { place, home };
-        clone.ok("printf '#!/bin/sh\\necho no route >&2; exit 255' >~/ssh; chmod +x ~/ssh");
+        clone.ok("cp \"$CARGO_MANIFEST_DIR/command_line/sealed/ssh.sh\" ~/ssh");
+        // Members settle at once.
+        clone.ok("chmod +x ~/ssh; ln -s ssh ~/sleep");
         clone
     }
 
@@ -72,6 +77,26 @@ impl Laptop {
         other
     }
 
+    /// Adds a feature of `program.rs` to the description, with its secrets.
+    fn add(&self, feature: &str) -> End {
+        self.ok(&format!(
+            "echo {feature} >>features; xtask gen; xtask secrets shop --on hosts; commit"
+        ))
+    }
+
+    /// Lets node-1 answer, and run with the files of this clone.
+    fn deploy(&self) {
+        self.ok("mkdir -p ~/host/shop.state; cp -R generated/shop/hosts/node-1/. ~/host/shop; cp generated/shop/settings.txt ~/host/shop");
+    }
+
+    fn share_host(&self, other: &Self) {
+        other.ok(&format!("ln -s {}/host ~/host", self.home.path().display()));
+    }
+
+    fn value(&self, name: &str) -> String {
+        self.place.values(STORE)[name].clone()
+    }
+
     fn public_key(&self) -> String {
         let key = self.ok("cut -d ' ' -f 1,2 ~/.ssh/id_ed25519.pub").out;
         key.trim().to_owned()
@@ -85,7 +110,7 @@ impl Laptop {
     #[track_caller]
     fn run(&self, script: &str, code: i32) -> End {
         let functions = format!(
-            "PATH=~:$PATH; xtask() {{ '{}' --generated generated \"$@\"; }}; commit() {{ git add -A; git commit -qm change; }}",
+            "PATH=~:$PATH; xtask() {{ FEATURES=$(cat features 2>/dev/null || true) '{}' --generated generated \"$@\"; }}; commit() {{ git add -A; git commit -qm change; }}",
             env!("CARGO_BIN_EXE_commands")
         );
         let mut shell = Command::new("sh");
@@ -141,7 +166,7 @@ impl Laptop {
     }
 
     fn token(&self) -> String {
-        self.place.values(STORE)["MAIL_TOKEN"].clone()
+        self.value("MAIL_TOKEN")
     }
 
     #[track_caller]
@@ -173,7 +198,7 @@ fn a_new_reader_gets_the_same_files_and_git_gets_no_value() {
     assert_eq!(second.place.mode("shop/provided"), 0o700);
     first.ok("git log --patch");
     let changed = first.ok("git show --name-only --format=").out;
-    assert_eq!(changed.lines().count(), 3, "{changed}");
+    assert_eq!(changed.lines().count(), 4, "{changed}");
     second.ok("xtask secrets seal shop; xtask check");
     assert_eq!(second.ok("git status --porcelain").out, "");
 }
@@ -252,7 +277,11 @@ fn no_value_is_lost_to_a_deletion_a_reset_or_a_conflict() {
         .says("restored:");
     second.deploys_the_same_as(&first);
     second.ok("echo value-1 | xtask secrets set shop MAIL_TOKEN; git reset -q --hard");
-    second.ok("xtask secrets seal shop; grep -rq value-1 generated/shop/provided/backup.d");
+    second
+        .refuses("xtask secrets shop", 1)
+        .says("lacks this clone's version of MAIL_TOKEN");
+    second
+        .ok("xtask secrets seal shop --theirs; grep -rq value-1 generated/shop/provided/backup.d");
     assert_eq!(second.token(), TOKEN);
 
     for (option, winner) in [("--theirs", "pushed--theirs"), ("--ours", "value-2")] {
@@ -308,4 +337,45 @@ fn a_renamed_cluster_keeps_its_secrets() {
     let values = first.place.values(STORE);
     first.ok("git clean -fdxq; TEAM=store; xtask gen; xtask secrets store --on hosts; xtask check");
     assert_eq!(first.place.values("store/.env"), values);
+}
+
+/// The archive has a repository of that release after a reader was removed and `MAIL_TOKEN` was set again, with its working copy and its key.
+#[test]
+#[ignore = "needs age"]
+fn what_release_0_3_has_sealed_opens_without_loss() {
+    let first = Laptop::with_key();
+    first.ok("git init -q; xtask gen; tar -xzf \"$CARGO_MANIFEST_DIR/releases/46e084a9-sealed.tar.gz\"; mv reader.key ~/.ssh/id_ed25519; commit");
+    let state = |clone: &Laptop| {
+        let mut files = clone.files("generated/shop/provided/tls.d");
+        files.retain(|path, _| !path.ends_with("examined.txt"));
+        (clone.place.values(STORE), files)
+    };
+    let before = state(&first);
+    assert_eq!((before.0.len(), before.1.len()), (3, 5));
+    first
+        .ok("xtask check")
+        .says("`cargo xtask secrets seal shop` once");
+
+    let second = first.stranger();
+    second.ok(&format!(
+        "cp {}/.ssh/id_ed25519 ~/.ssh",
+        first.home.path().display()
+    ));
+    second.run("CI=true xtask rollout shop --yes", 1);
+    assert!(state(&second) == before);
+    assert_eq!(second.ok("git status --porcelain").out, "");
+    second.ok("xtask secrets seal shop; git diff --exit-code");
+
+    first
+        .ok("xtask secrets seal shop; commit; xtask check")
+        .hides("warning: secrets/");
+    for clone in [&first, &second] {
+        assert!(state(clone) == before);
+        assert!(
+            clone
+                .place
+                .read(STORE)
+                .contains("MAIL_TOKEN=deployed-token\n")
+        );
+    }
 }

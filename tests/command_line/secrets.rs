@@ -278,7 +278,7 @@ fn a_secret_changes_on_kubernetes_in_the_order_of_its_steps() {
         for (tool, text) in [
             ("kubectl", kubectl),
             ("sleep", "#!/bin/sh\n"),
-            ("ssh", "#!/bin/sh\nexit 1\n"),
+            ("ssh", "#!/bin/sh\nexit 127\n"),
         ] {
             fs::write(tools.join(tool), text).unwrap();
             fs::set_permissions(tools.join(tool), fs::Permissions::from_mode(0o755)).unwrap();

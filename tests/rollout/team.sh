@@ -9,7 +9,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/client.sh
 . tests/rollout/client.sh
 
-scenarios=(first_start reader_added pipeline rotation reader_removed clones_lost site_lost)
+scenarios=(first_start reader_added pipeline third_party rotation reader_removed clones_lost site_lost)
 program=shop-edited package=tests/shop
 programs() { get_programs shop shop-edited; }
 hosts=(node-1 node-2 node-3)
@@ -112,6 +112,47 @@ pipeline() {
     says "rolled out:" job
     is_released
     is_pristine job
+}
+
+# set_token ACCOUNT: prints what Lurus says, and keeps the value in $work/token.
+set_token() { openssl rand -hex 20 | tee "$work/token" | tee --append "$work/values" | as "$1" secrets set shop MAIL_TOKEN; }
+has_token() {
+    local number
+    for number in 1 2; do
+        [ "$(on "node-$number" docker exec "lurus-shop-mailer-$number-1" printenv MAIL_TOKEN)" = "$(<"$work/token")" ] || fail "mailer-$number has another token"
+    done
+}
+
+# One person changes a token, another runs `secrets`, and the pipeline deploys it. Then `rotate` does, from a clone that has deployed neither.
+third_party() {
+    writing
+    export MAILER=1
+    echo "export MAILER=1" >>"$work/settings"
+    as admin gen
+    refuses "lacks MAIL_TOKEN" as admin check
+    set_token admin
+    push admin "Add a mailer"
+    says "rolled out:" job
+    has_token
+
+    starts | grep -v mailer >"$work/starts"
+    set_token admin
+    push admin "Renew the token"
+    pull colleague
+    as colleague secrets shop --on hosts
+    push colleague "Update the secrets"
+    says "new value of MAIL_TOKEN" job
+    has_token
+    is_pristine job
+    starts | grep -v mailer | diff "$work/starts" - || fail "members without the token were restarted"
+
+    pull admin
+    set_token admin
+    as admin secrets rotate shop MAIL_TOKEN --on hosts --yes
+    refuses "other values of MAIL_TOKEN" as colleague rollout shop --yes
+    has_token
+    push admin "Renew the token again"
+    says "nothing to do" job
 }
 
 rotation() {

@@ -13,6 +13,7 @@ mod certificate;
 mod copies;
 mod declared;
 mod distribute;
+pub(crate) mod earlier;
 mod fetch;
 mod file;
 mod filled;
@@ -20,6 +21,7 @@ mod form;
 pub(crate) mod guard;
 mod hosts;
 mod keep;
+pub(crate) mod logins;
 pub(crate) mod provided;
 mod rotate;
 mod scope;
@@ -78,6 +80,9 @@ pub(crate) fn create(
             }
         };
         if scopes.contains(&Scope::Deployed) {
+            if !allow_danger && !guard::is_ci() {
+                sealed::recover(workspace, compiled)?;
+            }
             sealed::open(workspace, compiled)?;
             if guard::is_ci() && sealed::is_sealed(workspace, compiled) {
                 must_be_complete(workspace, compiled)?;
@@ -89,9 +94,12 @@ pub(crate) fn create(
             let mut text = format!(
                 "{GOOD}{}:{GOOD:#} {} created, {} already there\n",
                 workspace.shown(&kept.store),
-                kept.made,
-                kept.values.len() - kept.made
+                kept.made.len(),
+                kept.values.len() - kept.made.len()
             );
+            if (1..kept.values.len()).contains(&kept.made.len()) {
+                text += &format!("  new: {}\n", kept.made.join(", "));
+            }
             for copy in &kept.copies {
                 text += &format!("  copied to {}\n", workspace.shown(copy));
             }

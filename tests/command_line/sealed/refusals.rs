@@ -78,8 +78,9 @@ fn only_a_reader_at_a_workstation_generates_what_is_missing() {
         .refuses("CI=true xtask secrets rotate shop --on hosts --yes", 1)
         .says("on a workstation");
     first
-        .ok("xtask secrets shop --on hosts; xtask check")
+        .ok("xtask secrets shop --on hosts --allow-danger; xtask check")
         .says(" 1 created")
+        .says("new: DATA_KEY")
         .says("commit and push");
     first
         .refuses("xtask rollout shop --yes", 1)
@@ -192,6 +193,9 @@ fn a_branch_has_sealed_a_value_for_a_former_key() {
         "git pull -q --no-rebase --no-edit {}",
         other.path("").display()
     ));
+    first
+        .refuses("xtask check", 1)
+        .says("MAIL_TOKEN sealed for a former key");
     first
         .refuses("xtask rollout shop", 1)
         .says("MAIL_TOKEN.age is sealed for a former key")

@@ -60,7 +60,7 @@ impl Folder {
         let values = conflicts(&self.secrets, answers, "secrets");
         if !values.is_empty() {
             let says = format!(
-                "{host} has other values than this clone: {}; if you changed them here, run `cargo xtask secrets rotate {cluster} NAME --on hosts` for each; otherwise run `git pull`, or, if they are not sealed, copy those of the hosts",
+                "{host} has other values than this clone: {}; if you changed them here, run `cargo xtask secrets rotate {cluster} NAME --on hosts` for each, or a rollout for a third-party value; otherwise run `git pull`, or, if they are not sealed, copy those of the hosts",
                 few(&values)
             );
             found(says, vec![fetch.clone()]);

@@ -107,6 +107,7 @@ impl Rollout<'_> {
             Some((*host, ComposeFile::read(&tree.get(&path)?.text).ok()?))
         });
         let described: BTreeMap<&str, ComposeFile> = described.collect();
+        let new_secrets = self.with_new_secrets(hosts)?;
         let mut stale = Stale::new();
         let mut done: BTreeSet<&str> = BTreeSet::new();
         for (workload, member) in self.plan.members() {
@@ -128,7 +129,9 @@ impl Rollout<'_> {
             let is_other = facts.is_unfinished
                 && described.get(host).and_then(|file| file.services.get(name))
                     != facts.described.services.get(name);
-            let waits = forced.contains(name) && !facts.renewed.contains(name);
+            let has_new_secret = new_secrets.contains_key(name);
+            renewing.extend(has_new_secret.then_some(host));
+            let waits = has_new_secret || (forced.contains(name) && !facts.renewed.contains(name));
             let is_scheduled = matches!(workload.kind, Kind::Scheduled(_));
             if !is_scheduled && (waits || is_other || !facts.is_as_described(name)) {
                 let stale = stale.entry(host.to_owned()).or_default();
@@ -228,6 +231,12 @@ impl Rollout<'_> {
         all.retain(|stage| !stage.steps.is_empty());
         all.extend(stages(self.plan, &concerned, &actions, &known));
         all.extend(put_back);
+        if let Some(first) = all.first_mut() {
+            let names = BTreeSet::from_iter(new_secrets.values().flatten()).into_iter();
+            first
+                .notes
+                .extend(names.map(|name| format!("deploys the new value of {name}")));
+        }
         Ok(all)
     }
 

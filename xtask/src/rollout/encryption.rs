@@ -206,7 +206,10 @@ impl Pass {
         let (store, copied) = (scope.store(&own), scope.store(&copy));
         let all = fs::read_to_string(&store)?;
         let needed = all.split_inclusive('\n');
-        let needed = needed.filter(|line| secrets.iter().any(|name| line.starts_with(name)));
+        // Comments have the earlier values, which a rollout may replace.
+        let needed = needed.filter(|line| {
+            line.starts_with('#') || secrets.iter().any(|name| line.starts_with(name))
+        });
         fs::create_dir_all(copied.with_file_name(""))?;
         fs::copy(store, &copied)?;
         fs::write(copied, needed.collect::<String>())?;

@@ -53,17 +53,14 @@ impl Rollout<'_> {
         let mut found = Vec::new();
         let mut locks = BTreeSet::new();
         for (host, facts) in hosts {
-            let file = self.folder(host).join(".env");
-            let secrets = if file.exists() {
-                fs::read_to_string(&file)?
-            } else {
-                String::new()
-            };
+            let secrets = self.unchanged_secrets(host, facts)?;
             found.extend(problems(self.plan, host, facts, &secrets));
             if !anyway && facts.broken().next().is_some() {
                 let new = fs::read_to_string(self.folder(host).join("docker-compose.yml"));
                 let new = ComposeFile::read(&new.unwrap_or_default()).unwrap_or_default();
-                found.extend(problems::broken(self.plan, host, facts, &new));
+                let renewed = self.with_new_secrets(&[(host.as_str(), facts)].into())?;
+                let gets_secret = |name: &str| renewed.contains_key(name);
+                found.extend(problems::broken(self.plan, host, facts, &new, gets_secret));
             }
             if certificates::has_other_authority(&self.folder(host), facts) {
                 found.push(format!(

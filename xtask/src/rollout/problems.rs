@@ -78,7 +78,7 @@ pub(super) fn problems(plan: &Plan, host: &str, facts: &HostFacts, secrets: &str
     let others = others(facts, secrets);
     if !others.is_empty() {
         problems.push(format!(
-            "{host} has other values of {}: if they were changed here, `cargo xtask secrets rotate {folder} --on hosts` changes them there; else run `git pull`; if they are not sealed, `cargo xtask secrets fetch {folder}` gets those of the hosts",
+            "{host} has other values of {}: if they were changed here, `cargo xtask secrets rotate {folder} --on hosts` changes them there; else run `git pull`; if they are not sealed, or nobody has pushed them, `cargo xtask secrets fetch {folder}` gets those of the hosts",
             others.join(", "),
             folder = plan.folder
         ));
@@ -142,14 +142,20 @@ fn others<'t>(facts: &'t HostFacts, secrets: &str) -> Vec<&'t str> {
 }
 
 /// Members that do not work. An instance of an application does not count if the host's `new` Compose file replaces it: that is how a
-/// bad release ends.
-pub(super) fn broken(plan: &Plan, host: &str, facts: &HostFacts, new: &ComposeFile) -> Vec<String> {
+/// bad release ends. Nor does one that gets a new third-party secret, because the old one may have been revoked.
+pub(super) fn broken(
+    plan: &Plan,
+    host: &str,
+    facts: &HostFacts,
+    new: &ComposeFile,
+    gets_secret: impl Fn(&str) -> bool,
+) -> Vec<String> {
     let broken = facts.broken().filter_map(|(made, how)| {
         let name = &made.container.service;
         let mut members = plan.members();
         let is_application =
             members.any(|(group, one)| one.name.as_str() == name && group.connections.is_some());
-        let is_replaced = new.services.get(name).is_some_and(|service| {
+        let is_replaced = gets_secret(name) || new.services.get(name).is_some_and(|service| {
             let digest = facts.digests.get(name).map(String::as_str);
             facts.described.services.get(name) != Some(service) || made.differs(service, digest).is_some()
         });
@@ -263,7 +269,14 @@ mod tests {
                 described: file("bad"),
                 ..HostFacts::default()
             };
-            broken(&compiled.plans["hosts"], "node-1", &facts, &file(image)).concat()
+            broken(
+                &compiled.plans["hosts"],
+                "node-1",
+                &facts,
+                &file(image),
+                |_| false,
+            )
+            .concat()
         };
         assert_eq!(found("shop-1", "good"), "");
         assert!(found("shop-1", "bad").contains("shop-1 on node-1 is restarting: fix that first"));

@@ -1,15 +1,18 @@
 //! The secrets that a rollout deploys: where they come from, and when it may generate them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use fs_err as fs;
 use lurus_spec::ir::{Compiled, Plan};
 
+use super::facts::HostFacts;
 use super::problems::problems;
+use super::steps::FactsByHost;
 use super::{Options, Rollout, refuse};
 use crate::deploy::runner::Shell;
 use crate::drift::few;
 use crate::outcome::Failure;
-use crate::secrets::{self, Absent, Scope, Scratch, guard, sealed};
+use crate::secrets::{self, Absent, Scope, Scratch, earlier, guard, logins, sealed};
 use crate::target::On;
 use crate::terminal::print;
 use crate::workspace::Workspace;
@@ -74,7 +77,60 @@ impl Rollout<'_> {
         if let Some(missing) = kept.missing(workspace) {
             return Err(Failure::Machine(missing));
         }
-        must_be_provided(workspace, compiled, plan)
+        must_be_provided(workspace, compiled, plan)?;
+        logins::must_work(plan)
+    }
+
+    /// The variables of third-party secrets that have an earlier value on a host, which this rollout replaces.
+    fn outdated_secrets(&self, host: &str, facts: &HostFacts) -> Result<BTreeSet<String>, Failure> {
+        earlier::outdated(self.workspace, self.compiled, host, &facts.secrets)
+    }
+
+    /// The other lines of a host's `.env`, of which it must not have another value.
+    pub(super) fn unchanged_secrets(
+        &self,
+        host: &str,
+        facts: &HostFacts,
+    ) -> Result<String, Failure> {
+        let file = self.folder(host).join(".env");
+        if !file.exists() {
+            return Ok(String::new());
+        }
+        let (text, outdated) = (
+            fs::read_to_string(file)?,
+            self.outdated_secrets(host, facts)?,
+        );
+        let stays = |line: &&str| {
+            line.split_once('=')
+                .is_none_or(|(name, _)| !outdated.contains(name))
+        };
+        Ok(text.split_inclusive('\n').filter(stays).collect())
+    }
+
+    /// The members that read an outdated secret, each with its variables.
+    pub(super) fn with_new_secrets(
+        &self,
+        hosts: &FactsByHost<'_>,
+    ) -> Result<BTreeMap<&str, BTreeSet<String>>, Failure> {
+        let mut members: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+        for (host, facts) in hosts {
+            let outdated = self.outdated_secrets(host, facts)?;
+            for (workload, member) in self
+                .plan
+                .members()
+                .filter(|(_, one)| one.host.as_str() == *host)
+            {
+                for (name, spelling) in workload.secrets() {
+                    if outdated.contains(&spelling.variable(name).to_string()) {
+                        members
+                            .entry(member.name.as_str())
+                            .or_default()
+                            .insert(name.env_name().to_string());
+                    }
+                }
+            }
+        }
+        Ok(members)
     }
 
     /// Refuses to create secrets that the cluster has already. Hosts are asked only if this clone lacks some.

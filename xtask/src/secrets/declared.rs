@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::ir::{Compiled, Plan};
-use lurus_spec::plan::{Piece, Secret};
+use lurus_spec::plan::{Piece, Platform as _, Secret};
+use lurus_spec::targets::hosts::Hosts;
 
 use super::scope::Scope;
 use crate::description::{self, Warnings};
@@ -66,4 +67,17 @@ pub(super) fn obstacle(plan: &Plan, secret: &Secret) -> Option<String> {
         )),
         Some(_) | None => None,
     }
+}
+
+/// The secrets whose new values a rollout to hosts deploys: a third party has issued them, so members need only a restart.
+pub(super) fn by_rollout(compiled: &Compiled) -> BTreeSet<String> {
+    let (plan, stepwise) = (compiled.plans.get(Hosts.name()), stepwise(compiled));
+    let secrets = plan.into_iter().flat_map(|plan| {
+        plan.secrets
+            .iter()
+            .filter(|secret| !plan.is_login(&secret.name))
+    });
+    let given = secrets.filter(|secret| secret.given.is_some());
+    let names = given.map(|secret| secret.name.env_name().to_string());
+    names.filter(|name| !stepwise.contains(name)).collect()
 }

@@ -301,14 +301,18 @@ fn write_secrets(
         )));
     }
     let (mut values, mut text) = (store::values(found), store::unmarked(&text));
-    let mut replaces = false;
+    let mut replaced = Vec::new();
     for (name, value) in secrets {
         let before = values.insert((*name).to_owned(), (*value).to_owned());
-        replaces |= before.is_some_and(|before| before != *value);
+        replaced.extend(before.filter(|before| before != value).map(|_| *name));
         text = store::with_value(&text, name, value);
     }
-    if replaces {
+    if !replaced.is_empty() {
         backup.copy(&path)?;
+        eprint(&format!(
+            "{WARNING}replaced:{WARNING:#} {} by what the hosts have; if this clone had a newer value, enter it again with `cargo xtask secrets set {cluster} NAME`\n",
+            replaced.join(", ")
+        ));
     }
     put(&path, &text)?;
     Ok(values)

@@ -10,7 +10,7 @@ use lurus_spec::targets::holders;
 use lurus_spec::targets::hosts::Hosts;
 
 use super::advice::fetch_command;
-use super::declared::{declared, stepwise};
+use super::declared::{by_rollout, declared, stepwise};
 use super::distribute::others;
 use super::file::read;
 use super::hosts::{self, Ask, Unreachable};
@@ -61,12 +61,15 @@ pub(crate) fn is_ci() -> bool {
     std::env::var("CI").is_ok_and(|value| !["", "0", "false"].contains(&value.as_str()))
 }
 
-/// The secrets whose edited value a rollout would write into the hosts' copies, by the digest of each line that this replaces.
+/// The secrets that need a rotation, and whose edited value a rollout would write into the hosts' copies, by the digest of each line that this replaces.
 pub(crate) fn edited(
     workspace: &Workspace,
     compiled: &Compiled,
 ) -> Result<BTreeMap<String, String>, Failure> {
-    let (mut values, held) = (values(workspace, compiled)?, stepwise(compiled));
+    let (mut values, held) = (
+        values(workspace, compiled)?,
+        &stepwise(compiled) | &by_rollout(compiled),
+    );
     values.retain(|name, _| !held.contains(name));
     let mut copies = others(
         compiled,
@@ -124,8 +127,9 @@ pub(super) fn must_not_run(
         return Ok(());
     }
     let (hosts, wanted) = (hosts::names(plan), copies::wanted(compiled));
-    let asked = each(&hosts, |host| {
-        hosts::is_known(host, ask).then(|| ask(&Hosts::state(plan, host, &[])))
+    let asked = each(&hosts, |host| match hosts::is_known(host, ask) {
+        Ok(is_known) => is_known.then(|| ask(&Hosts::state(plan, host, &[]))),
+        Err(why) => Some(Err(why)),
     });
     let (mut running, mut silent) = (Vec::new(), String::new());
     for (host, answer) in hosts.iter().zip(asked) {
@@ -138,19 +142,24 @@ pub(super) fn must_not_run(
             }
         };
         let answers = answers(&answer);
-        let answer = |name: &str| answers.get(name).and_then(|answer| answer.ok());
-        let Some(there) = answer("secrets").map(sums) else {
+        // On a new host, the last two fail because there is neither a folder nor Docker. What they have listed counts in any case.
+        let parts = ["secrets", "files", "containers"].map(|name| answers.get(name).copied());
+        let [
+            Some(Ok(there)),
+            Some(Ok(files) | Err(files)),
+            Some(containers),
+        ] = parts
+        else {
             silent += &format!("\n  {host}: its shell ended early");
             continue;
         };
         let here = line_digests(&wanted[&format!("{}/{host}", Hosts.name())].text(&values));
-        let has_others = there.iter().any(|(name, sum)| match here.get(*name) {
+        let has_others = sums(there).iter().any(|(name, sum)| match here.get(*name) {
             Some(here) => here != sum,
             None => has_none || lacks.secrets.contains(*name),
         });
-        let has_members =
-            !ObservedContainer::read(answer("containers").unwrap_or_default()).is_empty();
-        let mut files = sums(answer("files").unwrap_or_default()).into_keys();
+        let has_members = !ObservedContainer::read(containers.unwrap_or_default()).is_empty();
+        let mut files = sums(files).into_keys();
         let has_ca = files.any(|path| path.starts_with("provided/") && path.ends_with("/ca.crt"));
         // A cluster that runs unencrypted needs its first CA.
         if has_others || (has_none && has_members) || (lacks.ca && has_ca) {

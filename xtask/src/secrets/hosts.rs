@@ -31,11 +31,9 @@ pub(super) fn names(plan: &Plan) -> Vec<&str> {
     hosts.into_iter().collect()
 }
 
-/// Whether ssh has the key of a host. This opens no connection, and is false on a machine without ssh.
-pub(super) fn is_known(host: &str, ask: &Ask<'_>) -> bool {
-    let Ok(config) = ask(&format!("ssh -G {host}")) else {
-        return false;
-    };
+/// Whether ssh has the key of a host, or why it cannot tell. This opens no connection, and is false on a machine without ssh.
+pub(super) fn is_known(host: &str, ask: &Ask<'_>) -> Result<bool, String> {
+    let config = ask(&format!("ssh -G {host} || [ $? = 127 ]"))?;
     let option = |name: &str| {
         let mut options = config.lines().filter_map(|line| line.split_once(' '));
         options.find_map(|(own, value)| (own == name).then_some(value))
@@ -50,11 +48,11 @@ pub(super) fn is_known(host: &str, ask: &Ask<'_>) -> bool {
     let home = std::env::var("HOME").unwrap_or_default();
     let files = ["userknownhostsfile", "globalknownhostsfile"].map(option);
     let mut files = files.into_iter().flatten().flat_map(str::split_whitespace);
-    files.any(|file| {
+    Ok(files.any(|file| {
         let in_home = file.strip_prefix("~/").map(|rest| format!("{home}/{rest}"));
         let file = in_home.as_deref().unwrap_or(file);
         names.iter().any(|name| has_key(file, name))
-    })
+    }))
 }
 
 fn has_key(known_hosts: &str, name: &str) -> bool {

@@ -13,14 +13,14 @@ use lurus_spec::plan::{Platform as _, Secret};
 use lurus_spec::targets::hosts::Hosts;
 
 use super::advice::{fetch_command, stepwise_change};
-use super::declared::{declared, in_urls, stepwise};
+use super::declared::{by_rollout, declared, in_urls, stepwise};
 use super::distribute::{Differing, copy, others};
 use super::file::{parent, put, read};
 use super::scope::{Scope, target_of};
 use super::separate::{separate, still_shared};
 use super::store::{Absent, Found, complete, ended, header, olds, parse, unmarked};
 use super::value::{judge, warn_of_syntax};
-use super::{copies, provided, sealed, tls};
+use super::{copies, earlier, logins, provided, sealed, tls};
 use crate::outcome::Failure;
 use crate::sync::Lock;
 use crate::terminal::{WARNING, count, eprint};
@@ -35,8 +35,8 @@ pub(crate) struct Kept {
     pub(super) store: Utf8PathBuf,
     /// The command that takes a value, if the store is sealed.
     set: Option<String>,
-    /// How many of the values are new.
-    pub(super) made: usize,
+    /// The variables of the values that are new.
+    pub(super) made: Vec<String>,
     /// Copies that had to be written.
     pub(super) copies: Vec<Utf8PathBuf>,
 }
@@ -189,14 +189,26 @@ pub(super) fn update(
         warn_of_former(compiled, &others, &carried);
         refuse(workspace, compiled, scope, &pending, &others)?;
     }
+    let held = held(workspace, compiled, scope, edited);
+    if edited == Edited::Refused {
+        let others = others(compiled, scope, &folder, &values)?;
+        warn_of_former(compiled, &others, &(&held - &stepwise));
+    }
+    let after = match scope {
+        Scope::Deployed => earlier::noted(compiled, &folder, after, |name| {
+            !held.contains(name) && !stepwise.contains(name)
+        })?,
+        Scope::Local => after,
+    };
     fs::create_dir_all(parent(&path))?;
     put(&path, &after)?;
     let missing = secrets.iter().filter_map(|(name, secret)| {
         let from = secret.given.as_ref()?.to_string();
-        (!values.contains_key(name)).then(|| (name.clone(), from))
+        (!values.contains_key(name) && !logins::is_external(compiled, secret))
+            .then(|| (name.clone(), from))
     });
     let missing = missing.collect();
-    let is_held = |name: &str| edited != Edited::Copied && stepwise.contains(name);
+    let is_held = |name: &str| held.contains(name);
     let is_wanted = |inside: &str| scope.has(inside);
     let mut copies = copy(compiled, &folder, &values, is_wanted, is_held)?;
     copies.extend(provided::provide(workspace, compiled, &folder, is_wanted)?);
@@ -215,9 +227,26 @@ pub(super) fn update(
         store: path,
         set: (scope == Scope::Deployed && sealed::is_sealed(workspace, compiled))
             .then(|| format!("cargo xtask secrets set {}", compiled.name)),
-        made: made.len(),
+        made: made.into_keys().collect(),
         copies,
     })
+}
+
+/// The secrets whose copies keep their values.
+fn held(
+    workspace: &Workspace,
+    compiled: &Compiled,
+    scope: Scope,
+    edited: Edited,
+) -> BTreeSet<String> {
+    match edited {
+        Edited::Copied => BTreeSet::new(),
+        // From the copies, colleagues and `check` learn that a rotation is due.
+        Edited::Refused if scope == Scope::Deployed && sealed::is_sealed(workspace, compiled) => {
+            &BTreeSet::from_iter(declared(compiled, scope).into_keys()) - &by_rollout(compiled)
+        }
+        Edited::Refused | Edited::Held => stepwise(compiled),
+    }
 }
 
 /// Fails if a secret that would get a new value seems to have been renamed: the value of another secret of the same component is

@@ -12,6 +12,7 @@ mod cluster;
 mod finished;
 mod order;
 mod pods;
+mod running;
 mod steps;
 #[cfg(test)]
 mod tests;
@@ -84,8 +85,12 @@ pub(crate) fn rotate(
         }
         let scope = Scope::of(on.name());
         let scratch = match consent.plan {
-            Some(_) => Scratch::opened(workspace, compiled, scope)?,
-            None => None,
+            Some(_) if scope == Scope::Deployed => {
+                let copy = Scratch::of(workspace, compiled)?;
+                sealed::open(&copy.workspace, compiled)?;
+                Some(copy)
+            }
+            Some(_) | None => None,
         };
         let workspace = scratch.as_ref().map_or(workspace, |copy| &copy.workspace);
         let seals =
@@ -143,11 +148,12 @@ impl Rotation<'_> {
 
     fn change(&self, names: &[String], agree: &Confirm<'_>) -> Result<(), Failure> {
         let (plan, on) = (self.cluster.plan, self.cluster.on);
-        self.cluster.must_have_moved()?;
+        self.cluster.must_have_moved(|_| false)?;
         let cluster = plan.folder.as_str();
         let lock = Lock::exclusive(&self.workspace.generated)?;
         separate(self.cluster.compiled, &self.folder())?;
         drop(lock);
+        self.learn_running_values()?;
         let text = self.text()?;
         let values = self.values(&text)?;
         let olds = olds(&text);

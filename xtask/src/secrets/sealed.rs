@@ -5,6 +5,7 @@
 //! | `readers` | the public keys of people and pipelines |
 //! | `cluster-key.age`, `cluster-key.pub` | the cluster's own key, encrypted to the readers, and its public half |
 //! | `NAME.age`, `provided/….age` | one secret or file each, encrypted to the cluster's key |
+//! | `….version` | the [`label`] of each encrypted file, by which [`winner`] decides between versions |
 //!
 //! `.env` and `provided/` stay the working copy, so the rest of `secrets` works the same without this folder. A command calls [`open`]
 //! before it reads them, and [`save()`] after each change. Both do nothing for a cluster that is not sealed.
@@ -12,16 +13,21 @@
 mod age;
 mod envelope;
 mod folder;
+mod history;
 mod identity;
 mod index;
 mod item;
 mod key;
+mod label;
 mod leaver;
 mod lint;
 mod merge;
 mod readers;
+mod recover;
+mod resolve;
 mod save;
 mod team;
+mod winner;
 mod working;
 
 use lurus_spec::ir::Compiled;
@@ -30,9 +36,10 @@ use self::folder::Folder;
 pub(super) use self::index::INDEX;
 use self::key::Keyring;
 pub(crate) use self::lint::lint;
-pub(crate) use self::merge::Conflicts;
+pub(super) use self::recover::recover;
 pub(crate) use self::save::{must_be_shared, remind, save, save_first};
 pub(crate) use self::team::{add_reader, remove_reader, seal};
+pub(crate) use self::winner::Conflicts;
 use crate::outcome::Failure;
 use crate::sync::Lock;
 use crate::workspace::Workspace;

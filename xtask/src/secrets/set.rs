@@ -5,15 +5,17 @@ use std::io::{self, IsTerminal as _, Read as _};
 
 use fs_err as fs;
 use lurus_spec::ir::Compiled;
+use lurus_spec::plan::Platform as _;
+use lurus_spec::targets::hosts::Hosts;
 
 use super::advice::stepwise_change;
-use super::declared::{declared, in_urls};
+use super::declared::{by_rollout, declared, in_urls};
 use super::distribute::others;
 use super::file::put;
 use super::scope::{Scope, target_of};
-use super::sealed;
 use super::store::{self, Found};
 use super::value::{judge, variable};
+use super::{earlier, sealed};
 use crate::outcome::Failure;
 use crate::sync::Lock;
 use crate::terminal::{GOOD, print};
@@ -41,7 +43,11 @@ pub(crate) fn set(workspace: &Workspace, compiled: &Compiled, name: &str) -> Res
         sealed::open(workspace, compiled)?;
         for target in replace(workspace, compiled, name, value)? {
             let rotate = stepwise_change(cluster.as_str(), &[name], &target);
-            said += &format!("  if {cluster} runs on {target}, `{rotate}` deploys it\n");
+            let command = match target == Hosts.name() && by_rollout(compiled).contains(name) {
+                true => format!("cargo xtask rollout {cluster}"),
+                false => rotate,
+            };
+            said += &format!("  if {cluster} runs on {target}, `{command}` deploys it\n");
         }
     }
     print(&said)?;
@@ -65,7 +71,7 @@ fn input() -> Result<String, Failure> {
     )))
 }
 
-/// Writes the value into the store only, and returns the targets whose copies have another one: a rotation needs both.
+/// Writes the value into the store, and returns the targets whose copies had another one.
 fn replace(
     workspace: &Workspace,
     compiled: &Compiled,
@@ -89,10 +95,19 @@ fn replace(
             old.command
         )));
     }
-    put(&path, &store::with_value(&text, name, value))?;
-    sealed::save(workspace, compiled, &lock)?;
+    let mut changed = store::with_value(&text, name, value);
+    // A pipeline may have deployed it, whatever the copies have.
+    if let Some(old) = store::values(store::parse(&text).0).get(name)
+        && old != value
+        && by_rollout(compiled).contains(name)
+    {
+        changed = store::with_earlier(&changed, name, old);
+    }
+    put(&path, &changed)?;
     let values = [(name.to_owned(), value.to_owned())].into();
     let copies = others(compiled, Scope::Deployed, &folder, &values)?.into_iter();
+    earlier::catch_up(compiled, &folder)?;
+    sealed::save(workspace, compiled, &lock)?;
     let behind = copies.filter(|(_, others)| !others.is_empty());
     Ok(behind
         .map(|(inside, _)| target_of(&inside).to_owned())

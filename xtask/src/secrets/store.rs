@@ -154,11 +154,36 @@ const FORMER: &str = "# Former value; delete this line once no data needs it: ";
 /// How the comment with the progress of a rotation begins. Releases that do not know it skip it.
 pub(super) const MEMBERS: &str = "# Members that have the new value of ";
 
+/// The comment with a value that was replaced without a rotation.
+const EARLIER: &str = "# Earlier value; delete this line once no host has it: ";
+
+/// The values that a secret had before.
+pub(super) fn earlier<'t>(text: &'t str, name: &'t str) -> impl Iterator<Item = &'t str> {
+    text.lines().filter_map(move |line| {
+        line.strip_prefix(EARLIER)?
+            .strip_prefix(name)?
+            .strip_prefix('=')
+    })
+}
+
+/// The text with one more of them, below the secret's line.
+pub(super) fn with_earlier(text: &str, name: &str, value: &str) -> String {
+    if earlier(text, name).any(|known| known == value) {
+        return text.to_owned();
+    }
+    changed(text, |line| {
+        let is_own = line.split_once('=').is_some_and(|(own, _)| own == name);
+        is_own.then(|| format!("{line}\n{EARLIER}{name}={value}\n"))
+    })
+}
+
 /// The secret that a comment of a rotation is about.
 fn subject(line: &str) -> Option<&str> {
     let [begin, middle] = OLD;
     let old = || Some(line.strip_prefix(begin)?.split_once(middle)?.1);
-    let rest = line.strip_prefix(FORMER).or(line.strip_prefix(MEMBERS));
+    let rest = [FORMER, MEMBERS, EARLIER]
+        .into_iter()
+        .find_map(|begin| line.strip_prefix(begin));
     rest.or_else(old)?.split(['=', ' ']).next()
 }
 

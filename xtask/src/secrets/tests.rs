@@ -35,7 +35,7 @@ fn create_in(place: &Place) -> Result<usize, Failure> {
         Absent::Named,
         Edited::Refused,
     )
-    .map(|kept| kept.made)
+    .map(|kept| kept.made.len())
 }
 
 fn guard(place: &Place, servers: &Servers, unreachable: Unreachable) -> Result<(), Failure> {
@@ -93,7 +93,7 @@ fn only_hosts_whose_keys_ssh_knows_are_asked() {
     servers.sh("mkdir node-1 node-2; touch node-2/down");
     guard(&place, &servers, Unreachable::Refused).unwrap();
     assert_eq!(servers.sh("cat contacted"), "");
-    let no_ssh = |_: &str| Err("ssh: not found".to_owned());
+    let no_ssh = |line: &str| servers.ask(&format!("PATH=/nowhere; {line}"));
     let refused = Unreachable::Refused;
     must_not_run(&place.workspace, &place.compiled, refused, &no_ssh).unwrap();
 
@@ -107,6 +107,9 @@ fn only_hosts_whose_keys_ssh_knows_are_asked() {
     let why = refuses(guard(&place, &servers, refused), "--ignore-unreachable");
     assert!(why.contains("node-2: Connection timed out"), "{why}");
     guard(&place, &servers, Unreachable::Ignored).unwrap();
+    // With a broken configuration, ssh cannot tell which hosts it knows.
+    servers.sh("echo 'Misspelled yes' >> config");
+    refuses(guard(&place, &servers, refused), "bad configuration");
 }
 
 #[test]

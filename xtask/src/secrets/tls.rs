@@ -7,6 +7,7 @@ mod authority;
 mod fetched;
 mod openssl;
 mod rotation;
+mod shared;
 mod store;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,6 +32,7 @@ use crate::workspace::Workspace;
 pub(super) use self::authority::NOTE;
 pub(super) use self::fetched::Fetched;
 pub(crate) use self::rotation::Phase;
+pub(super) use self::shared::SharedFiles;
 pub(super) use self::store::Store;
 
 /// Creates what is missing on the wanted targets, and updates their copies; returns the folders in which something changed.
@@ -73,15 +75,12 @@ pub(super) fn to_generate(
     Ok(all.collect::<Result<Vec<_>, _>>()?.concat())
 }
 
-/// The paths of their members' certificates, from the folder of the cluster.
-pub(super) fn certificate_files(workspace: &Workspace, compiled: &Compiled) -> Vec<String> {
-    let mut files = Vec::new();
-    for store in deployed(workspace, compiled) {
-        let folder = [FOLDER, Tls::FOLDER, store.target, store::CURRENT].join("/");
-        let servers = store.servers().into_iter();
-        files.extend(servers.map(|holder| format!("{folder}/{}/{}", holder.name, Content::CHAIN)));
-    }
-    files
+/// The files that a team shares, for each of these targets.
+pub(super) fn sealed_files<'a>(
+    workspace: &'a Workspace,
+    compiled: &'a Compiled,
+) -> Vec<SharedFiles<'a>> {
+    deployed(workspace, compiled).map(SharedFiles::of).collect()
 }
 
 /// Whether other clones need the file with this path below `tls.d`.

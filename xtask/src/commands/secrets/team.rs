@@ -21,7 +21,8 @@ Example:
 
 The first run converts the cluster, with you as its only reader. From then on, every command
 decrypts what a colleague has changed, and seals what it changes itself. Run it again to confirm
-an edit of secrets/shop/readers, or when another command says so. It needs the program `age`.
+an edit of secrets/shop/readers, to resolve a merge conflict in secrets/shop, or when another
+command says so. It needs the program `age`.
 
 Your SSH or age key comes from the first of these:
   LURUS_KEY            the private key itself
@@ -38,6 +39,9 @@ Your SSH or age key comes from the first of these:
         /// Move this clone's unsealed changes into a backup, and use the repository's secrets
         #[arg(long)]
         theirs: bool,
+        /// Use the version that a secret has in this commit, or as it is checked out, even if another one is newer
+        #[arg(long, value_name = "SECRET[@COMMIT]")]
+        take: Vec<String>,
         /// Confirm an edited list of readers without asking
         #[arg(long)]
         yes: bool,
@@ -77,7 +81,7 @@ Example:
   pass show shop/smtp | cargo xtask secrets set shop SMTP_PASSWORD
 
 The value is one line of at most 64 KiB. The first value of a sealed secret needs no key.
-A running cluster keeps the old value until `secrets rotate` deploys the new one."
+On hosts, the next rollout deploys a third-party value. Any other needs `secrets rotate`."
     )]
     Set {
         #[command(flatten)]
@@ -117,14 +121,24 @@ impl Verb {
         for compiled in &compiled(workspace, cluster)?.compiled {
             match self {
                 Self::Seal {
-                    ours, theirs, yes, ..
+                    ours,
+                    theirs,
+                    take,
+                    yes,
+                    ..
                 } => {
                     let conflicts = match (ours, theirs) {
                         (true, _) => Conflicts::Ours,
                         (_, true) => Conflicts::Theirs,
                         _ => Conflicts::Refused,
                     };
-                    sealed::seal(workspace, compiled, conflicts, &Consent::new(false, *yes))?;
+                    sealed::seal(
+                        workspace,
+                        compiled,
+                        conflicts,
+                        take,
+                        &Consent::new(false, *yes),
+                    )?;
                 }
                 Self::AddReader { name, key, .. } => {
                     let both = name.as_ref().zip(key.as_ref());

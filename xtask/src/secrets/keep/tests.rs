@@ -109,7 +109,7 @@ fn a_given_password_reaches_its_clients_only() {
     place.edit("PG_APP_PASSWORD", "it's 50% $off");
     let store = place.read(".env");
     let kept = place.update(Edited::Refused).unwrap();
-    assert_eq!((kept.missing(&place.workspace), kept.made), (None, 0));
+    assert_eq!((kept.missing(&place.workspace), kept.made.len()), (None, 0));
     assert_eq!(place.read(".env"), store);
     let host = place.read("hosts/node-1/.env");
     // It connects with a URL, so it does not need the unescaped password.
@@ -202,7 +202,7 @@ fn an_existing_local_cluster_keeps_its_values_and_loses_what_it_does_not_declare
         .retain(|workload| workload.name.as_str() != "web");
     let store = place.read(".env");
     let kept = place.up().unwrap();
-    assert_eq!((kept.made, kept.missing(&place.workspace)), (0, None));
+    assert_eq!((kept.made.len(), kept.missing(&place.workspace)), (0, None));
     assert!(
         kept.values
             .iter()
@@ -254,7 +254,7 @@ fn a_renamed_secret_gets_no_new_value_unasked() {
         assert_eq!(place.value(HOST, "WEB_SESSION"), old);
     }
     write("\nWEB_FORMER=", "\n#WEB_FORMER=");
-    assert_eq!(place.update(Edited::Refused).unwrap().made, 1);
+    assert_eq!(place.update(Edited::Refused).unwrap().made.len(), 1);
     assert_ne!(place.value(".env", "WEB_SESSION"), old);
 }
 
@@ -268,5 +268,5 @@ fn what_is_left_over_of_others_stops_nothing() {
     let text = text.replace("\nWEB_SESSION=", "\nSHOP_SESSION=");
     fs::write(place.path(".env"), text).unwrap();
     fs::remove_dir_all(place.path("hosts")).unwrap();
-    assert_eq!(place.update(Edited::Refused).unwrap().made, 2);
+    assert_eq!(place.update(Edited::Refused).unwrap().made.len(), 2);
 }

@@ -86,7 +86,10 @@ impl Rotation<'_> {
         let store = &Store::of(self.workspace, on.target(), plan);
         let what = format!("the {} of {} on {}", first.noun(), plan.folder, on.name());
         let begun = store.must_allow(first)?;
-        self.cluster.must_have_moved()?;
+        self.cluster.must_have_moved(|host| {
+            let mut members = self.cluster.plan.members();
+            members.any(|(group, one)| group.tls.is_some() && one.host.as_str() == host)
+        })?;
         let end = store.first_end(now())?;
         let run = Run {
             rotation: self,

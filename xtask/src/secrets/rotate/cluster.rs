@@ -25,6 +25,7 @@ use crate::deploy::pause::Pauses;
 use crate::deploy::restart::{Restart, RollingRestart};
 use crate::deploy::runner::{Secrets, Shell};
 use crate::deploy::runtime::{Ask, Runtime, States};
+use crate::deploy::session::refuse;
 use crate::deploy::stage::Stage;
 use crate::deploy::watch::{Alerts, leaders};
 use crate::drift;
@@ -91,19 +92,33 @@ impl RunningCluster<'_> {
         }
     }
 
-    /// Refuses hosts that have their files in another folder than the one in which the steps replace them. Whoever does not answer is
-    /// named by [`inspect`](Self::inspect).
-    pub(super) fn must_have_moved(&self) -> Result<(), Failure> {
+    /// Refuses hosts that have their files in another folder than the one in which the steps replace them. Those that are
+    /// needed have to answer; [`inspect`](Self::inspect) asks the hosts of a password again.
+    pub(super) fn must_have_moved(&self, is_needed: impl Fn(&str) -> bool) -> Result<(), Failure> {
         if self.on != On::Hosts {
             return Ok(());
         }
         let usual = Hosts::folder(self.plan);
-        let elsewhere = each(&hosts::names(self.plan), |host| {
-            let answer = (self.ask)(&Hosts::state(self.plan, host, &[])).ok()?;
-            let folder = answers(&answer).get("folder")?.ok()?.trim();
-            (folder != usual).then(|| format!("\n  {host} has them in {folder}"))
+        let hosts = hosts::names(self.plan);
+        let asked = each(&hosts, |host| {
+            (self.ask)(&Hosts::state(self.plan, host, &[]))
         });
-        let elsewhere: String = elsewhere.into_iter().flatten().collect();
+        let (mut elsewhere, mut silent) = (String::new(), Vec::new());
+        for (host, answer) in hosts.into_iter().zip(asked) {
+            match answer
+                .as_deref()
+                .map(|answer| answers(answer).remove("folder"))
+            {
+                Ok(Some(Ok(folder))) if folder.trim() != usual => {
+                    elsewhere += &format!("\n  {host} has them in {}", folder.trim())
+                }
+                Err(why) if is_needed(host) => {
+                    silent.push(format!("{host} does not answer: {why}"))
+                }
+                Ok(_) | Err(_) => {}
+            }
+        }
+        refuse(silent)?;
         if elsewhere.is_empty() {
             return Ok(());
         }
@@ -115,12 +130,19 @@ impl RunningCluster<'_> {
 
     /// Says if a host has other files or secrets than this machine.
     fn other_files(&self, folder: &Utf8Path, host: &str) -> Option<String> {
-        let answer = match (self.ask)(&Hosts::state(self.plan, host, &[])) {
-            Ok(answer) => answer,
+        let answer = (self.ask)(&Hosts::state(self.plan, host, &[]));
+        let parts = match answer.as_deref().map(answers) {
+            Ok(answers) => ["folder", "files"].map(|name| answers.get(name).copied()),
             Err(why) => return Some(format!("{host} does not answer: {why}")),
         };
-        let sums = answers(&answer).get("files").copied().and_then(Result::ok);
-        (!self.has_files(folder, host, sums.unwrap_or_default())).then(|| format!(
+        let [Some(Ok(there)), Some(Ok(sums) | Err(sums))] = parts else {
+            return Some(format!("{host} does not answer: its shell ended early"));
+        };
+        // It may have been silent when `must_have_moved` asked.
+        if there.trim() != Hosts::folder(self.plan) {
+            return Some(format!("{host} still has its files in {}", there.trim()));
+        }
+        (!self.has_files(folder, host, sums)).then(|| format!(
             "{host} does not have the current files and secrets of this clone; if a colleague has changed them, run `git pull`, or `{}` if they are not sealed",
             fetch_command(&self.plan.folder)
         ))
@@ -155,7 +177,7 @@ impl RunningCluster<'_> {
             On::Hosts => {}
             // A team may reach Kubernetes by `kubectl` alone.
             On::K3s => {
-                hosts.retain(|host| hosts::is_known(host, self.ask));
+                hosts.retain(|host| hosts::is_known(host, self.ask) != Ok(false));
                 if hosts.is_empty() {
                     eprint(&format!(
                         "{WARNING}warning:{WARNING:#} ssh knows none of the hosts, so they are not locked: see that nobody rolls out meanwhile\n"

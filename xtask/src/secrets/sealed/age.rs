@@ -36,8 +36,12 @@ pub(super) fn encrypt(recipients: &[&str], plain: &[u8]) -> Result<Answer, Failu
 
 pub(super) fn decrypt(
     identity: &Identity,
-    file: &Utf8Path,
+    sealed: &[u8],
 ) -> Result<Result<Vec<u8>, Locked>, Failure> {
+    // Standard input may be needed for the identity.
+    let mut copy = tempfile::NamedTempFile::new()?;
+    copy.write_all(sealed)?;
+    let file: &Utf8Path = copy.path().try_into()?;
     let (source, input) = match identity {
         Identity::File(path) => (path.as_str(), ""),
         Identity::Text(text) => ("-", text.as_str()),

@@ -13,6 +13,7 @@ use super::super::provided::FOLDER;
 use super::age;
 use super::envelope::Envelope;
 use super::item::is_item;
+use super::label::{EXTENSION, Label};
 use super::readers::{self, Readers};
 use crate::commit::uncommitted;
 use crate::outcome::Failure;
@@ -26,6 +27,9 @@ pub(super) const PUBLIC: &str = "cluster-key.pub";
 
 /// Contents by the name of their item: the variable of a secret, or the path of a file from the cluster's generated folder.
 pub(super) type Items = BTreeMap<String, Vec<u8>>;
+
+/// What is about to be sealed: the content and the label of each item.
+pub(super) type Drafts = BTreeMap<String, (Vec<u8>, Label)>;
 
 pub(super) struct Folder<'a> {
     pub(super) workspace: &'a Workspace,
@@ -96,18 +100,44 @@ impl<'a> Folder<'a> {
             .collect()
     }
 
-    /// Seals items, and returns their files.
-    pub(super) fn write(&self, recipient: &str, items: &Items) -> Result<Items, Failure> {
-        let encrypt =
-            |(name, content): &(&String, &Vec<u8>)| self.encrypt(&[recipient], name, content);
-        let mut written = Items::new();
-        for (name, sealed) in items.keys().zip(each(&Vec::from_iter(items), encrypt)) {
+    /// Seals items, and returns their files and labels.
+    pub(super) fn write(
+        &self,
+        recipient: &str,
+        drafts: &Drafts,
+    ) -> Result<BTreeMap<String, (String, Label)>, Failure> {
+        let drafts = Vec::from_iter(drafts);
+        let encrypted = each(&drafts, |(name, (content, _))| {
+            self.encrypt(&[recipient], name, content)
+        });
+        let mut written = BTreeMap::new();
+        for ((name, (content, label)), sealed) in drafts.into_iter().zip(encrypted) {
             let (file, sealed) = (self.file(name), sealed?);
+            let label = label
+                .clone()
+                .sealed(recipient, name, content, sealed.as_bytes());
             fs::create_dir_all(parent(&file))?;
+            // After an interruption between the two, git still has the label of the old file.
+            self.put_label(name, &label)?;
             put(&file, &sealed)?;
-            written.insert(name.clone(), sealed.into_bytes());
+            written.insert(name.clone(), (sealed, label));
         }
         Ok(written)
+    }
+
+    /// The label beside a file. It may belong to another version of it.
+    pub(super) fn label(&self, name: &str) -> Result<Option<Label>, Failure> {
+        Ok(Label::parse(&self.text(&format!("{name}{EXTENSION}"))?))
+    }
+
+    pub(super) fn put_label(&self, name: &str, label: &Label) -> Result<(), Failure> {
+        if self.label(name)?.as_ref() != Some(label) {
+            put(
+                &self.path.join(format!("{name}{EXTENSION}")),
+                &label.to_string(),
+            )?;
+        }
+        Ok(())
     }
 
     pub(super) fn encrypt(
@@ -152,6 +182,7 @@ impl<'a> Folder<'a> {
     }
 
     pub(super) fn remove(&self, name: &str) -> Result<(), Failure> {
+        remove_with_folders(&self.path.join(format!("{name}{EXTENSION}")))?;
         remove_with_folders(&self.file(name))
     }
 
@@ -159,7 +190,7 @@ impl<'a> Folder<'a> {
     pub(super) fn uncommitted(&self) -> Result<usize, Failure> {
         let mut git = Command::new("git");
         git.args(["ls-files", "--others", "--ignored", "--exclude-standard"]);
-        git.args(["--", "*.age", READERS, PUBLIC]);
+        git.args(["--", "*.age", &format!("*{EXTENSION}"), READERS, PUBLIC]);
         let Ok(ignored) = git.current_dir(&self.path).output() else {
             return Ok(0);
         };

@@ -10,6 +10,7 @@ use lurus_spec::file_tree::digest;
 use super::super::file::{put, read};
 use super::super::provided::FOLDER;
 use super::folder::{Folder, create_folder};
+use super::label::Lineage;
 use crate::outcome::Failure;
 
 pub(crate) const INDEX: &str = "sealed.txt";
@@ -21,6 +22,8 @@ pub(super) struct Index {
     /// The digest of the key's files at that time.
     pub(super) key_files: String,
     pub(super) items: BTreeMap<String, Digests>,
+    /// The lineage of the cluster's key and of each item with a label. Unlike git's history, it survives a reset and a rebase.
+    pub(super) seen: BTreeMap<String, Lineage>,
 }
 
 pub(super) struct Digests {
@@ -45,6 +48,12 @@ impl Index {
                     let digests = Digests { sealed, content };
                     index.items.insert(name.to_owned(), digests);
                 }
+                ["lineage", "of", name, ref ids @ ..] => {
+                    index.seen.insert(
+                        name.to_owned(),
+                        ids.iter().map(ToString::to_string).collect(),
+                    );
+                }
                 _ => {}
             }
         }
@@ -56,6 +65,12 @@ impl Index {
         for (name, Digests { sealed, content }) in &self.items {
             text += &format!("{name} {sealed} {content}\n");
         }
+        for (name, lineage) in self.seen.iter().filter(|(_, own)| !own.is_empty()) {
+            text += &format!(
+                "lineage of {name} {}\n",
+                Vec::from_iter(lineage.iter().cloned()).join(" ")
+            );
+        }
         create_folder(folder, &path(folder))?;
         put(&path(folder), &text).map(drop)
     }
@@ -64,6 +79,10 @@ impl Index {
         let (sealed, content) = (digest(sealed), digest(content));
         let digests = Digests { sealed, content };
         self.items.insert(name.to_owned(), digests);
+    }
+
+    pub(super) fn lineage(&self, name: &str) -> Lineage {
+        self.seen.get(name).cloned().unwrap_or_default()
     }
 
     /// Whether an item had this content.

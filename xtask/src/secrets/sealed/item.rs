@@ -1,9 +1,14 @@
 //! Which secrets and files are sealed. Each is an item, named by its variable or by its path from the cluster's generated folder.
 
+use std::collections::BTreeSet;
+
+use lurus_spec::ir::Compiled;
 use lurus_spec::literal::{EnvName, Name};
 use lurus_spec::plan::{Content, Tls};
 
+use super::super::declared::by_rollout;
 use super::super::provided::FOLDER;
+use super::super::store::{earlier, with_earlier};
 use super::super::tls;
 
 pub(super) fn is_secret(name: &str) -> bool {
@@ -18,6 +23,47 @@ pub(super) fn is_item(name: &str) -> bool {
         [FOLDER, certificate, Content::CHAIN | Content::KEY] => certificate.parse::<Name>().is_ok(),
         _ => is_secret(name),
     }
+}
+
+/// How the line begins that has the value of a target.
+pub(super) const DEPLOYED: &str = "# Deployed on ";
+
+/// The target and the value in such a line.
+pub(super) fn deployed(line: &str) -> Option<(&str, &str)> {
+    line.strip_prefix(DEPLOYED)?.split_once(": ")
+}
+
+/// The value in a secret's item.
+pub(super) fn value<'c>(name: &str, content: &'c [u8]) -> Option<&'c str> {
+    let first = str::from_utf8(content).ok()?.lines().next()?;
+    first.strip_prefix(name)?.strip_prefix('=')
+}
+
+/// What messages call an item: certificates and keys go by their folder, because they only work together.
+pub(super) fn group(name: &str) -> &str {
+    let is_of_members = name.split('/').nth(1) == Some(Tls::FOLDER);
+    let end = name.match_indices('/').nth(1 + usize::from(is_of_members));
+    end.map_or(name, |(end, _)| &name[..end])
+}
+
+/// `API_TOKEN, provided/web`
+pub(super) fn listed<'n>(names: impl IntoIterator<Item = &'n String>) -> String {
+    let groups: BTreeSet<&str> = names.into_iter().map(|name| group(name)).collect();
+    Vec::from_iter(groups).join(", ")
+}
+
+/// The content that has won, with the loser's values among its earlier ones: hosts may have those, and a rollout has to replace them.
+pub(super) fn inherit(compiled: &Compiled, name: &str, winner: &[u8], loser: &[u8]) -> Vec<u8> {
+    if !by_rollout(compiled).contains(name) {
+        return winner.to_vec();
+    }
+    let [own, other] = [winner, loser].map(String::from_utf8_lossy);
+    let lost = earlier(&other, name).chain(value(name, loser));
+    let lost = lost.filter(|lost| Some(*lost) != value(name, winner));
+    lost.fold(own.into_owned(), |text, lost| {
+        with_earlier(&text, name, lost)
+    })
+    .into_bytes()
 }
 
 #[cfg(test)]

@@ -17,6 +17,8 @@ pub(super) struct ClusterKey {
     pub(super) recipient: String,
     /// The readers that somebody with the key has confirmed.
     pub(super) readers: Readers,
+    /// Whether somebody whom another branch has removed may have it.
+    pub(super) is_exposed: bool,
 }
 
 /// What an item's file holds.
@@ -28,7 +30,25 @@ pub(super) enum Opened {
     Refused(String),
 }
 
+impl Opened {
+    pub(super) fn content(&self) -> Option<&[u8]> {
+        match self {
+            Self::Current(content) | Self::Former(content) => Some(content),
+            Self::Refused(_) => None,
+        }
+    }
+}
+
 impl ClusterKey {
+    /// This key with the private keys and the readers of another branch.
+    pub(super) fn joined(mut self, mut other: Self) -> Self {
+        self.is_exposed |= self.recipient != other.recipient;
+        other.private.retain(|key| !self.private.contains(key));
+        self.private.append(&mut other.private);
+        self.readers.append(&mut other.readers);
+        self
+    }
+
     /// A new key for these readers, which takes the place of `former`.
     pub(super) fn generate(readers: Readers, former: Option<Self>) -> Result<Self, Failure> {
         let mut private = vec![age::generate()?];
@@ -43,6 +63,7 @@ impl ClusterKey {
             private,
             recipient,
             readers,
+            is_exposed: false,
         }))
     }
 
@@ -84,8 +105,17 @@ impl ClusterKey {
     }
 
     pub(super) fn open(&self, folder: &Folder<'_>, name: &str) -> Result<Opened, Failure> {
+        self.open_file(folder, name, &fs::read(folder.file(name))?)
+    }
+
+    pub(super) fn open_file(
+        &self,
+        folder: &Folder<'_>,
+        name: &str,
+        sealed: &[u8],
+    ) -> Result<Opened, Failure> {
         for (index, key) in self.private.iter().enumerate() {
-            let plain = match age::decrypt(&Identity::Text(key.clone()), &folder.file(name))? {
+            let plain = match age::decrypt(&Identity::Text(key.clone()), sealed)? {
                 Ok(plain) => plain,
                 Err(Locked::OtherKey) => continue,
                 Err(_) => return Ok(Opened::Refused(folder.damaged(name))),
@@ -153,17 +183,15 @@ impl Keyring {
     pub(super) fn cluster_key(&mut self, folder: &Folder<'_>) -> Result<&ClusterKey, Failure> {
         let key = match self.cluster.take() {
             Some(key) => key,
-            None => self.unlock(folder)?,
+            None => self.unlock(folder, &fs::read(folder.file(KEY)).unwrap_or_default())?,
         };
         Ok(self.cluster.insert(key))
     }
 
     /// Takes the key in a new text of `cluster-key.age`. Fails if the user could not open that: it would lock them out.
     pub(super) fn replace(&mut self, key: ClusterKey, encrypted: &str) -> Result<(), Failure> {
-        let file = tempfile::NamedTempFile::new()?;
-        fs::write(file.path(), encrypted)?;
         for (_, identity) in self.identities()? {
-            if age::decrypt(identity, file.path().try_into()?)?.is_ok() {
+            if age::decrypt(identity, encrypted.as_bytes())?.is_ok() {
                 self.cluster = Some(key);
                 return Ok(());
             }
@@ -174,11 +202,16 @@ impl Keyring {
         )))
     }
 
-    fn unlock(&mut self, folder: &Folder<'_>) -> Result<ClusterKey, Failure> {
+    /// Opens a version of `cluster-key.age`.
+    pub(super) fn unlock(
+        &mut self,
+        folder: &Folder<'_>,
+        sealed: &[u8],
+    ) -> Result<ClusterKey, Failure> {
         let damaged = || Failure::Machine(folder.damaged(KEY));
         let mut tried = Vec::new();
         for (source, identity) in self.identities()? {
-            let why = match age::decrypt(identity, &folder.file(KEY))? {
+            let why = match age::decrypt(identity, sealed)? {
                 Ok(plain) => {
                     let content = folder.content(KEY, &plain).map_err(Failure::Machine)?;
                     return ClusterKey::parse(&content)?.ok_or_else(damaged);
@@ -194,10 +227,11 @@ impl Keyring {
             tried.push("no key was found".to_owned());
         }
         let cluster = &folder.compiled.name;
+        let listed = readers::both_sides(&folder.text(READERS)?).join("\n");
         Err(Failure::Machine(format!(
             "the secrets of {cluster} are sealed, and {}\nask a reader ({}) to run `{} NAME PUBLIC_KEY`, then run `git pull`\nif you have a reader's key, {CHOOSE}\n`cargo xtask up {cluster}` needs no key",
             tried.join(", and "),
-            readers::names(&folder.readers()?),
+            readers::names(&folder.parse_readers(&listed)?),
             folder.command("add-reader")
         )))
     }

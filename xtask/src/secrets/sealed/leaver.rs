@@ -36,7 +36,9 @@ pub(super) fn checklist(folder: &Folder<'_>, leavers: &Readers) -> Result<String
                 fixed.insert(format!("{name}: {why}"));
             } else if let Some(from) = &secret.given {
                 let set = folder.command("set");
-                issued.insert(format!("{name} ({from}): `{set} {name}`"));
+                issued.insert(format!(
+                    "{name} ({from}): `{set} {name}`, which says how to deploy it"
+                ));
             } else if secret.in_data {
                 in_data.insert(format!("{name} ({})", secret.owner));
             }

@@ -1,19 +1,29 @@
 //! What `check` can say about sealed secrets without a key and without `age`, as in the job of a pull request.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fs_err as fs;
 use lurus_spec::ir::Compiled;
 
-use super::super::declared::declared;
+use super::super::advice::stepwise_change;
+use super::super::declared::{by_rollout, declared};
+use super::super::file::parent;
+use super::super::logins;
+use super::super::provided::FOLDER;
 use super::super::scope::Scope;
-use super::super::tls;
+use super::super::tls::{self, SharedFiles};
 use super::age::is_complete;
-use super::folder::{Folder, KEY};
+use super::folder::{Folder, Items, KEY};
+use super::history::History;
+use super::item::listed;
 use super::key::published;
+use super::label::Label;
 use crate::drift::few;
 use crate::outcome::Failure;
+use crate::terminal::{WARNING, eprint};
 use crate::workspace::Workspace;
+
+type Labels<'h> = BTreeMap<String, &'h Label>;
 
 /// The problems that would stop a rollout, each with what to type.
 pub(crate) fn lint(workspace: &Workspace, compiled: &Compiled) -> Result<Vec<String>, Failure> {
@@ -21,10 +31,30 @@ pub(crate) fn lint(workspace: &Workspace, compiled: &Compiled) -> Result<Vec<Str
     if !folder.exists() {
         return Ok(problems);
     }
-    if let Err(Failure::Machine(why)) = published(&folder) {
-        problems.push(why);
+    let history = History::read(&folder)?;
+    if let Err(Failure::Machine(why)) = history.must_be_settled() {
+        return Ok(vec![why]);
     }
     let mut files = folder.read()?;
+    let labels = files
+        .keys()
+        .filter_map(|name| Some((name.clone(), history.current(name)?)));
+    let (unknown, labels): (Labels<'_>, Labels<'_>) =
+        labels.partition(|(_, label)| label.is_implied());
+    if !unknown.is_empty() {
+        eprint(&format!(
+            "{WARNING}warning:{WARNING:#} {} has files of an earlier release, which cannot be fully checked: a reader runs `{}` once, and commits the folder\n",
+            folder.shown(),
+            folder.command("seal")
+        ));
+    }
+    match published(&folder) {
+        Ok(recipient) => problems.extend(former_key(&folder, &labels, &recipient)),
+        Err(Failure::Machine(why)) => problems.push(why),
+        Err(other) => return Err(other),
+    }
+    problems.extend(not_deployed(compiled, &labels));
+    problems.extend(not_provided(&folder, &files));
     let key = fs::read(folder.file(KEY)).unwrap_or_default();
     files.insert(KEY.to_owned(), key);
     let mut seen = BTreeMap::new();
@@ -41,16 +71,21 @@ pub(crate) fn lint(workspace: &Workspace, compiled: &Compiled) -> Result<Vec<Str
     let mut generated = Vec::new();
     for (name, secret) in declared(compiled, Scope::Deployed) {
         match &secret.given {
-            Some(from) if !files.contains_key(&name) => problems.push(format!(
-                "{} lacks {name} ({from}): pipe its value into `{} {name}`",
-                folder.shown(),
-                folder.command("set")
-            )),
+            Some(from) if !files.contains_key(&name) && !logins::is_external(compiled, secret) => {
+                problems.push(format!(
+                    "{} lacks {name} ({from}): pipe its value into `{} {name}`",
+                    folder.shown(),
+                    folder.command("set")
+                ))
+            }
             Some(_) => {}
             None => generated.push(name),
         }
     }
-    generated.extend(tls::certificate_files(workspace, compiled));
+    for shared in tls::sealed_files(workspace, compiled) {
+        problems.extend(certificates(&folder, &shared, &files, &labels));
+        generated.extend(shared.members.into_keys().chain([shared.ca]));
+    }
     generated.retain(|name| !files.contains_key(name));
     if !generated.is_empty() {
         problems.push(format!(
@@ -61,4 +96,97 @@ pub(crate) fn lint(workspace: &Workspace, compiled: &Compiled) -> Result<Vec<Str
         ));
     }
     Ok(problems)
+}
+
+fn former_key(folder: &Folder<'_>, labels: &Labels<'_>, recipient: &str) -> Option<String> {
+    let names = listed(
+        labels
+            .keys()
+            .filter(|name| labels[*name].recipient != recipient),
+    );
+    (!names.is_empty()).then(|| {
+        format!(
+            "{} has {names} sealed for a former key: a reader runs `{}`, and commits the folder",
+            folder.shown(),
+            folder.command("seal")
+        )
+    })
+}
+
+/// The values that wait for a rotation. A cluster may run on only one of its targets, so it is enough that one has the value.
+fn not_deployed(compiled: &Compiled, labels: &Labels<'_>) -> Vec<String> {
+    let (cluster, by_rollout) = (compiled.name.as_str(), by_rollout(compiled));
+    let problems = declared(compiled, Scope::Deployed).into_iter().filter_map(|(name, secret)| {
+        let label = labels.get(&name)?;
+        if !label.rotating.is_empty() {
+            let resume = stepwise_change(cluster, &[], &label.rotating);
+            return Some(format!("the rotation of {name} is unfinished: a reader runs `{resume}`, and commits secrets/"));
+        }
+        let rotate = stepwise_change(cluster, &[&name], label.not_deployed.first()?);
+        let mut targets = compiled.plans.iter().filter(|(target, plan)| {
+            Scope::Deployed.has(target) && plan.secrets.iter().any(|own| own.name == secret.name)
+        });
+        let waits = targets.all(|(target, _)| label.not_deployed.contains(&**target));
+        (waits && !by_rollout.contains(&name)).then(|| {
+            format!(
+                "{name} has a new value that no rollout deploys: a reader runs `{rotate}`, and commits secrets/; if {cluster} does not run yet, `cargo xtask secrets {cluster} --allow-danger`"
+            )
+        })
+    });
+    problems.collect()
+}
+
+fn not_provided(folder: &Folder<'_>, files: &Items) -> BTreeSet<String> {
+    let cluster = &folder.compiled.name;
+    let workloads = Scope::Deployed
+        .plans(folder.compiled)
+        .flat_map(|plan| &plan.workloads);
+    let problems = workloads.flat_map(|workload| &workload.provided).filter_map(|provided| {
+        let (name, needed) = (&provided.name, provided.content.files());
+        let is_there = needed.iter().all(|file| files.contains_key(&format!("{FOLDER}/{name}/{file}")));
+        (!is_there).then(|| {
+            format!(
+                "{} lacks the certificate `{name}`: a reader puts {} into generated/{cluster}/{FOLDER}/{name}, runs `cargo xtask secrets {cluster}`, and commits the folder",
+                folder.shown(),
+                needed.join(" and ")
+            )
+        })
+    });
+    problems.collect()
+}
+
+fn certificates(
+    folder: &Folder<'_>,
+    shared: &SharedFiles<'_>,
+    files: &Items,
+    labels: &Labels<'_>,
+) -> Vec<String> {
+    let (cluster, target) = (&folder.compiled.name, shared.store.target);
+    if files.contains_key(&shared.rotation) {
+        return vec![format!(
+            "the rotation of TLS on {target} is unfinished: `cargo xtask status {cluster} --on {target}` tells a reader how to resume it"
+        )];
+    }
+    let (mut problems, mut outdated) = (Vec::new(), Vec::new());
+    for (path, member) in &shared.members {
+        let Some(label) = labels.get(path).filter(|label| !label.ca.is_empty()) else {
+            continue;
+        };
+        if labels.get(&shared.ca).is_some_and(|own| own.ca != label.ca) {
+            problems.push(format!(
+                "another CA has issued the certificate of {member}: a reader runs `git rm -r {}` and `cargo xtask secrets {cluster}`",
+                parent(&folder.shown().join(path))
+            ));
+        } else if !shared.accepts(member, &label.names, files.contains_key(&shared.ca_key)) {
+            outdated.push(member);
+        }
+    }
+    if !outdated.is_empty() {
+        problems.push(format!(
+            "the certificates of {} on {target} need other names: a reader runs `cargo xtask secrets {cluster}`, and commits {}",
+            few(&outdated),
+            folder.shown()
+        ));
+    }
+    problems
 }

@@ -8,26 +8,18 @@ use lurus_spec::file_tree::digest;
 use super::super::scope::Scope;
 use super::super::separate::separate;
 use super::folder::{Folder, Items, KEY, PUBLIC};
+use super::history::History;
 use super::index::Index;
-use super::item::is_secret;
+use super::item::{group, inherit, is_secret, listed, value};
 use super::key::{ClusterKey, Keyring, Opened, published};
+use super::readers::Reader;
+use super::winner::{Conflicts, Difference, Sealed, Winner, stays_removed};
 use super::working;
 use crate::deploy::session::refuse;
-use crate::drift::few;
 use crate::outcome::Failure;
 use crate::remote::each;
 use crate::sync::Lock;
 use crate::terminal::{WARNING, eprint};
-
-/// What happens to an item that was changed both in this clone and in the repository.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Conflicts {
-    Refused,
-    /// The clone's version stays.
-    Ours,
-    /// The clone gives up all of its changes, also those without a conflict: certificates only work together with their CA.
-    Theirs,
-}
 
 pub(super) fn merge(
     folder: &Folder<'_>,
@@ -36,6 +28,8 @@ pub(super) fn merge(
     conflicts: Conflicts,
 ) -> Result<(), Failure> {
     let (compiled, root) = (folder.compiled, folder.working());
+    let history = History::read(folder)?;
+    history.must_be_settled()?;
     let recipient = published(folder)?;
     if compiled.known_as() != compiled.name.as_str() && !Scope::Deployed.store(&root).exists() {
         lock.bring_along(compiled.known_as(), compiled.name.as_str())?;
@@ -55,62 +49,173 @@ pub(super) fn merge(
         theirs = decrypt(folder, key, &unread)?;
     }
 
-    let (mut taken, mut removed) = (Items::new(), BTreeSet::new());
-    let (mut restored, mut both) = (Vec::new(), Vec::new());
-    let gives_way = |name: &str, own: &[u8]| conflicts == Conflicts::Theirs || index.has(name, own);
-    for (name, content) in &theirs {
-        match ours.get(name) {
-            // A lost line must not become a new password.
-            None if index.has(name, content) => restored.push(name),
-            None => {}
-            Some(own) if own == content => continue,
-            Some(own) if gives_way(name, own) => {}
-            // It was only sealed again.
-            Some(_) if index.has(name, content) => continue,
-            Some(own) if is_secret(name) && value(own) == value(content) => {}
-            Some(_) => {
-                both.push(name);
-                continue;
-            }
-        }
-        taken.insert(name.clone(), content.clone());
-    }
-    for (name, own) in &ours {
-        if !files.contains_key(name) && gives_way(name, own) {
-            removed.insert(name.clone());
-        }
-    }
-    if !both.is_empty() && conflicts == Conflicts::Refused {
-        let (shown, seal) = (folder.shown(), folder.command("seal"));
-        return Err(Failure::Machine(format!(
-            "both this clone and {shown} have changed {}\nto use the sealed secrets, run `{seal} --theirs`, which keeps a backup of yours\nif the cluster runs with yours, run `{seal} --ours`",
-            few(&both)
-        )));
+    match conflicts {
+        Conflicts::Theirs => index.seen.clear(),
+        Conflicts::Ours | Conflicts::Refused => must_not_readmit(folder, &history, &index)?,
     }
 
-    separate(compiled, &root)?;
-    working::write(folder, &ours, &taken, &removed)?;
-    if !restored.is_empty() && !folder.workspace.is_scratch {
-        eprint(&format!(
-            "{WARNING}restored:{WARNING:#} {}; to delete a secret for good, `git rm` its file in {}\n",
-            few(&restored),
-            folder.shown()
-        ));
+    let mut outcome = Outcome::default();
+    for (name, content) in theirs.iter().filter(|(name, _)| !ours.contains_key(*name)) {
+        // A lost line must not become a new password.
+        outcome
+            .restored
+            .extend(index.has(name, content).then_some(name));
+        outcome.taken.insert(name.clone(), content.clone());
     }
+    for (name, own) in &ours {
+        let (content, lineage) = (theirs.get(name), &history.all(name));
+        let sealed = match content {
+            None if files.contains_key(name) => continue,
+            None => Sealed::Absent,
+            Some(content) if content == own => continue,
+            Some(content) if index.has(name, content) => Sealed::Unchanged,
+            Some(content) => Sealed::Changed {
+                lineage,
+                has_same_value: is_secret(name) && value(name, own) == value(name, content),
+            },
+        };
+        let difference = Difference {
+            is_edited: !index.has(name, own),
+            seen: &index.lineage(name),
+            sealed,
+        };
+        match (difference.winner(conflicts), content) {
+            (Winner::Theirs, Some(content)) => {
+                drop(outcome.taken.insert(name.clone(), content.clone()))
+            }
+            (Winner::Theirs, None) => drop(outcome.removed.insert(name.clone())),
+            (Winner::Ours, Some(content)) => drop(
+                outcome
+                    .kept
+                    .insert(name.clone(), inherit(compiled, name, own, content)),
+            ),
+            (Winner::Ours, None) => {}
+            (Winner::BothChanged, _) => outcome.both.push(name),
+            (Winner::WentBack, _) => outcome.back.push(name),
+        }
+    }
+    outcome.must_be_decided(folder)?;
+    outcome.write(folder, &ours)?;
+
     // An item may read back differently, if it names a target that this description lacks. That is no edit.
     let now = working::read(folder)?;
     index.items.retain(|name, _| files.contains_key(name));
+    index
+        .seen
+        .retain(|name, _| files.contains_key(name) || name == KEY);
     for (name, content) in &theirs {
-        let written = now.get(name).filter(|_| taken.contains_key(name));
+        let written = now.get(name).filter(|_| outcome.taken.contains_key(name));
         index.record(name, &files[name], written.unwrap_or(content));
+        if !outcome.kept.contains_key(name) {
+            index.seen.remove(name);
+        }
+    }
+    for name in files.keys().map(String::as_str).chain([KEY]) {
+        // What 0.3.0 writes next would not name its predecessor.
+        if let Some(label) = history.current(name).filter(|label| !label.is_implied()) {
+            index
+                .seen
+                .entry(name.to_owned())
+                .or_default()
+                .extend(label.lineage.iter().cloned());
+        }
     }
     (index.recipient, index.key_files) = (recipient, key_files);
     index.write(folder)
 }
 
-/// The line of a secret's item that has its value.
-fn value(content: &[u8]) -> Option<&[u8]> {
-    content.split(|byte| *byte == b'\n').next()
+/// The items that differ, by what becomes of them in the working copy.
+#[derive(Default)]
+struct Outcome<'n> {
+    taken: Items,
+    kept: Items,
+    removed: BTreeSet<String>,
+    /// They were deleted from the working copy only.
+    restored: Vec<&'n String>,
+    both: Vec<&'n String>,
+    back: Vec<&'n String>,
+}
+
+impl Outcome<'_> {
+    fn must_be_decided(&self, folder: &Folder<'_>) -> Result<(), Failure> {
+        let (shown, seal) = (folder.shown(), folder.command("seal"));
+        let [both, back] = [&self.both, &self.back].map(|names| listed(names.iter().copied()));
+        let mut why = String::new();
+        if !both.is_empty() {
+            why += &format!("both this clone and {shown} have changed {both}\n");
+        }
+        if !back.is_empty() {
+            why += &format!(
+                "{shown} lacks this clone's version of {back}, as after a reset, a rebase or a switch of branches\n"
+            );
+        }
+        match why.is_empty() {
+            true => Ok(()),
+            false => Err(Failure::Machine(format!(
+                "{why}to use the sealed secrets, run `{seal} --theirs`, which keeps a backup of yours\nif the cluster runs with yours, run `{seal} --ours`"
+            ))),
+        }
+    }
+
+    fn write(&self, folder: &Folder<'_>, ours: &Items) -> Result<(), Failure> {
+        let (mut written, mut removed) = (self.kept.clone(), self.removed.clone());
+        written.retain(|name, content| ours[name] != *content);
+        written.extend(self.taken.clone());
+        // Certificates that stay need the rest of their folder, such as the next CA.
+        removed.retain(|name| self.kept.keys().all(|kept| group(kept) != group(name)));
+        separate(folder.compiled, &folder.working())?;
+        let backup = working::write(folder, ours, &written, &removed)?;
+        if folder.workspace.is_scratch {
+            return Ok(());
+        }
+        let shown = folder.shown();
+        let replaced = self.taken.keys().filter(|name| ours.contains_key(*name));
+        for (verb, names, why) in [
+            ("updated", listed(replaced), format!(", from {shown}")),
+            (
+                "removed",
+                Vec::from_iter(removed).join(", "),
+                format!(", which {shown} does not have"),
+            ),
+            (
+                "restored",
+                listed(self.restored.iter().copied()),
+                format!("; to delete a secret, `git rm` its files in {shown}"),
+            ),
+        ] {
+            if !names.is_empty() {
+                eprint(&format!("{WARNING}{verb}:{WARNING:#} {names}{why}\n"));
+            }
+        }
+        if let Some(kept) = backup.folder() {
+            eprint(&format!(
+                "  this clone's earlier secrets are in {}\n",
+                folder.workspace.shown(kept)
+            ));
+        }
+        Ok(())
+    }
+}
+
+/// Refuses a cluster key from before a removal that this clone has seen: new values would be sealed for the removed reader.
+pub(super) fn must_not_readmit(
+    folder: &Folder<'_>,
+    history: &History<'_>,
+    index: &Index,
+) -> Result<(), Failure> {
+    let (listed, lineage, seen) = (folder.readers()?, history.all(KEY), index.lineage(KEY));
+    let back = listed
+        .iter()
+        .filter(|one| stays_removed(one, &seen, &[(&lineage, &listed)]));
+    let problems = back.map(|Reader { name, .. }| {
+        format!(
+            "{name} was removed, and can read {} again, as after a reset or a rebase: run `{} {name}`; to accept that and all sealed values, run `{} --theirs`",
+            folder.shown(),
+            folder.command("remove-reader"),
+            folder.command("seal")
+        )
+    });
+    refuse(Vec::from_iter(BTreeSet::from_iter(problems)))
 }
 
 fn decrypt(folder: &Folder<'_>, key: &ClusterKey, names: &[&String]) -> Result<Items, Failure> {

@@ -103,6 +103,20 @@ pub(super) fn changes(before: &Readers, after: &Readers) -> String {
     added.chain(removed).collect()
 }
 
+/// The lines of both sides of a merge conflict, each reader once.
+pub(super) fn both_sides(text: &str) -> Vec<&str> {
+    let (mut lines, mut is_base) = (Vec::new(), false);
+    for line in text.lines() {
+        match line.get(..7) {
+            Some("|||||||") => is_base = true,
+            Some("<<<<<<<" | "=======" | ">>>>>>>") => is_base = false,
+            _ if is_base || (split(line).is_ok() && lines.contains(&line)) => {}
+            _ => lines.push(line),
+        }
+    }
+    lines
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,10 +1,17 @@
 //! Seals what has changed in the working copy, and sees that it gets committed. None of this needs a key.
 
+use std::collections::BTreeSet;
+
 use lurus_spec::ir::Compiled;
 
-use super::folder::Folder;
+use super::super::file::read;
+use super::super::tls;
+use super::folder::{Drafts, Folder, Items};
+use super::history::History;
 use super::index::Index;
 use super::item::is_secret;
+use super::label::{Label, id};
+use super::merge::must_not_readmit;
 use super::{key, working};
 use crate::outcome::Failure;
 use crate::sync::Lock;
@@ -23,14 +30,70 @@ pub(crate) fn save(workspace: &Workspace, compiled: &Compiled, _: &Lock) -> Resu
     let gone: Vec<String> = gone.filter(|name| !is_secret(name)).cloned().collect();
     // The same value encrypts to another file each time, which would be noise in the diff.
     items.retain(|name, content| !index.has(name, content));
-    for (name, sealed) in folder.write(&index.recipient, &items)? {
-        index.record(&name, &sealed, &items[&name]);
+    let drafts = drafts(&folder, &index, items)?;
+    for (name, (sealed, label)) in folder.write(&index.recipient, &drafts)? {
+        index.record(&name, sealed.as_bytes(), &drafts[&name].0);
+        index.seen.insert(name, label.lineage);
     }
     for name in gone {
         folder.remove(&name)?;
         index.items.remove(&name);
+        index.seen.remove(&name);
     }
-    index.write(&folder)
+    index.write(&folder)?;
+    label_certificates(&folder)
+}
+
+/// Each new version replaces what this clone has seen of its item.
+fn drafts(folder: &Folder<'_>, index: &Index, items: Items) -> Result<Drafts, Failure> {
+    let mut drafts = Drafts::new();
+    if items.is_empty() {
+        return Ok(drafts);
+    }
+    let history = History::read(folder)?;
+    for (name, content) in items {
+        let mut lineage = index.lineage(&name);
+        // It has not seen what a `git pull` has brought while the command ran.
+        if history
+            .file(None, &name)?
+            .is_none_or(|file| index.has_file(&name, &file))
+        {
+            lineage.extend(history.all(&name));
+        }
+        drafts.insert(name, (content, Label::replacing(lineage)));
+    }
+    Ok(drafts)
+}
+
+/// Notes the CA and the names of each member's certificate, on the targets where one of them is new.
+fn label_certificates(folder: &Folder<'_>) -> Result<(), Failure> {
+    for files in tls::sealed_files(folder.workspace, folder.compiled) {
+        let mut labels = Vec::new();
+        for name in files.members.keys().chain([&files.ca]) {
+            labels.extend(folder.label(name)?.map(|label| (name, label)));
+        }
+        let ca = read(&folder.working().join(&files.ca))?.unwrap_or_default();
+        let ca = id(ca.as_bytes());
+        labels.retain(|(_, label)| label.ca != ca);
+        if labels.is_empty() {
+            continue;
+        }
+        let mut issued = files.issued()?;
+        issued.insert(files.ca.clone(), BTreeSet::new());
+        for (name, label) in labels {
+            if let Some(names) = issued.remove(name) {
+                folder.put_label(
+                    name,
+                    &Label {
+                        ca: ca.clone(),
+                        names,
+                        ..label
+                    },
+                )?;
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Seals the first value of a secret, which needs no key. Returns `false` if the cluster is not sealed, or the secret has a value.
@@ -45,7 +108,20 @@ pub(crate) fn save_first(
     {
         return Ok(false);
     }
-    let item = (name.to_owned(), format!("{name}={value}\n").into_bytes());
+    let history = History::read(&folder)?;
+    history.must_be_settled()?;
+    must_not_readmit(&folder, &history, &Index::read(&folder)?)?;
+    if let Some(commit) = history.last_commit(name)? {
+        eprint(&format!(
+            "{WARNING}warning:{WARNING:#} {name} had a value before; if data depends on it, `{} --take {name}@{commit}` restores it\n",
+            folder.command("seal")
+        ));
+    }
+    let content = format!("{name}={value}\n").into_bytes();
+    let item = (
+        name.to_owned(),
+        (content, Label::replacing(history.all(name))),
+    );
     folder.write(&key::published(&folder)?, &[item].into())?;
     Ok(true)
 }

@@ -8,14 +8,18 @@ use lurus_spec::ir::Compiled;
 
 use super::super::file::put;
 use super::super::guard;
-use super::folder::{Folder, Items, KEY, READERS};
+use super::folder::{Folder, KEY, READERS};
+use super::history::History;
 use super::identity::CHOOSE;
 use super::index::Index;
 use super::key::{ClusterKey, Keyring, Opened};
-use super::merge::{Conflicts, merge};
+use super::label::{Label, removal};
+use super::merge::merge;
 use super::readers::{self, NAME_RULE, Reader, Readers};
+use super::resolve::{self, Resolved};
 use super::save::{remind, save};
-use super::{age, leaver, working};
+use super::winner::Conflicts;
+use super::{age, item, leaver, working};
 use crate::deploy::session::{Consent, refuse};
 use crate::drift::few;
 use crate::outcome::Failure;
@@ -24,26 +28,51 @@ use crate::sync::Lock;
 use crate::terminal::{GOOD, WARNING, count, print};
 use crate::workspace::Workspace;
 
-/// Seals the working copy, for the first time or again, and confirms an edited list of readers. It generates no secret.
+/// Seals the working copy, for the first time or again, repairs a merge or a revert, and confirms an edited list of readers.
+/// It generates no secret.
 pub(crate) fn seal(
     workspace: &Workspace,
     compiled: &Compiled,
     conflicts: Conflicts,
+    takes: &[String],
     consent: &Consent,
 ) -> Result<(), Failure> {
     age::must_be_installed()?;
     let (folder, keyring) = (&Folder::of(workspace, compiled), &mut Keyring::default());
     let lock = Lock::exclusive(&workspace.generated)?;
-    let (mut text, listed) = (folder.text(READERS)?, folder.readers()?);
+    // Git runs there, and may know an earlier folder.
+    fs::create_dir_all(&folder.path)?;
+    let (mut text, history) = (folder.text(READERS)?, &History::read(folder)?);
     let before = match folder.exists() {
+        true if history.is_disputed(KEY) => {
+            let (key, merged) = resolve::key(folder, history, keyring)?;
+            text = merged;
+            Some(key)
+        }
         true => Some(keyring.cluster_key(folder)?.clone()),
         false if folder.read()?.is_empty() => None,
         false => return Err(Failure::Machine(folder.restore(KEY, "is missing"))),
     };
+    let listed = folder.parse_readers(&text)?;
+    let resolved = match &before {
+        Some(key) => resolve::items(folder, history, key, takes)?,
+        None if takes.is_empty() => Resolved::default(),
+        None => {
+            return Err(Failure::Usage(
+                "nothing is sealed yet: leave out `--take`".to_owned(),
+            ));
+        }
+    };
     let confirmed = before.as_ref().map(|key| key.readers.clone());
     let confirmed = confirmed.unwrap_or_default();
     must_have_names(folder, &text, &confirmed)?;
-    let changes = readers::changes(&confirmed, &listed);
+    let mut changes = readers::changes(&confirmed, &listed);
+    if history.is_disputed(KEY) {
+        changes += &format!(
+            "  after this merge or revert: {}\n",
+            readers::names(&listed)
+        );
+    }
     if !changes.is_empty() {
         print(&format!("the readers of {}:\n{changes}", compiled.name))?;
         consent.confirm("confirm these changes?")?;
@@ -56,7 +85,7 @@ pub(crate) fn seal(
         // With the index of an earlier folder, all secrets would count as deleted by a colleague.
         Index::default().write(folder)?;
     }
-    change_readers(folder, keyring, before, &text)?;
+    change_readers(folder, history, keyring, before, &text, resolved)?;
     merge(folder, &lock, keyring, conflicts)?;
     save(workspace, compiled, &lock)?;
     let mut said = format!(
@@ -188,10 +217,19 @@ fn edit(
         )));
     }
     let _lock = Lock::exclusive(&workspace.generated)?;
+    let history = &History::read(folder)?;
+    history.must_be_settled()?;
     let before = keyring.cluster_key(folder)?.clone();
     before.must_match(folder)?;
     let text = change(folder.text(READERS)?, &before.readers)?;
-    change_readers(folder, keyring, Some(before), &text)
+    change_readers(
+        folder,
+        history,
+        keyring,
+        Some(before),
+        &text,
+        Resolved::default(),
+    )
 }
 
 /// Makes this the confirmed list, with a new cluster key if somebody has left it, and seals every file for the current key.
@@ -199,9 +237,11 @@ fn edit(
 /// The new key is written before the files, and contains the former one, so `seal` can finish an interrupted run.
 fn change_readers(
     folder: &Folder<'_>,
+    history: &History<'_>,
     keyring: &mut Keyring,
     before: Option<ClusterKey>,
     text: &str,
+    mut resolved: Resolved,
 ) -> Result<(), Failure> {
     let listed = folder.parse_readers(text)?;
     must_be_usable(folder, &listed)?;
@@ -209,45 +249,89 @@ fn change_readers(
     let mut leavers = confirmed.clone().unwrap_or_default();
     leavers.retain(|one| listed.iter().all(|other| other.key != one.key));
     let key = match before {
-        Some(mut key) if leavers.is_empty() => {
+        Some(mut key) if leavers.is_empty() && !key.is_exposed => {
             key.readers = listed;
             key
         }
         former => ClusterKey::generate(listed, former)?,
     };
 
-    let names = Vec::from_iter(folder.read()?.into_keys());
-    let (mut outdated, mut problems) = (Items::new(), Vec::new());
-    for (name, opened) in names
-        .iter()
-        .zip(each(&names, |name| key.open(folder, name)))
-    {
+    let mut files = Vec::from_iter(folder.read()?);
+    files.retain(|(name, _)| !resolved.drafts.contains_key(name));
+    let opened = each(&files, |(name, file)| key.open_file(folder, name, file));
+    let (mut labels, mut problems) = (Vec::new(), Vec::new());
+    for ((name, file), opened) in files.into_iter().zip(opened) {
+        let label = history
+            .current(&name)
+            .cloned()
+            .unwrap_or_else(|| Label::implied(&file));
         match opened? {
-            Opened::Current(_) => {}
-            Opened::Former(content) => drop(outdated.insert(name.clone(), content)),
+            Opened::Current(content) => {
+                labels.push((label.sealed(&key.recipient, &name, &content, &file), name))
+            }
+            Opened::Former(content) => {
+                resolved.exposed.insert(name.clone());
+                resolved.drafts.insert(name, (content, label));
+            }
             Opened::Refused(why) => problems.push(why),
         }
     }
     refuse(problems)?;
 
-    if confirmed.as_ref() != Some(&key.readers) {
+    if confirmed.as_ref() != Some(&key.readers) || history.is_disputed(KEY) {
         let encrypted = key.encrypted(folder)?;
         keyring.replace(key.clone(), &encrypted)?;
-        fs::create_dir_all(&folder.path)?;
+        let mut label = Label::replacing(history.all(KEY)).sealed(
+            &key.recipient,
+            KEY,
+            b"",
+            encrypted.as_bytes(),
+        );
+        label
+            .lineage
+            .extend(leavers.iter().map(|one| removal(&label.file, &one.key)));
         put(&folder.path.join(READERS), text)?;
+        folder.put_label(KEY, &label)?;
         put(&folder.file(KEY), &encrypted)?;
+        remember_readers(folder, &leavers, label)?;
+    } else if let Some(label) = history.current(KEY) {
+        let recipient = key.recipient.clone();
+        folder.put_label(
+            KEY,
+            &Label {
+                recipient,
+                ..label.clone()
+            },
+        )?;
     }
     key.publish(folder)?;
-    folder.write(&key.recipient, &outdated)?;
+    folder.write(&key.recipient, &resolved.drafts)?;
+    for (label, name) in labels {
+        folder.put_label(&name, &label)?;
+    }
+    print(&String::from_iter(resolved.notes))?;
     if !leavers.is_empty() {
         print(&leaver::checklist(folder, &leavers)?)?;
-    } else if !outdated.is_empty() {
+    } else if !resolved.exposed.is_empty() {
         print(&format!(
             "{WARNING}rotate{WARNING:#} {}: a removed reader can open the earlier commits\n",
-            few(&Vec::from_iter(outdated.keys()))
+            item::listed(&resolved.exposed)
         ))?;
     }
     Ok(())
+}
+
+/// Notes a new version of the key in this clone. A removal takes the place of one that a rebase has dropped.
+fn remember_readers(folder: &Folder<'_>, leavers: &Readers, label: Label) -> Result<(), Failure> {
+    let mut index = Index::read(folder)?;
+    let seen = index.seen.entry(KEY.to_owned()).or_default();
+    seen.retain(|entry| {
+        leavers
+            .iter()
+            .all(|one| !entry.ends_with(&removal("", &one.key)))
+    });
+    seen.extend(label.lineage);
+    index.write(folder)
 }
 
 /// Asks `age` about each key: only it knows a wrong checksum, an RSA key that is too short, or a missing plugin.

@@ -8,18 +8,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use fs_err as fs;
 
 use super::super::backup::Backup;
+use super::super::declared::by_rollout;
 use super::super::distribute::{copy, others};
 use super::super::file::{self, files_below, put, put_bytes, remove_with_folders};
 use super::super::provided::{self, FOLDER};
 use super::super::scope::{Scope, target_of};
-use super::super::{store, tls};
+use super::super::{earlier, store, tls};
 use super::folder::{Folder, Items, create_folder};
-use super::item::{is_item, is_secret};
+use super::item::{self, DEPLOYED, is_item, is_secret};
 use crate::outcome::Failure;
-use crate::terminal::eprint;
-
-/// How the line begins that has the value of a target.
-const DEPLOYED: &str = "# Deployed on ";
 
 /// The text of the store. One that `up` of 0.2.0 created has no values of production.
 fn store_text(folder: &Folder<'_>) -> Result<String, Failure> {
@@ -38,6 +35,10 @@ fn store_text(folder: &Folder<'_>) -> Result<String, Failure> {
 
 pub(super) fn read(folder: &Folder<'_>) -> Result<Items, Failure> {
     let (root, text) = (folder.working(), store_text(folder)?);
+    let by_rollout = by_rollout(folder.compiled);
+    let text = earlier::noted(folder.compiled, &root, text, |name| {
+        by_rollout.contains(name)
+    })?;
     let values = store::values(store::parse(&text).0);
     let copies = others(folder.compiled, Scope::Deployed, &root, &values)?;
     let mut items = Items::new();
@@ -46,6 +47,8 @@ pub(super) fn read(folder: &Folder<'_>) -> Result<Items, Failure> {
         let deployed = copies
             .iter()
             .filter_map(|(inside, others)| Some((target_of(inside), others.get(name)?)));
+        // A rollout must not change an item, because a pipeline could not commit that.
+        let deployed = deployed.filter(|_| !by_rollout.contains(name));
         for (target, value) in BTreeMap::from_iter(deployed) {
             lines += &format!("{DEPLOYED}{target}: {value}\n");
         }
@@ -66,10 +69,10 @@ pub(super) fn write(
     before: &Items,
     taken: &Items,
     removed: &BTreeSet<String>,
-) -> Result<(), Failure> {
+) -> Result<Backup, Failure> {
     let (workspace, compiled, root) = (folder.workspace, folder.compiled, folder.working());
     let replaced = taken.keys().chain(removed);
-    back_up(folder, replaced.filter(|name| before.contains_key(*name)))?;
+    let backup = back_up(folder, replaced.filter(|name| before.contains_key(*name)))?;
 
     let mut text = store_text(folder)?;
     for name in removed {
@@ -89,8 +92,7 @@ pub(super) fn write(
         }
         let mut lines = String::new();
         for line in str::from_utf8(content)?.lines() {
-            let of_target = line.strip_prefix(DEPLOYED);
-            match of_target.and_then(|rest| rest.split_once(": ")) {
+            match item::deployed(line) {
                 Some((target, value)) => {
                     let own = deployed.entry(target).or_default();
                     own.push((name.clone(), value.to_owned()));
@@ -113,15 +115,17 @@ pub(super) fn write(
         let is_held = |name: &str| !taken.contains_key(name) && !removed.contains(name);
         copy(compiled, &root, &values, is_wanted, is_held)?;
     }
+    earlier::catch_up(compiled, &root)?;
     provided::distribute(compiled, &root)?;
-    tls::distribute(workspace, compiled)
+    tls::distribute(workspace, compiled)?;
+    Ok(backup)
 }
 
 /// Keeps what is about to be replaced: after a `git reset`, it may be the only copy of a rotated password.
 fn back_up<'n>(
     folder: &Folder<'_>,
     names: impl Iterator<Item = &'n String>,
-) -> Result<(), Failure> {
+) -> Result<Backup, Failure> {
     let root = folder.working();
     let backup = Backup::of(&root);
     let files = names.map(|name| match is_secret(name) {
@@ -131,12 +135,5 @@ fn back_up<'n>(
     for file in BTreeSet::from_iter(files) {
         backup.copy(&file)?;
     }
-    if let Some(kept) = backup.folder().filter(|_| !folder.workspace.is_scratch) {
-        eprint(&format!(
-            "{} has changed; this clone's earlier secrets are in {}\n",
-            folder.shown(),
-            folder.workspace.shown(kept)
-        ));
-    }
-    Ok(())
+    Ok(backup)
 }

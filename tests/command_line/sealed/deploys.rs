@@ -1,0 +1,109 @@
+//! A new value reaches the hosts from any clone, and `check` fails on what would stop a rollout.
+
+use super::{Laptop, STORE};
+
+const ON_HOST: &str = "grep -qx MAIL_TOKEN=token-2 ~/host/shop/.env";
+
+#[test]
+#[ignore = "needs age"]
+fn a_rollout_deploys_a_third_party_value_and_never_an_older_one() {
+    let first = Laptop::first();
+    let second = first.colleague();
+    first.deploy();
+    first.share_host(&second);
+    first.ok("xtask rollout shop").says("nothing to do");
+    first
+        .ok("echo token-1 | xtask secrets set shop MAIL_TOKEN; commit")
+        .says("`cargo xtask rollout shop`");
+    second
+        .ok("git pull -q; xtask secrets shop --on hosts")
+        .says("updated: MAIL_TOKEN");
+    second.ok("sed -i s/=token-1/=token-2/ generated/shop/.env; xtask secrets shop --on hosts; commit; xtask check");
+    second
+        .ok("git clean -fdxq; CI=true xtask rollout shop --yes")
+        .says("new value of MAIL_TOKEN")
+        .says("web-1")
+        .hides("cache-1");
+    second.ok(ON_HOST);
+    assert_eq!(second.ok("git status --porcelain").out, "");
+    second.ok("xtask rollout shop").says("nothing to do");
+    // Also if the host has not recorded its commit.
+    first
+        .run(
+            "rm -rf ~/host/shop.state/*; xtask rollout shop --yes --anyway",
+            1,
+        )
+        .says("other values of MAIL_TOKEN");
+    first.ok(ON_HOST);
+}
+
+#[test]
+fn rotate_learns_from_the_hosts_what_the_copies_have_forgotten() {
+    let clone = Laptop::empty();
+    clone.place.write(STORE, "MAIL_TOKEN=token-1\n");
+    clone.ok("echo forum >features; xtask gen; xtask secrets shop --on hosts");
+    clone.deploy();
+    clone.ok("echo token-2 | xtask secrets set shop MAIL_TOKEN; echo sixteen-characters | xtask secrets set shop FORUM_SESSION");
+    clone.ok("xtask secrets shop --on hosts; mv ~/host ~/down");
+    let rotate = "xtask secrets rotate shop MAIL_TOKEN FORUM_SESSION --on hosts";
+    clone
+        .refuses(&format!("{rotate} --yes"), 1)
+        .says("no route");
+    clone.ok("mv ~/down ~/host");
+    clone.refuses(&format!("{rotate} --plan"), 0);
+    clone.ok(&format!(
+        "{rotate} --yes; {ON_HOST}; grep -q sixteen-characters ~/host/shop/.env"
+    ));
+    clone
+        .ok("echo token-3 | xtask secrets set shop MAIL_TOKEN; xtask secrets fetch shop")
+        .says("replaced: MAIL_TOKEN");
+}
+
+#[test]
+#[ignore = "needs age"]
+fn a_pull_request_fails_without_a_key_if_its_rollout_would() {
+    let first = Laptop::first();
+    first.add("forum");
+    first.deploy();
+    let job = first.stranger();
+    let check = |code| job.run("git pull -q; xtask check", code);
+    first.ok("echo sixteen-characters | xtask secrets set shop FORUM_SESSION; xtask secrets shop --on hosts; commit");
+    check(1).says("`cargo xtask secrets rotate shop FORUM_SESSION --on hosts`");
+    first.run(
+        "touch ~/host/full; xtask secrets rotate shop FORUM_SESSION --on hosts --yes",
+        1,
+    );
+    first.ok("rm ~/host/full; commit");
+    check(1).says("the rotation of FORUM_SESSION is unfinished");
+    first.ok("xtask secrets rotate shop --on hosts --yes");
+    first.add("queue");
+    check(0);
+    first.ok("sed -i s/queue/moved-queue/ features; commit");
+    check(1).says("the certificates of queue-1 on hosts need other names");
+    first.ok("xtask secrets shop --on hosts; commit");
+    check(0);
+}
+
+#[test]
+#[ignore = "needs age"]
+fn a_registry_token_from_the_environment_is_never_stored() {
+    let first = Laptop::first();
+    first.ok("echo registry >features; xtask gen; commit; echo short-lived >~/token");
+    first.deploy();
+    first.run("xtask check", 1).says("lacks HUB_TOKEN");
+    for source in ["=short-lived", "_COMMAND='cat ~/token'"] {
+        first
+            .ok(&format!("export CI=true LURUS_LOGIN_HUB_TOKEN{source}; xtask check; xtask rollout shop --yes"))
+            .hides("short-lived");
+        first.run("grep -r short-lived .", 1);
+        assert_eq!(first.ok("git status --porcelain").out, "");
+    }
+    for (command, says) in [("false", "failed"), ("true", "exactly one line")] {
+        first
+            .run(
+                &format!("LURUS_LOGIN_HUB_TOKEN_COMMAND={command} xtask rollout shop --yes"),
+                1,
+            )
+            .says(says);
+    }
+}

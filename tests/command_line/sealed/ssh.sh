@@ -1,0 +1,53 @@
+#!/bin/sh
+# A mock ssh. If ~/host exists, that folder is /opt/lurus of node-1, and all its members are healthy; with ~/host/full, no file arrives.
+# Questions run for real, but the host's script never does, because it would set up this machine.
+files=$HOME/host/shop
+
+containers() {
+    awk '/^volumes:/ { exit }
+        { gsub(/"/, "") }
+        /^  [a-z]/ { name = substr($1, 1, length($1) - 1) }
+        $1 == "image:" { image[name] = $2 }
+        $1 == "lurus.config:" { config[name] = $2 }
+        END { for (name in image) print name "\t" name "\trunning\tUp 1 hour\t" image[name] "\t\t" config[name] }' "$files/docker-compose.yml"
+}
+
+docker() {
+    case $* in
+        *version*) echo 28.0.0 ;;
+        ps*config-hash*) containers ;;
+        compose*" ps "*) containers | awk '{ print $1 ":running::0" }' ;;
+        inspect*) echo running:0 ;;
+    esac
+}
+
+case ${0##*/} in
+    ssh) ;;
+    docker) docker "$@"; exit ;;
+    sudo) [ "$1" != -n ] || shift; exec "$@" ;;
+    hostname) echo 10.0.1.11; exit ;;
+    df) printf '\n/ 999999999 0 999999999\n'; exit ;;
+    *) exit 0 ;;
+esac
+
+case " $* " in *" -G "* | *" -O "*) exit 0 ;; esac
+if [ ! -e "$HOME/host" ]; then echo no route >&2; exit 255; fi
+while [ "$1" != node-1 ]; do shift; done
+shift
+mkdir -p "$HOME/tools"
+for tool in df docker getent hostname k3s nft nproc sudo systemctl unshare; do
+    [ -e "$HOME/tools/$tool" ] || ln -sf "$HOME/ssh" "$HOME/tools/$tool"
+done
+PATH=$HOME/tools:$PATH
+inside() { sed "s|/opt/lurus|$HOME/host|g; s|/proc/meminfo|/dev/null|"; }
+line=$(printf %s "$*" | inside)
+case $line in
+    *"rollout.sh take"* | *"rollout.sh put"*) cp -R "$files.state/next/." "$files" ;;
+    *"rollout.sh done"*) rm -r "$files.state/next" ;;
+    *" tar -"*) [ ! -e "$HOME/host/full" ] && sh -c "$line" ;;
+    *rollout.sh*) ;;
+    *"sh -s look"* | *"sh -s files"*) inside | sh -c "$line" ;;
+    *"sh -s"*) ;;
+    *"ask folder"*) sh -c "$line" | sed "s|$HOME/host|/opt/lurus|" ;;
+    *) sh -c "$line" ;;
+esac

@@ -1,0 +1,96 @@
+//! The values that secrets had before somebody entered new ones.
+//!
+//! A pipeline deploys without committing, so only the hosts know which value they have. If it is an earlier one, this clone is ahead and may
+//! replace it. If it is unknown, this clone is behind.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use camino::Utf8Path;
+use lurus_spec::ir::Compiled;
+use lurus_spec::plan::Platform as _;
+use lurus_spec::targets::hosts::Hosts;
+
+use super::copies::{self, Copy};
+use super::declared::by_rollout;
+use super::distribute::{copy, others};
+use super::file::{put, read};
+use super::scope::Scope;
+use super::store::{self, earlier, olds, parse, with_earlier};
+use crate::drift::line_digests;
+use crate::outcome::Failure;
+use crate::workspace::Workspace;
+
+/// The text of the store, with the other values that the copies have of some secrets. A rotation keeps its own record.
+pub(super) fn noted(
+    compiled: &Compiled,
+    folder: &Utf8Path,
+    mut text: String,
+    is_wanted: impl Fn(&str) -> bool,
+) -> Result<String, Failure> {
+    let (values, rotating) = (store::values(parse(&text).0), olds(&text));
+    let copies = others(compiled, Scope::Deployed, folder, &values)?.into_iter();
+    for (name, value) in copies.flat_map(|(_, others)| others) {
+        if is_wanted(&name) && !rotating.contains_key(&name) {
+            text = with_earlier(&text, &name, &value);
+        }
+    }
+    Ok(text)
+}
+
+/// Gives the copies the new values that a rollout deploys, and notes what they had.
+pub(super) fn catch_up(compiled: &Compiled, folder: &Utf8Path) -> Result<(), Failure> {
+    let (path, names) = (Scope::Deployed.store(folder), by_rollout(compiled));
+    let Some(text) = read(&path)?.filter(|text| olds(text).is_empty() && !store::is_local(text))
+    else {
+        return Ok(());
+    };
+    let text = noted(compiled, folder, text, |name| names.contains(name))?;
+    put(&path, &text)?;
+    let is_wanted =
+        |inside: &str| Scope::Deployed.has(inside) && folder.join(inside).join(".env").exists();
+    copy(
+        compiled,
+        folder,
+        &store::values(parse(&text).0),
+        is_wanted,
+        |name| !names.contains(name),
+    )
+    .map(drop)
+}
+
+/// The values that a host has, as far as the store knows them. `digests` are those of the host's lines, by variable.
+pub(super) fn recognized(
+    text: &str,
+    copy: &Copy,
+    digests: &BTreeMap<String, String>,
+) -> BTreeMap<String, String> {
+    let values = store::values(parse(text).0);
+    let known = values.iter().filter_map(|(name, now)| {
+        let value = earlier(text, name).chain([now.as_str()]).find(|value| {
+            let lines = line_digests(&copy.text(&[(name.clone(), (*value).to_owned())].into()));
+            lines
+                .iter()
+                .any(|(variable, digest)| digests.get(variable) == Some(digest))
+        });
+        Some((name.clone(), value?.to_owned()))
+    });
+    known.collect()
+}
+
+/// The variables that a rollout replaces on a host with these digests.
+pub(crate) fn outdated(
+    workspace: &Workspace,
+    compiled: &Compiled,
+    host: &str,
+    digests: &BTreeMap<String, String>,
+) -> Result<BTreeSet<String>, Failure> {
+    let folder = workspace.generated.join(compiled.name.as_str());
+    let text = read(&Scope::Deployed.store(&folder))?.unwrap_or_default();
+    let copy = copies::wanted(compiled)
+        .remove(&format!("{}/{host}", Hosts.name()))
+        .unwrap_or_default();
+    let (values, names) = (store::values(parse(&text).0), by_rollout(compiled));
+    let mut there = recognized(&text, &copy, digests);
+    there.retain(|name, value| names.contains(name) && values[name] != *value);
+    Ok(line_digests(&copy.text(&there)).into_keys().collect())
+}
