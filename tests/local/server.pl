@@ -4,11 +4,13 @@ use IO::Socket::INET;
 
 $SIG{TERM} = sub { exit };
 $SIG{PIPE} = 'IGNORE';
+open my $file, '<', '/app/database' or die $!;
+chomp(my $database = <$file>);
 sleep 4;
 my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 16, ReuseAddr => 1) or die $!;
 while (my $client = $server->accept) {
     while (<$client>) { last if /^\r?$/ }
-    open my $psql, '-|', 'psql', $ENV{DATABASE_URL}, '-Atc', 'SELECT array_agg(release ORDER BY release) FROM runs' or die $!;
+    open my $psql, '-|', 'psql', $database, '-Atc', 'SELECT array_agg(release ORDER BY release) FROM runs' or die $!;
     my $runs = <$psql>;
     my $status = close($psql) ? '200 OK' : '503 Service Unavailable';
     print $client "HTTP/1.0 $status\r\n\r\nrelease $ENV{RELEASE}, migrations $runs";

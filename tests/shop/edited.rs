@@ -3,7 +3,7 @@
 //! In: variables. `SSH_PORT` and `OPEN_PORT` are `ssh_port` and one of `open_ports` of node-3, and `WEB_IMAGE` is the image `web`.
 //! `NATS_IMAGE` adds the applications for drivers that the template has no values for.
 //! `STORE_IMAGE` adds a Django application, and `GALLERY_IMAGE` two services with a volume.
-//! `CACHE_MEMORY` and `RELEASE` make the edits of the tutorial.
+//! `CACHE_MEMORY` and `RELEASE` make the edits of the tutorial, and `NGINX_EXPORTER_IMAGE` replaces that image.
 //! With `WORKER_CRASHES=yes`, the worker of that application exits some seconds after each start.
 //! Out: the commands, for the edited description.
 
@@ -104,9 +104,14 @@ fn host(mut host: Host) -> Host {
 }
 
 fn image(pin: ImagePin) -> ImagePin {
-    match variable("WEB_IMAGE") {
-        Some(image) if pin.name.as_str() == "web" => ImagePin::new(pin.name, image),
-        _ => pin,
+    let image = match pin.name.as_str() {
+        "web" => variable("WEB_IMAGE"),
+        "nginx-exporter" => variable("NGINX_EXPORTER_IMAGE"),
+        _ => None,
+    };
+    match image {
+        Some(image) => ImagePin::new(pin.name, image),
+        None => pin,
     }
 }
 

@@ -24,6 +24,7 @@ pub(crate) fn with_application(mut shop: Cluster, release: &str) -> Cluster {
             .port("http", 8000)
             .command(["perl", "/app/server.pl"])
             .file("/app/server.pl", include_str!("../local/server.pl"))
+            .file("/app/database", dsn.clone())
             .writes("/var/lib/postgresql/data")
             .env("DATABASE_URL", dsn.clone())
             .env("RELEASE", release)

@@ -14,9 +14,10 @@ use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::compose::{ComposeFile, Container, shortfalls};
 use lurus_spec::targets::local::Local;
 
-use crate::deploy::drain;
+use crate::deploy::advice::{Advisor, oom_line};
 use crate::deploy::runner::Shell;
 use crate::deploy::session::listing;
+use crate::deploy::{drain, image_check};
 use crate::description::{self, Description, Warnings, clusters};
 use crate::engine::{LocalProject, containers, last_health, last_lines};
 use crate::neighbours;
@@ -154,7 +155,11 @@ fn start(
     {
         let mut shell = Shell::new(&workspace.root, plan);
         shell.prelude += &format!("time_limit={}\n", options.timeout);
-        let mut stages = vec![pass.questions(&Local, plan), pass.orders(&Local, plan)];
+        let mut stages = vec![
+            image_check::on_local(plan, &project.file),
+            pass.questions(&Local, plan),
+            pass.orders(&Local, plan),
+        ];
         if !options.at_once || plan.migrations().next().is_some() {
             stages.extend(rolling::stages(
                 &project, &files, plan, pass, &shell, options,
@@ -176,8 +181,12 @@ fn start(
             .map_err(|failure| failure.then(&advice))?;
         eprint(&pauses.text());
     }
+    let advisor = description.compiled[0]
+        .plans
+        .get(Local.name())
+        .map(|plan| Advisor::of(plan));
     if !project.up(&files)?.success() {
-        explain(&files, &containers(&files)?, values);
+        explain(&files, &containers(&files)?, values, advisor.as_ref());
         return Err(project.failed(workspace, "up"));
     }
     let start = Instant::now();
@@ -195,7 +204,7 @@ fn start(
         }
         if start.elapsed() >= bound {
             progress.end();
-            explain(&files, &containers, values);
+            explain(&files, &containers, values, advisor.as_ref());
             return Err(Failure::Machine(format!(
                 "{cluster} is not up after {} s: {} not ready; it keeps running, and `cargo xtask status {cluster}` shows its state",
                 bound.as_secs(),
@@ -262,7 +271,12 @@ fn brief(waiting: &[String]) -> String {
 const CULPRITS: usize = 3;
 
 /// Prints why services are not ready, with the values of secrets masked.
-fn explain(files: &ComposeFile, containers: &[Container], secrets: &BTreeMap<String, String>) {
+fn explain(
+    files: &ComposeFile,
+    containers: &[Container],
+    secrets: &BTreeMap<String, String>,
+    advisor: Option<&Advisor>,
+) {
     let mask = |text: String| {
         secrets.iter().fold(text, |text, (name, value)| {
             text.replace(value.as_str(), &format!("<{name}>"))
@@ -285,12 +299,17 @@ fn explain(files: &ComposeFile, containers: &[Container], secrets: &BTreeMap<Str
         if let Some(text) = last_health(container) {
             eprint(&format!("  its health check says: {}\n", mask(text)));
         }
-        let lines = last_lines(container);
+        let mut lines = last_lines(container);
+        lines.extend(oom_line(&container.id));
+        let log = mask(lines.join("\n"));
         if !lines.is_empty() {
             eprint("  its last log lines:\n");
         }
-        for line in lines {
-            eprint(&format!("    {}\n", mask(line)));
+        for line in log.lines() {
+            eprint(&format!("    {line}\n"));
+        }
+        if let Some(advisor) = advisor {
+            eprint(&advisor.for_log(&container.service, &log));
         }
     }
 }
