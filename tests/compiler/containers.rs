@@ -226,6 +226,34 @@ fn a_udp_port_is_opened_and_not_probed() {
 }
 
 #[test]
+fn a_slow_health_check_gets_its_time() {
+    let web = web()
+        .port("http", 8000)
+        .readiness(Check::http("/"))
+        .probe_with(ProbeTool::Curl);
+    let compiled = compiled(&everywhere(
+        web.probe_interval("30s")
+            .probe_timeout("20s")
+            .probe_retries(7),
+    ));
+    let compose =
+        ComposeFile::read(read(&compiled, "test/hosts/node-1/docker-compose.yml")).unwrap();
+    let check = &compose.services["web-1"].0["healthcheck"];
+    assert_eq!(
+        json!([check["interval"], check["timeout"], check["retries"]]),
+        json!(["30s", "20s", 7])
+    );
+    assert!(
+        check["test"].to_string().contains(r#""-m","19""#),
+        "{check}"
+    );
+    assert_eq!(
+        pod(&compiled)["containers"][0]["readinessProbe"]["timeoutSeconds"],
+        20
+    );
+}
+
+#[test]
 fn an_env_file_is_read_like_compose_or_refused() {
     let text = "# note\r\n\nexport A=1 # one\nB = 'x # y'\nC=\"=\" # sign\nD=\nE=a#b";
     let compiled = compiled(&everywhere(web().env_file(text)));

@@ -271,6 +271,22 @@ fn each_default_is_relaxed_by_its_line() {
 
 #[test]
 #[ignore = "needs Docker; .ci/run has it"]
+fn a_migration_bypasses_the_entrypoint_of_its_image() {
+    let project = application("migration", "ENTRYPOINT [\"false\"]\n");
+    project.describe([service("web")
+        .migrate_entrypoint(["printf", "<%s>"])
+        .migrate(["$ALL tables"])]);
+    // Only the line that starts the container: the rest of the script needs a host with systemd.
+    let said = project.run(
+        r#"compose() { docker compose "$@"; }; name=migration-$$ limit=60
+         eval "$(grep -A 1 'compose run' migrate-web.sh)"
+         docker wait $name; docker logs $name; docker rm $name"#,
+    );
+    assert!(said.starts_with("0\n<$ALL tables>"), "{said}");
+}
+
+#[test]
+#[ignore = "needs Docker; .ci/run has it"]
 fn volumes_and_their_owners_are_compared_with_the_image() {
     const CHECK: &str = "sh check-images.sh web-1";
     let project = application("volumes", "VOLUME /app/uploads/\n");

@@ -298,7 +298,12 @@ fn ports(view: &View<'_>, report: &mut Report) {
             let ready = service.readiness.as_ref();
             let ready = ready.and_then(|set| set.value.probe(Some("http")));
             let anywhere = |port: &PortName| port.to_string();
-            if tool.value.health(ready.as_ref(), anywhere).is_none() {
+            let timeout = service.probe_timeout_or_default().value;
+            if tool
+                .value
+                .health(ready.as_ref(), timeout, anywhere)
+                .is_none()
+            {
                 report.push(
                     PORTS.error(format!("`{name}` has no HTTP readiness check for {}", tool.value),
                     )

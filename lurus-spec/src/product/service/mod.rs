@@ -176,6 +176,7 @@ pub struct Service {
     user: Option<Setting<u32>>,
     /// An environment variable: text, a number, `secret!("name")`, a value of another component, or several of these joined with `+`. The
     /// service then depends on the component that the value refers to. The options of each component end with its values.
+    /// `.env_file(include_str!("web.env"))` sets one for each line.
     #[option(
         each = "env",
         cost = "recreate",
@@ -750,9 +751,9 @@ impl Service {
     /// program for it.
     fn health(&self, lowering: &Lowering<'_>, at: impl Fn(&PortName) -> String) -> Option<Health> {
         let tool = self.probe_with.as_ref()?;
-        let mut health = tool.value.health(self.ready().as_ref(), at)?;
+        let timeout = self.probe_timeout_or_default().value;
+        let mut health = tool.value.health(self.ready().as_ref(), timeout, at)?;
         health.interval = self.probe_interval_or_default().value;
-        health.timeout = self.probe_timeout_or_default().value;
         health.retries = self.probe_retries_or_default().value;
         let headers = lowering.probe_headers(&self.meta.name.value);
         let url = health.command.pop();

@@ -153,6 +153,7 @@ impl ProbeTool {
     pub(super) fn health(
         &self,
         ready: Option<&Probe>,
+        timeout: Duration,
         at: impl Fn(&PortName) -> String,
     ) -> Option<Health> {
         let url = || {
@@ -166,12 +167,17 @@ impl ProbeTool {
             let words = words.iter().map(|word| Text::from(*word));
             words.chain([Text::from(url)]).collect()
         };
+        // The tool gives up first, and says why.
+        let limit = timeout.as_secs().saturating_sub(1).max(1).to_string();
         let command = match self {
-            Self::Wget => asking(&["wget", "-q", "-T", "4", "-O", "/dev/null"], url()?),
-            Self::Curl => asking(&["curl", "-fsS", "-m", "4", "-o", "/dev/null"], url()?),
+            Self::Wget => asking(&["wget", "-q", "-T", &limit, "-O", "/dev/null"], url()?),
+            Self::Curl => asking(&["curl", "-fsS", "-m", &limit, "-o", "/dev/null"], url()?),
             Self::Command(words) => words.iter().map(|word| Text::literal(word)).collect(),
         };
-        Some(Health::command(command, START_PERIOD))
+        Some(Health {
+            timeout,
+            ..Health::command(command, START_PERIOD)
+        })
     }
 
     /// The arguments that send these headers.

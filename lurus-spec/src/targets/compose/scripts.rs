@@ -26,8 +26,12 @@ pub fn has_secret_files(workload: &Workload) -> bool {
 }
 
 fn file_secrets(workload: &Workload) -> impl Iterator<Item = &str> {
-    let variables = workload.env.keys();
-    variables.filter_map(|name| name.as_str().strip_prefix(FileMount::VARIABLE))
+    workload.env.iter().filter_map(|(variable, text)| {
+        let name = variable.as_str().strip_prefix(FileMount::VARIABLE)?;
+        // An author's own variable may have this prefix too.
+        let (secret, spelling) = text.secrets().next()?;
+        (spelling.variable(secret).as_str() == name).then_some(name)
+    })
 }
 
 /// The lines that the members of one folder add to its scripts.
