@@ -142,7 +142,7 @@ pub(crate) fn listing(cluster: &str, stages: &[Stage]) -> String {
     for (number, stage) in (1..).zip(stages) {
         let mut number = format!("{number}");
         for step in &stage.steps {
-            out += &format!("{:>5}  {}\n", std::mem::take(&mut number), step.title);
+            out += &format!("{:>5}  {}\n", std::mem::take(&mut number), step.label());
         }
         if let Some(watch) = stage.watch.as_ref().filter(|watch| watch.is_leader) {
             let component = &watch.component;
