@@ -31,8 +31,9 @@ fn nothing_in_a_copy_begins_by_itself() {
     // Whoever has this version would not find the doubles.
     let script = RECOVER.replace("/usr/lib/postgresql/", "none/");
     for (major, last) in [("15", false), ("18", true)] {
-        let restore =
-            format!("#!/bin/sh\n[ \"$2\" = --output=json ] || echo {major} >data/PG_VERSION\n");
+        let restore = format!(
+            "#!/bin/sh\n[ \"$2\" = --output=json ] || echo {major} >data/PG_VERSION\n: >data/postgresql.auto.conf\n"
+        );
         let folder = folder(&[
             ("recover.sh", script.as_str()),
             ("pgbackrest", restore.as_str()),

@@ -1,5 +1,6 @@
 //! What happens to the copies of a store that has a program of its own: restic keeps them, and those of the release before it come back.
 
+mod corruption;
 mod ownership;
 
 use std::fs;

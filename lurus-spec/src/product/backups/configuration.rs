@@ -55,7 +55,7 @@ pub(super) struct Server {
 const SITE: &str = "backups.json";
 
 /// The program, its modules, and the scripts that it calls.
-const PROGRAM: [(&str, &str); 12] = [
+const PROGRAM: [(&str, &str); 13] = [
     ("backups.py", include_str!("files/backups.py")),
     ("archive.py", include_str!("files/archive.py")),
     ("changes.py", include_str!("files/changes.py")),
@@ -68,6 +68,7 @@ const PROGRAM: [(&str, &str); 12] = [
     ("s3.py", include_str!("files/s3.py")),
     ("link.sh", archive::LINK),
     ("recover.sh", archive::RECOVER),
+    ("corruption.py", archive::CORRUPTION),
 ];
 
 impl Common<'_> {

@@ -23,6 +23,7 @@ pub(super) fn declare(backups: &Backups, declaration: &mut Declaration, stores: 
         ("BackupsRefused", "not-made"),
         ("BackupLate", "not-made"),
         ("BackupFailed", "not-made"),
+        ("BackupCorrupt", "corrupt"),
         ("RestoreUnproven", "not-proven"),
         ("RestoreFailed", "not-proven"),
         ("RestoreLosesCopies", "not-proven"),
@@ -33,6 +34,9 @@ pub(super) fn declare(backups: &Backups, declaration: &mut Declaration, stores: 
     ]));
     if let Some(store) = stores.first() {
         rules = runs(rules, backups, store);
+    }
+    if let Some(store) = sending.first() {
+        rules = rules.alert(corrupt(store));
     }
     let longest = backups.runs(backups.schedule_or_default().value);
     let pause = longest.schedule.longest_pause().as_secs();
@@ -265,6 +269,22 @@ fn lost(rules: RuleGroup, alert: &'static str, stores: &[&Name], promised: Durat
         .fires(&[(&series, &format!("{}x60", limit + 1))], labels)
         .silent(&[(&series, &format!("{limit}x60"))]),
     )
+}
+
+fn corrupt(store: &Name) -> Alert {
+    let series = one("backup_corrupt", Some(store));
+    let labels = &[
+        ("job", "$name"),
+        ("instance", "a"),
+        ("store", store.as_str()),
+    ];
+    Alert::new("BackupCorrupt", Severity::Critical, Duration::minutes(1), "backup_corrupt{$job} > 0")
+        .says(
+            "the newest backup of {{ $labels.store }} has corrupt pages",
+            "They were read from the primary's disk, so the live data is damaged too. Follow \"A backup has corrupt pages\" in the runbook.",
+        )
+        .fires(&[(&series, "1x60")], labels)
+        .silent(&[(&series, "0x60")])
 }
 
 /// A condition for the series of these stores.

@@ -30,6 +30,9 @@ pub(in crate::product) const LINK: &str = include_str!("archive/link.sh");
 /// The script that brings a server to a moment of the past, in a folder of its own.
 pub(in crate::product) const RECOVER: &str = include_str!("archive/recover.sh");
 
+/// The program with which that script avoids backups with corrupt pages.
+pub(in crate::product) const CORRUPTION: &str = include_str!("archive/corruption.py");
+
 /// The size of a member's volume.
 pub(in crate::product) const VOLUME: Size = Size::gib(20);
 
@@ -225,6 +228,7 @@ fn files(group: &Name, keeper: &Name, lowering: &Lowering<'_>) -> Vec<ConfigFile
         file("link.sh", LINK, Cost::Restart),
         file("push.sh", include_str!("archive/push.sh"), Cost::Nothing),
         file("recover.sh", RECOVER, Cost::Nothing),
+        file("corruption.py", CORRUPTION, Cost::Nothing),
         file(
             "dropped.sh",
             include_str!("archive/dropped.sh"),

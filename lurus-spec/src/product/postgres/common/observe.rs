@@ -96,7 +96,7 @@ pub(in crate::product) fn exporter(
 /// Where the exporter finds its queries.
 const QUERIES: &str = "/etc/postgres-exporter";
 
-/// The query for what differs from the description, which each member answers from the files of the loop beside it.
+/// What the exporter does not ask by itself. Each member reads its differences from the files of the loop beside it.
 fn queries() -> Node {
     let column = |name: &'static str, usage: &str, description: &str| {
         let column = map([("usage", usage), ("description", description)]);
@@ -112,7 +112,15 @@ fn queries() -> Node {
         ),
     ];
     let differences = map([("query", Node::str(query)), ("metrics", seq(metrics))]);
-    map([("described", differences)])
+    let query =
+        "SELECT coalesce(sum(checksum_failures), 0)::bigint AS failures FROM pg_stat_database";
+    let metrics = [column(
+        "failures",
+        "COUNTER",
+        "Reads of pages with a wrong checksum.",
+    )];
+    let checksums = map([("query", Node::str(query)), ("metrics", seq(metrics))]);
+    map([("described", differences), ("pg_checksum", checksums)])
 }
 
 /// A panel with lines over time, from one expression with its legend.
@@ -121,6 +129,19 @@ pub(in crate::product) fn line(title: &str, unit: Unit, expression: &str, legend
 }
 
 const ONE: &[(&str, &str)] = &[("job", "$name"), ("instance", "a")];
+
+/// Not a rate: the page stays corrupt when nobody reads it again.
+fn corrupt() -> Alert {
+    let failures = "pg_checksum_failures{$job,instance=\"a\",server=\"x\"}";
+    let expression = "sum by (job, instance) (pg_checksum_failures{$job}) > 0";
+    Alert::new("PostgresCorrupt", Severity::Critical, Duration::minutes(1), expression)
+        .says(
+            "PostgreSQL {{ $labels.instance }} has corrupt pages",
+            "Queries that read them fail, and its disk may be failing. Follow \"A member has corrupt pages\" in the runbook.",
+        )
+        .fires(&[(failures, "1x60")], ONE)
+        .silent(&[(failures, "0x60")])
+}
 
 pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
     let one = |metric: &str, labels: &str| format!("{metric}{{$job,instance=\"a\"{labels}}}");
@@ -138,7 +159,8 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
     let read_only = one("pg_settings_default_transaction_read_only", ",server=\"x\"");
     let differs = "described_differences{$job,instance=\"a\",server=\"x\",what=\"w\"}";
     let database = [ONE, &[("datname", "d")]].concat();
-    RuleGroup::of(job).procedures(&[("PostgresReplicationLag", "data-lost"), ("PostgresDiskFull", "disk-full")])
+    RuleGroup::of(job).procedures(&[("PostgresReplicationLag", "data-lost"), ("PostgresDiskFull", "disk-full"), ("PostgresCorrupt", "corrupt")])
+        .alert(corrupt())
         .record(
             "job:pg_stat_activity_count:sum",
             "sum by (job) (pg_stat_activity_count{$job})",

@@ -1,18 +1,14 @@
 # recover.sh DATA SIDE MOMENT OPTION…: brings the database from the archive into the folder DATA, as it was at MOMENT (a time, a
 # position of the log, or '' for the end), and starts a server on it that only a socket in the folder SIDE reaches. Ends when the log
-# is replayed. OPTIONs are those of `pgbackrest restore`.
+# is replayed. OPTIONs are those of `pgbackrest restore`. With SKIP_CORRUPT_PAGES=yes, the server reads the corrupt pages of a backup as empty.
 set -eu
 data=$1 side=$2 moment=$3
 shift 3
-case $moment in
-  '') ;;
-  [0-9A-F]*/[0-9A-F]*) set -- "$@" --type=lsn --target="$moment" --target-exclusive --target-action=promote ;;
-  *) set -- "$@" --type=time --target="$moment" --target-action=promote ;;
-esac
 rm -rf "$side"
 mkdir -p -m 700 "$data" "$side"
 
 free() { df -Pk "$data" | awk 'NR == 2 { print $4 }'; }
+is_unreadable() { grep -qs 'FATAL: .* exit code 200' "$1"; }
 
 fail() {
   # That there are no workers is meant, below.
@@ -20,6 +16,10 @@ fail() {
   # Not all messages say so. The log comes in parts of 16 MiB.
   if [ "$(free)" -lt 16384 ]; then
     echo "The database is not back: the disk is full. Make room on it, and begin again." >&2
+    exit 1
+  fi
+  if is_unreadable "$1"; then
+    echo "That WAL file is damaged, or the repository did not answer. Without it, this backup only reaches earlier recovery targets." >&2
     exit 1
   fi
   echo "The database is not back. Choose another moment: each backup gives those from its end on, up to a hole in the archive:" >&2
@@ -40,6 +40,23 @@ if [ -n "$need" ] && [ "$room" -lt $((need / 1024 + 65536)) ]; then
   exit 1
 fi
 
+corruption=$(dirname "$0")/corruption.py
+python3 "$corruption" choose "$moment" "$@" >"$side/choice" || echo "Cannot tell whether the backup has corrupt pages." >&2
+read -r corrupt clean <"$side/choice" || true
+if [ -n "$clean" ]; then
+  if sh "$0" "$data" "$side" "$moment" "$@" --set="$clean"; then exit 0; fi
+  is_unreadable "$side/server.log" || exit 1
+  echo "Restoring $corrupt instead, with its corrupt pages." >&2
+  exec env PGBACKREST_DELTA=y sh "$0" "$data" "$side" "$moment" "$@" --set="$corrupt"
+fi
+# From 2.60 on, pgBackRest would refuse the whole backup for one page. Earlier releases do not have the option.
+if pgbackrest help restore checksum-page-error >/dev/null 2>&1; then set -- "$@" --no-checksum-page-error; fi
+case $moment in
+  '') ;;
+  [0-9A-F]*/[0-9A-F]*) set -- "$@" --type=lsn --target="$moment" --target-exclusive --target-action=promote ;;
+  *) set -- "$@" --type=time --target="$moment" --target-action=promote ;;
+esac
+
 pgbackrest --log-level-console=detail --pg1-path="$data" "$@" restore >"$side/copy.log" 2>&1 &
 copy=$! said=
 while kill -0 "$copy" 2>/dev/null; do
@@ -49,6 +66,8 @@ while kill -0 "$copy" 2>/dev/null; do
   said=${done%?.*}
 done
 wait "$copy" || fail "$side/copy.log"
+# PostgreSQL takes every exit code up to 125 for the end of the WAL, and would start without the rest. pgBackRest means that only by 1.
+sed -i "/^restore_command /s/'\$/ || exit \$((\$? == 1 ? 1 : 200))'/" "$data/postgresql.auto.conf"
 
 # The files of the real server give its memory, its addresses and its rules for access: none of them is right here.
 PATH=/usr/lib/postgresql/$(cat "$data/PG_VERSION")/bin:$PATH
@@ -60,6 +79,11 @@ libraries=$(postgres -D "$data" -C shared_preload_libraries | tr -d ' "' | tr , 
 # speak to others too. Nor may a trigger that answers each login, or a command that tidies an archive.
 set -- max_logical_replication_workers=0 max_worker_processes=0 archive_cleanup_command= recovery_end_command=
 [ "$(cat "$data/PG_VERSION")" -lt 17 ] || set -- "$@" event_triggers=off
+if [ -n "$corrupt" ] && [ "${SKIP_CORRUPT_PAGES:-}" = yes ]; then
+  echo "Rows on corrupt pages will be missing." >&2
+  # Indexes still count those rows.
+  set -- "$@" zero_damaged_pages=on enable_indexonlyscan=off
+fi
 # Nobody can read before the log is replayed: rows would be missing without any error. A server that lets nobody read also takes the log of
 # one that has got higher limits since the backup; any other waits for them forever.
 set -- "$@" port=5432 listen_addresses= ssl=off unix_socket_directories="$side" hba_file="$side/hba" ident_file="$side/ident" \
@@ -69,7 +93,11 @@ pg_ctl -D "$data" -l "$side/server.log" -s -w -t 86400 start -o "$(printf ' -c %
 said=
 while pg_ctl -D "$data" status >/dev/null; do
   # A connection that is refused would be among the reasons.
-  [ "$(sed -n '8s/ *$//p' "$data/postmaster.pid")" != ready ] || exit 0
+  if [ "$(sed -n '8s/ *$//p' "$data/postmaster.pid")" = ready ]; then
+    [ -z "$corrupt" ] || python3 "$corruption" tables "$corrupt" "$data" "$side" >&2 ||
+      echo "List the corrupt files with: pgbackrest info --set=$corrupt" >&2
+    exit 0
+  fi
   position=$(sed -n 's/.*redo in progress.* LSN: //p' "$side/server.log" | tail -n 1)
   [ "$position" = "$said" ] || echo "replayed up to $position"
   said=$position
