@@ -7,7 +7,7 @@ from surface import CLOSED, surface
 
 # Parameters that take more than they did, by the end of the function's path: the released bound, and the current one.
 # `widened_parameters_take_what_they_took` in tests/compiler/upgrade.rs proves each.
-WIDENED: dict[str, tuple[str, str]] = {}
+WIDENED: dict[str, tuple[str, str]] = {"::Service::file()": ("Into(String)", "FileText")}
 
 
 def widened(path: str, signature: str) -> str:

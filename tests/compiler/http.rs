@@ -60,7 +60,6 @@ fn only_a_route_of_their_own_publishes_metrics() {
 fn kubernetes_keeps_what_the_replaced_proxies_said() {
     let mut cluster = behind_both(web(), &["/assets/"]).target("k3s");
     cluster.omit(TargetFeature::Networks, "k3s");
-    cluster.omit(TargetFeature::Placement, "k3s");
     let compiled = compiled(&cluster);
     let pods = read(&compiled, "test/k3s/groups/web.yaml");
     assert!(

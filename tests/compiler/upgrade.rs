@@ -75,3 +75,15 @@ fn renamed_types_are_found_under_their_former_names() {
     assert!(is::<plan::Turn, plan::StartStep>());
     assert!(is::<plan::Unmet, plan::Unsupported>());
 }
+
+/// `tests/api/compare.py` lists these.
+#[test]
+fn widened_parameters_take_what_they_took() {
+    use lurus_spec::model::Settings as _;
+    use lurus_spec::prelude::{ImageRef, Service};
+    fn with_file(text: impl Into<String>) -> Service {
+        Service::new("web", ImageRef::new("app")).file("/etc/app/motd", text)
+    }
+    let settings = with_file('!').settings();
+    assert!(settings.iter().any(|set| set.option == "file"));
+}

@@ -167,6 +167,11 @@ readiness() {
     on node-2 grep -qxF "service_ready{service=\"web\",member=\"web-2\"} $1" /var/lib/lurus-shop/service_ready.prom
 }
 
+crash_is_counted() {
+    on node-1 systemctl start lurus-shop.readiness.service
+    on node-1 grep -q '^service_restarts_total{service="celery",member="celery-1"} [1-9]' /var/lib/lurus-shop/service_ready.prom
+}
+
 # An instance that is out of service does not stay unnoticed, whether an interrupted rollout has left it drained, or it does not answer.
 out_of_service() {
     on node-3 docker exec lurus-shop-edge-3-1 sh /tmp/nginx.sh drain 0 web-2
@@ -176,6 +181,8 @@ out_of_service() {
 
     on node-2 systemctl --quiet is-active lurus-shop.readiness.timer || fail "nothing runs the readiness checks"
     readiness 1 || fail "web-2 is not reported as ready"
+    on node-1 docker exec lurus-shop-celery-1-1 sh -c 'kill -KILL -1' || true
+    eventually crash_is_counted
     on node-2 docker stop lurus-shop-web-2-1 >/dev/null
     # A new container has some time to start.
     eventually readiness 0
