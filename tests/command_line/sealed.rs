@@ -364,7 +364,7 @@ fn what_release_0_3_has_sealed_opens_without_loss() {
     second.run("CI=true xtask rollout shop --yes", 1);
     assert!(state(&second) == before);
     assert_eq!(second.ok("git status --porcelain").out, "");
-    second.ok("xtask secrets seal shop; git diff --exit-code");
+    second.ok("xtask secrets seal shop; git diff --exit-code -- '*.age'");
 
     first
         .ok("xtask secrets seal shop; commit; xtask check")

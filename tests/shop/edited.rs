@@ -5,6 +5,7 @@
 //! `STORE_IMAGE` adds a Django application, and `GALLERY_IMAGE` two services with a volume.
 //! `CACHE_MEMORY` and `RELEASE` make the edits of the tutorial, and `NGINX_EXPORTER_IMAGE` replaces that image.
 //! With `WORKER_CRASHES=yes`, the worker of that application exits some seconds after each start.
+//! `MAILER` adds a service with a third-party secret.
 //! Out: the commands, for the edited description.
 
 // The literal macros refer to this name.
@@ -82,6 +83,16 @@ fn edited(mut cluster: Cluster) -> Cluster {
     }
     if let Some(release) = variable::<String>("RELEASE").filter(|_| !cluster.development) {
         cluster = tutorial::with_application(cluster, &release);
+    }
+    if std::env::var("MAILER").is_ok() && !cluster.development {
+        cluster.secret("mail-token");
+        let mailer =
+            Service::new("mailer", ImageRef::new("web")).on(["node-1", "node-2"].map(HostRef::new));
+        cluster.add(
+            mailer
+                .command(["sleep", "1000000"])
+                .env("MAIL_TOKEN", secret!("mail-token")),
+        );
     }
     let before = &cluster.inventory;
     let hosts = before.hosts().iter().cloned().map(host).collect();
