@@ -122,6 +122,11 @@ pub(super) fn stages(
     builder.prepared = builder.stages.len();
     let mut first = Some(&known.first).filter(|first| !first.is_empty());
     let is_first_start = builder.is_first_start();
+    if is_first_start {
+        // No load balancer has anything drained, so none is told.
+        let all = Vec::from_iter(hosts.keys().map(ToString::to_string));
+        builder.runtime = builder.runtime.without(&all);
+    }
     let is_joint = |action: &Action<'_>| is_first_start && matches!(action, Action::Start(..));
     for group in actions.chunk_by(|one, next| is_joint(one) && is_joint(next)) {
         let action = &group[0];
@@ -455,9 +460,12 @@ impl<'p> Builder<'p, '_> {
         for component in std::mem::take(&mut self.unsettled) {
             self.check(&component, false);
         }
-        for component in started {
-            self.check(component, true);
-        }
+        let checks = started
+            .into_iter()
+            .map(|own| self.rolling(own, true).healthy());
+        let checks = checks.filter(|stage| !stage.is_empty());
+        let checks = Stage::of(checks.flat_map(|stage| stage.steps).collect());
+        self.stages.push(checks);
         // The last moment at which the hosts have the former files.
         for own in self
             .released
