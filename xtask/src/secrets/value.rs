@@ -117,7 +117,7 @@ mod tests {
     use lurus_spec::model::KeyForm;
 
     use super::super::form::{MADE, random};
-    use super::super::store::parse;
+    use super::super::store::{parse, tests::secret};
     use super::*;
 
     #[test]
