@@ -37,6 +37,7 @@ fn filled(text: &str, env: &str) -> Option<String> {
     let mut cluster = everywhere(
         web()
             .file("/app/config", text)
+            .file("/app/other", "TOKEN_NAME")
             .fill("TOKEN", secret!("token"))
             .fill("TOKEN_NAME", "TOKEN"),
     );

@@ -177,12 +177,12 @@ fn nats_without_a_shell_reads_its_password_from_a_file_and_gets_a_new_one() {
 #[ignore = "needs Docker; .ci/run has it"]
 fn nginx_starts_as_root_changes_owners_and_drops_its_privileges() {
     let project = Project::new("root", &format!("FROM {}\n", pinned("nginx")));
-    let config = "user nginx; events {} http { access_log off; client_body_temp_path /data/files;
-        server { listen 8000; root /data/files; dav_methods PUT; } }";
+    let config = "user nginx; events {} http { access_log off; client_body_temp_path /store/files;
+        server { listen 8000; root /store/files; dav_methods PUT; } }";
     let nginx = || {
         service("web")
             .file("/etc/nginx/nginx.conf", config)
-            .volume("data", "/data", "1GiB")
+            .volume("data", "/store", "1GiB")
     };
     project.describe([nginx()]);
     project.run("up; soon logged 'chown.*Operation not permitted'");
@@ -199,7 +199,7 @@ fn nginx_starts_as_root_changes_owners_and_drops_its_privileges() {
          put() { { cat request; sleep 1; } | inside nc 127.0.0.1 8000 | grep '^HTTP/1.1 20'; }; soon put",
     );
     assert_eq!(
-        project.run("inside stat -c %u /data/files /data/files/note"),
+        project.run("inside stat -c %u /store/files /store/files/note"),
         "101\n101\n"
     );
 }

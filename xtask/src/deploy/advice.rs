@@ -80,11 +80,15 @@ pub(crate) fn oom_line(container: &str) -> Option<String> {
 fn advice(line: &str) -> Option<String> {
     let lower = line.to_lowercase();
     let has = |words: &[&str]| words.iter().any(|word| lower.contains(word));
-    let directory = directory(line);
-    let shown = directory.as_ref().map_or("DIRECTORY", AbsPath::as_str);
+    let path = last_path(line);
+
     let is_forbidden = has(&["operation not permitted", "eperm"]);
     let is_denied = has(&["permission denied", "eacces"]);
     Some(if has(&["read-only file system", "erofs"]) {
+        // For `/etc` and the like, a tmpfs is no cure.
+        let directory = path
+            .and_then(|path| path.parent())
+            .filter(|own| own.parent().is_some() || own.as_str() == "/run");
         let scratch = directory
             .map(|path| format!(", or `.writes(\"{path}\")` if that directory may start empty"));
         format!(
@@ -118,11 +122,11 @@ fn advice(line: &str) -> Option<String> {
         "changes owners or its user: if the image starts as root, add `.drops_to_user(UID)` with the user that it becomes, and no `.user(…)`".to_owned()
     } else if is_forbidden {
         "may lack a capability: add the one that its manual names, as in `.capabilities([\"NET_BIND_SERVICE\"])`".to_owned()
-    } else if is_denied && has(&["bind", "listen"]) && directory.is_none() {
+    } else if is_denied && has(&["bind", "listen"]) && path.is_none() {
         "may not listen below port 1024: write `.port(\"http\", 8080).fixed_port(\"http\", 80)`, with its own port".to_owned()
-    } else if is_denied && directory.is_some() {
+    } else if let Some(path) = path.filter(|_| is_denied) {
         format!(
-            "may not access {shown}: write the image's user as `.user(UID)` and its groups as `.extra_group(GID)`, or `.drops_to_user(UID)` if it starts as root"
+            "may not access {path}: write the image's user as `.user(UID)` and its groups as `.extra_group(GID)`, or `.drops_to_user(UID)` if it starts as root"
         )
     } else if has(&["no space left on device"]) {
         "has filled a disk or a scratch directory: for the latter, add `.writes_up_to(\"/tmp\", \"512MiB\")` with its path, and raise `.memory(…)`".to_owned()
@@ -133,13 +137,10 @@ fn advice(line: &str) -> Option<String> {
     })
 }
 
-/// The directory of the last path in a line, since the first may be the program's. For `/etc` and the like, a tmpfs is no cure.
-fn directory(line: &str) -> Option<AbsPath> {
+/// The first path of a line may be the program's.
+fn last_path(line: &str) -> Option<AbsPath> {
     let mut words = line.rsplit(|c: char| c.is_whitespace() || "\"'`‘’():,".contains(c));
-    let directory = words
-        .find_map(|word| word.parse::<AbsPath>().ok())?
-        .parent()?;
-    (directory.parent().is_some() || directory.as_str() == "/run").then_some(directory)
+    words.find_map(|word| word.parse().ok())
 }
 
 #[cfg(test)]
@@ -182,7 +183,7 @@ mod tests {
             ),
             ("(OOMKilled: it has reached its memory limit)", ".memory("),
             ("listen tcp :80: bind: permission denied", ".fixed_port("),
-            ("touch: /app/tmp/x: Permission denied", ".user(UID)"),
+            ("touch: /data/x: Permission denied", ".user(UID)"),
         ] {
             let told = told("web-1", log);
             assert!(

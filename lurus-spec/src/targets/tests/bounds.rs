@@ -43,7 +43,7 @@ fn what_is_written_into_memory_leaves_room_for_the_program() {
     }
     // A third of half the limit, in whole pages.
     assert!(
-        started_as.contains("- \"/cache:size=17064k\""),
+        started_as.contains("- \"/cache:size=17064k,uid=1000,gid=1000\""),
         "{started_as}"
     );
     let pods = file(&cluster, "k3s/groups/two.yaml");
