@@ -44,7 +44,7 @@ pub(super) struct HostFacts {
     /// Whether Docker answers.
     pub(super) has_engine: bool,
     /// Why a Docker that is installed does not answer.
-    engine_error: Option<String>,
+    pub(super) engine_error: Option<String>,
     /// The compose project of the files in the cluster's folder.
     pub(super) project: String,
     /// The free disk space of Docker, in MiB.
