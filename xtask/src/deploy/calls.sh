@@ -61,12 +61,17 @@ retried() (
     done
 )
 
-# query COMMAND: prints the standard output of the first of three runs that succeeds. Otherwise the answer is unknown.
+# any_of COMMAND…: runs them in turn until one succeeds. One that hangs leaves time for the next.
+any_of() {
+    for choice; do within "$probe_limit" "$choice" && return; done
+}
+
+# query COMMAND [SECONDS]: prints the standard output of the first of three runs that succeeds. Otherwise the answer is unknown.
 query() (
     answer=$(mktemp) || exit 75
     trap 'rm -f "$answer"' EXIT
     for delay in 1 2 ''; do
-        if why=$(probe "exec >\"\$answer\"; $1"); then cat "$answer" && exit; fi
+        if why=$(attempt "exec >\"\$answer\"; $1" "${2:-$probe_limit}"); then cat "$answer" && exit; fi
         [ -z "$delay" ] || sleep "$delay"
     done
     printf '%s\n' "${why:-no answer}" >&2

@@ -233,6 +233,16 @@ mod tests {
     }
 
     #[test]
+    fn a_monitor_that_hangs_leaves_time_for_the_next() {
+        let hangs = "'kill -ALRM $timer; sleep 600'";
+        assert_eq!(
+            run(&format!("any_of {hangs} 'echo Old'"), &[]),
+            (true, "Old\n".to_owned())
+        );
+        assert!(!run(&format!("any_of {hangs} false"), &[]).0);
+    }
+
+    #[test]
     fn only_a_new_alert_ends_a_rollout() {
         assert!(run("no_new_alerts 'echo Old' Old Other", &[]).0);
         assert!(run("no_new_alerts true", &[]).0);

@@ -118,7 +118,7 @@ no_new_alerts() {
     typed=$1 end=$(($(date +%s) + 60)) tries=0
     shift
     while true; do
-        if fires=$(query "$typed"); then
+        if fires=$(query "$typed" "${attempt_limit:?}"); then
             for known; do fires=$(printf '%s\n' "$fires" | grep -vxF -- "$known" || true); done
             [ -n "$fires" ] || return 0
             printf 'since this began, an alert fires: %s\n' "$(printf '%s' "$fires" | tr '\n' ' ')" >&2

@@ -114,7 +114,8 @@ impl Alerts {
             match shell.ask(&quoted(&["query", first])) {
                 Ok(known) => {
                     // The others answer while this one restarts.
-                    let line = [&lines[at..], &lines[..at]].concat().join(" || ");
+                    let all = lines[at..].iter().chain(&lines[..at]).map(String::as_str);
+                    let line = format!("any_of {}", quoted(&Vec::from_iter(all)));
                     let known = known.lines().map(str::to_owned).collect();
                     return Some(Self { line, known });
                 }
