@@ -8,7 +8,7 @@ use super::runtime::Runtime;
 use super::stage::{Step, StepKind};
 
 /// How many seconds each new instance without a check has to run.
-pub(super) const UPTIME: u64 = 5;
+pub(crate) const UPTIME: u64 = 5;
 
 /// How many seconds the first of them has to run, while the others still have the former version.
 pub(crate) const FIRST_UPTIME: u64 = 20;

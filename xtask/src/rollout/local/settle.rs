@@ -4,13 +4,15 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use lurus_spec::ir::{Compiled, Plan};
-use lurus_spec::plan::{Act, PortName};
+use lurus_spec::plan::{self, Act, PortName};
 use lurus_spec::targets::Target as _;
+use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::local::Local;
 
 use super::rolling::WHEN;
 use super::{Options, TIMEOUT};
 use crate::deploy::checks::health_check;
+use crate::deploy::crashes::UPTIME;
 use crate::deploy::runner::Shell;
 use crate::deploy::runtime::OnLocal;
 use crate::deploy::stage::{Stage, Step, StepKind};
@@ -68,7 +70,31 @@ fn checks(plan: &Plan, timeout: Option<u64>) -> Vec<Stage> {
         )
         .alone()
     });
+    let stages = stages.chain([unchecked_services(plan, timeout)]);
     stages.filter(|stage| !stage.is_empty()).collect()
+}
+
+/// Watches the services that nothing asks. Docker restarts one that dies at its start, so a single look often finds it running.
+fn unchecked_services(plan: &Plan, timeout: Option<u64>) -> Stage {
+    let (runtime, project) = (OnLocal::new(plan), plan.identity().project());
+    let [limit, uptime] = [timeout.unwrap_or(TIMEOUT), UPTIME].map(|seconds| seconds.to_string());
+    let steps = plan.workloads.iter().filter_map(|workload| {
+        let member = workload.members.first()?;
+        let is_service = workload.connections.is_some() && workload.kind == plan::Kind::Service;
+        let is_asked =
+            workload.health.is_some() || runtime.serving(workload, member, timeout).is_some();
+        let line = quoted(&[
+            "stays_up",
+            &limit,
+            &project,
+            "",
+            member.name.as_str(),
+            &uptime,
+        ]);
+        let title = format!("{} keeps running", member.name);
+        (is_service && !is_asked).then(|| Step::new(StepKind::Wait, title, vec![line]))
+    });
+    Stage::of(steps.collect())
 }
 
 /// Runs the scheduled tasks whose first run `status` misses, because `local` has no scheduler. Returns what `status` still reports.
