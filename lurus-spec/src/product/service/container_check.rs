@@ -40,7 +40,7 @@ such as `SYS_ADMIN` amount to the same, and `NET_ADMIN` can change the host's fi
 and the secrets of every store on that host.
 
 If the application needs it, give it a host without stores, and accept the warning.",
-    source: "Docker Engine security: daemon attack surface; capabilities(7)",
+    source: "unix(7); capabilities(7)",
     check: Check::Described(host_access),
 };
 
@@ -331,13 +331,9 @@ fn host_access(view: &View<'_>, report: &mut Report) {
         "SYS_MODULE",
         "SYS_RAWIO",
     ];
-    const RUNTIME: [&str; 5] = [
-        "/run/docker.sock",
-        "/var/run/docker.sock",
-        "/run/containerd/containerd.sock",
-        "/var/lib/docker/containers",
-        "/var/lib/docker/volumes",
-    ];
+    // Where daemons that run as root have their sockets and their data.
+    const SYSTEM: [&str; 5] = ["/run", "/run/containerd", "/var", "/var/lib", "/var/run"];
+    let is_system = |path: &AbsPath| SYSTEM.contains(&path.as_str());
     for (service, _) in view.all::<Service>() {
         let granted = service
             .capabilities
@@ -350,14 +346,14 @@ fn host_access(view: &View<'_>, report: &mut Report) {
             )
         });
         let mounted = service.host_mounts().filter(|set| {
-            RUNTIME
-                .iter()
-                .any(|path| is_within(path, set.value.source.as_str()))
+            let source = &set.value.source;
+            let is_socket = source.file_name().ends_with(".sock");
+            is_system(source) || is_socket && source.parent().as_ref().is_some_and(is_system)
         });
         let mounted = mounted.map(|set| {
             (
                 &set.origin,
-                "this exposes every container of the host".to_owned(),
+                "this gives access to a daemon of the host".to_owned(),
             )
         });
         for (origin, why) in granted.chain(mounted) {

@@ -34,7 +34,7 @@ impl Service {
     }
 }
 
-/// `None` for a line that Compose would not take literally.
+/// `None` for a line that readers of env files do not take literally.
 fn assignment(line: &str) -> Option<(&str, &str)> {
     let (name, value) = line
         .strip_prefix("export ")

@@ -101,6 +101,6 @@ volume() {
 }
 
 host_path() {
-    [ -e "$1" ] || problem "this machine has no $1" "create it, and let the program's user access it: Lurus does not change paths of the host"
+    [ -e "$1" ] || problem "this machine has no $1" "create it, and let the program's user access it"
 }
 

@@ -11,7 +11,7 @@ secret() {
     # shellcheck disable=SC2016
     case $value in
         \'*\') value=${value#?} && value=${value%?} ;;
-        \"*\") value=$(printf '%s\n' "$value" | LC_ALL=C sed 's/^"//; s/"$//; s/\\\\\${LURUS_NOTHING:-}$/\\\\/; s/\\\(.\)/\1/g') ;;
+        \"*\") value=$(printf '%s\n' "$value" | LC_ALL=C sed 's/^"//; s/"$//; s/\\\\\${[A-Z_]*:-}$/\\\\/; s/\\\(.\)/\1/g') ;;
     esac
     export "FILE_SECRET_$1=$value"
 }
