@@ -10,7 +10,7 @@ services:
       - node-1
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets minimal}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/minimal/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "483183819B"
     volumes:
@@ -55,7 +55,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-1
-      lurus.config: "bdd1fac6c33880e3"
+      lurus.config: "df9a22e7be9c5777"
   consul-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -65,7 +65,7 @@ services:
       - node-2
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets minimal}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/minimal/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "483183819B"
     volumes:
@@ -110,7 +110,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-2
-      lurus.config: "5e7c914dd5e9fd00"
+      lurus.config: "520f5473fd76838d"
   consul-3:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -120,7 +120,7 @@ services:
       - node-3
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets minimal}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/minimal/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "483183819B"
     volumes:
@@ -165,7 +165,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-3
-      lurus.config: "62597172cda794b2"
+      lurus.config: "63f93b299923f548"
 networks:
   app:
     ipam:

@@ -50,7 +50,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: node-1
-      lurus.config: "15d635f3803a9ca5"
+      lurus.config: "407675c5efe081df"
   caddy-2:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -100,7 +100,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: node-2
-      lurus.config: "8378d8890a8ea69d"
+      lurus.config: "397f57601b2ab865"
   caddy-3:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -150,7 +150,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: node-3
-      lurus.config: "9964be0ef5772460"
+      lurus.config: "f347586c868e1946"
   nginx-1:
     image: "nginx:1.30.9-alpine"
     user: "101:101"

@@ -173,9 +173,9 @@ services:
       - sh
       - /etc/clickhouse/start.sh
     environment:
-      CLICKHOUSE_ADMIN_PASSWORD: "${CLICKHOUSE_ADMIN_PASSWORD:?run cargo xtask secrets minimal}"
-      CLICKHOUSE_READER_PASSWORD: "${CLICKHOUSE_READER_PASSWORD:?run cargo xtask secrets minimal}"
-      CLICKHOUSE_WRITER_PASSWORD: "${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets minimal}"
+      CLICKHOUSE_ADMIN_PASSWORD: "${CLICKHOUSE_ADMIN_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      CLICKHOUSE_READER_PASSWORD: "${CLICKHOUSE_READER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      CLICKHOUSE_WRITER_PASSWORD: "${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/clickhouse-1/clickhouse:/etc/clickhouse:ro"
       - "clickhouse-1-data:/var/tmp"
@@ -227,7 +227,7 @@ services:
       - sh
       - /etc/clickhouse/schema.sh
     environment:
-      CLICKHOUSE_ADMIN_PASSWORD: "${CLICKHOUSE_ADMIN_PASSWORD:?run cargo xtask secrets minimal}"
+      CLICKHOUSE_ADMIN_PASSWORD: "${CLICKHOUSE_ADMIN_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/clickhouse-schema/clickhouse:/etc/clickhouse:ro"
     hostname: clickhouse-schema
@@ -323,10 +323,10 @@ services:
       GF_LOG_MODE: console
       GF_METRICS_ENABLED: "true"
       GF_PLUGINS_PREINSTALL_DISABLED: "true"
-      GF_SECURITY_ADMIN_PASSWORD: "${GRAFANA_ADMIN_PASSWORD:?run cargo xtask secrets minimal}"
+      GF_SECURITY_ADMIN_PASSWORD: "${GRAFANA_ADMIN_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       GF_SECURITY_ADMIN_USER: admin
       GF_SECURITY_DISABLE_GRAVATAR: "true"
-      GF_SECURITY_SECRET_KEY: "${GRAFANA_SECRET_KEY:?run cargo xtask secrets minimal}"
+      GF_SECURITY_SECRET_KEY: "${GRAFANA_SECRET_KEY:?run sh generated/minimal/local/secrets.sh}"
       GF_SERVER_HTTP_ADDR: "0.0.0.0"
       GF_SERVER_HTTP_PORT: "3001"
       GF_UNIFIED_ALERTING_ENABLED: "false"
@@ -568,7 +568,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-1
-      lurus.config: "fd5a0b65a1c032d8"
+      lurus.config: "b092ecb1e17d6de2"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     command:
@@ -623,7 +623,15 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-2
-      lurus.config: "e490e92e965baf6a"
+      lurus.config: "ae354ceafc6089f6"
+  monitoring_wait:
+    image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
+    pull_policy: never
+    scale: 0
+    network_mode: none
+    depends_on:
+      clickhouse-schema:
+        condition: service_completed_successfully
 networks:
   app:
     ipam:

@@ -9,12 +9,12 @@ services:
       - /etc/nats/start.sh
     environment:
       GOMEMLIMIT: "724775724B"
-      NATS_APP_PASSWORD: "\"${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}\""
-      NATS_ROUTE_1: "\"nats://route:${NATS_ROUTE_PASSWORD:?run cargo xtask secrets minimal}@nats-1:6222\""
-      NATS_ROUTE_2: "\"nats://route:${NATS_ROUTE_PASSWORD:?run cargo xtask secrets minimal}@nats-2:6222\""
-      NATS_ROUTE_3: "\"nats://route:${NATS_ROUTE_PASSWORD:?run cargo xtask secrets minimal}@nats-3:6222\""
-      NATS_ROUTE_PASSWORD: "\"${NATS_ROUTE_PASSWORD:?run cargo xtask secrets minimal}\""
-      NATS_SYS_PASSWORD: "\"${NATS_SYS_PASSWORD:?run cargo xtask secrets minimal}\""
+      NATS_APP_PASSWORD: "\"${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}\""
+      NATS_ROUTE_1: "\"nats://route:${NATS_ROUTE_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-1:6222\""
+      NATS_ROUTE_2: "\"nats://route:${NATS_ROUTE_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-2:6222\""
+      NATS_ROUTE_3: "\"nats://route:${NATS_ROUTE_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-3:6222\""
+      NATS_ROUTE_PASSWORD: "\"${NATS_ROUTE_PASSWORD:?run sh generated/minimal/local/secrets.sh}\""
+      NATS_SYS_PASSWORD: "\"${NATS_SYS_PASSWORD:?run sh generated/minimal/local/secrets.sh}\""
     volumes:
       - "./config/nats-1/nats:/etc/nats:ro"
       - "nats-1-data:/var/tmp"
@@ -67,12 +67,12 @@ services:
       - /etc/nats/start.sh
     environment:
       GOMEMLIMIT: "724775724B"
-      NATS_APP_PASSWORD: "\"${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}\""
-      NATS_ROUTE_1: "\"nats://route:${NATS_ROUTE_PASSWORD:?run cargo xtask secrets minimal}@nats-1:6222\""
-      NATS_ROUTE_2: "\"nats://route:${NATS_ROUTE_PASSWORD:?run cargo xtask secrets minimal}@nats-2:6222\""
-      NATS_ROUTE_3: "\"nats://route:${NATS_ROUTE_PASSWORD:?run cargo xtask secrets minimal}@nats-3:6222\""
-      NATS_ROUTE_PASSWORD: "\"${NATS_ROUTE_PASSWORD:?run cargo xtask secrets minimal}\""
-      NATS_SYS_PASSWORD: "\"${NATS_SYS_PASSWORD:?run cargo xtask secrets minimal}\""
+      NATS_APP_PASSWORD: "\"${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}\""
+      NATS_ROUTE_1: "\"nats://route:${NATS_ROUTE_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-1:6222\""
+      NATS_ROUTE_2: "\"nats://route:${NATS_ROUTE_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-2:6222\""
+      NATS_ROUTE_3: "\"nats://route:${NATS_ROUTE_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-3:6222\""
+      NATS_ROUTE_PASSWORD: "\"${NATS_ROUTE_PASSWORD:?run sh generated/minimal/local/secrets.sh}\""
+      NATS_SYS_PASSWORD: "\"${NATS_SYS_PASSWORD:?run sh generated/minimal/local/secrets.sh}\""
     volumes:
       - "./config/nats-2/nats:/etc/nats:ro"
       - "nats-2-data:/var/tmp"
@@ -125,12 +125,12 @@ services:
       - /etc/nats/start.sh
     environment:
       GOMEMLIMIT: "724775724B"
-      NATS_APP_PASSWORD: "\"${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}\""
-      NATS_ROUTE_1: "\"nats://route:${NATS_ROUTE_PASSWORD:?run cargo xtask secrets minimal}@nats-1:6222\""
-      NATS_ROUTE_2: "\"nats://route:${NATS_ROUTE_PASSWORD:?run cargo xtask secrets minimal}@nats-2:6222\""
-      NATS_ROUTE_3: "\"nats://route:${NATS_ROUTE_PASSWORD:?run cargo xtask secrets minimal}@nats-3:6222\""
-      NATS_ROUTE_PASSWORD: "\"${NATS_ROUTE_PASSWORD:?run cargo xtask secrets minimal}\""
-      NATS_SYS_PASSWORD: "\"${NATS_SYS_PASSWORD:?run cargo xtask secrets minimal}\""
+      NATS_APP_PASSWORD: "\"${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}\""
+      NATS_ROUTE_1: "\"nats://route:${NATS_ROUTE_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-1:6222\""
+      NATS_ROUTE_2: "\"nats://route:${NATS_ROUTE_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-2:6222\""
+      NATS_ROUTE_3: "\"nats://route:${NATS_ROUTE_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-3:6222\""
+      NATS_ROUTE_PASSWORD: "\"${NATS_ROUTE_PASSWORD:?run sh generated/minimal/local/secrets.sh}\""
+      NATS_SYS_PASSWORD: "\"${NATS_SYS_PASSWORD:?run sh generated/minimal/local/secrets.sh}\""
     volumes:
       - "./config/nats-3/nats:/etc/nats:ro"
       - "nats-3-data:/var/tmp"
@@ -278,7 +278,7 @@ services:
       - sh
       - /etc/nats/streams.sh
     environment:
-      NATS_PASSWORD: "${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}"
+      NATS_PASSWORD: "${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       NATS_SERVERS: "nats-1:4222 nats-2:4222 nats-3:4222"
       NATS_USER: app
     volumes:
@@ -315,6 +315,14 @@ services:
       lurus.component: nats
       lurus.host: node-1
       lurus.config: "26f87502d2470db0"
+  nats-cluster_wait:
+    image: "nats:2.14.10-alpine"
+    pull_policy: never
+    scale: 0
+    network_mode: none
+    depends_on:
+      nats-streams:
+        condition: service_completed_successfully
 networks:
   data:
     ipam:

@@ -172,7 +172,7 @@ services:
       - "-f"
       - /etc/haproxy/haproxy.cfg
     environment:
-      HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run cargo xtask secrets minimal}"
+      HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/haproxy-1/haproxy:/etc/haproxy:ro"
     hostname: haproxy-1
@@ -228,7 +228,7 @@ services:
       - "-f"
       - /etc/haproxy/haproxy.cfg
     environment:
-      HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run cargo xtask secrets minimal}"
+      HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/haproxy-2/haproxy:/etc/haproxy:ro"
     hostname: haproxy-2
@@ -284,7 +284,7 @@ services:
       - "-f"
       - /etc/haproxy/haproxy.cfg
     environment:
-      HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run cargo xtask secrets minimal}"
+      HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/haproxy-3/haproxy:/etc/haproxy:ro"
     hostname: haproxy-3
@@ -346,15 +346,15 @@ services:
       - /etc/patroni/patroni.yml
     environment:
       LINK_ADDRESS: pg-1
-      LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets minimal}"
-      PATRONI_REPLICATION_PASSWORD: "${PG_REPLICATION_PASSWORD:?run cargo xtask secrets minimal}"
-      PATRONI_RESTAPI_PASSWORD: "${PG_REST_PASSWORD:?run cargo xtask secrets minimal}"
-      PATRONI_REWIND_PASSWORD: "${PG_REWIND_PASSWORD:?run cargo xtask secrets minimal}"
-      PATRONI_SUPERUSER_PASSWORD: "${PG_SUPERUSER_PASSWORD:?run cargo xtask secrets minimal}"
+      LINK_SECRET: "${BACKUPS_LINK:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_REPLICATION_PASSWORD: "${PG_REPLICATION_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_RESTAPI_PASSWORD: "${PG_REST_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_REWIND_PASSWORD: "${PG_REWIND_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_SUPERUSER_PASSWORD: "${PG_SUPERUSER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       PGBACKREST_STANZA: pg
-      ROLE_APP_PASSWORD: "${PG_APP_PASSWORD:?run cargo xtask secrets minimal}"
-      ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run cargo xtask secrets minimal}"
-      ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run cargo xtask secrets minimal}"
+      ROLE_APP_PASSWORD: "${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pg-1/patroni:/etc/patroni:ro"
       - "./config/pg-1/pgbackrest:/etc/pgbackrest:ro"
@@ -399,7 +399,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "f453ffa486bcda3d"
+      lurus.config: "0e9a95b44b8d092b"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:
@@ -415,15 +415,15 @@ services:
       - /etc/patroni/patroni.yml
     environment:
       LINK_ADDRESS: pg-2
-      LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets minimal}"
-      PATRONI_REPLICATION_PASSWORD: "${PG_REPLICATION_PASSWORD:?run cargo xtask secrets minimal}"
-      PATRONI_RESTAPI_PASSWORD: "${PG_REST_PASSWORD:?run cargo xtask secrets minimal}"
-      PATRONI_REWIND_PASSWORD: "${PG_REWIND_PASSWORD:?run cargo xtask secrets minimal}"
-      PATRONI_SUPERUSER_PASSWORD: "${PG_SUPERUSER_PASSWORD:?run cargo xtask secrets minimal}"
+      LINK_SECRET: "${BACKUPS_LINK:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_REPLICATION_PASSWORD: "${PG_REPLICATION_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_RESTAPI_PASSWORD: "${PG_REST_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_REWIND_PASSWORD: "${PG_REWIND_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_SUPERUSER_PASSWORD: "${PG_SUPERUSER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       PGBACKREST_STANZA: pg
-      ROLE_APP_PASSWORD: "${PG_APP_PASSWORD:?run cargo xtask secrets minimal}"
-      ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run cargo xtask secrets minimal}"
-      ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run cargo xtask secrets minimal}"
+      ROLE_APP_PASSWORD: "${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pg-2/patroni:/etc/patroni:ro"
       - "./config/pg-2/pgbackrest:/etc/pgbackrest:ro"
@@ -468,7 +468,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "f7e8e8bdc24487f7"
+      lurus.config: "099438f27dcac396"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:
@@ -484,15 +484,15 @@ services:
       - /etc/patroni/patroni.yml
     environment:
       LINK_ADDRESS: pg-3
-      LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets minimal}"
-      PATRONI_REPLICATION_PASSWORD: "${PG_REPLICATION_PASSWORD:?run cargo xtask secrets minimal}"
-      PATRONI_RESTAPI_PASSWORD: "${PG_REST_PASSWORD:?run cargo xtask secrets minimal}"
-      PATRONI_REWIND_PASSWORD: "${PG_REWIND_PASSWORD:?run cargo xtask secrets minimal}"
-      PATRONI_SUPERUSER_PASSWORD: "${PG_SUPERUSER_PASSWORD:?run cargo xtask secrets minimal}"
+      LINK_SECRET: "${BACKUPS_LINK:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_REPLICATION_PASSWORD: "${PG_REPLICATION_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_RESTAPI_PASSWORD: "${PG_REST_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_REWIND_PASSWORD: "${PG_REWIND_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_SUPERUSER_PASSWORD: "${PG_SUPERUSER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       PGBACKREST_STANZA: pg
-      ROLE_APP_PASSWORD: "${PG_APP_PASSWORD:?run cargo xtask secrets minimal}"
-      ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run cargo xtask secrets minimal}"
-      ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run cargo xtask secrets minimal}"
+      ROLE_APP_PASSWORD: "${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pg-3/patroni:/etc/patroni:ro"
       - "./config/pg-3/pgbackrest:/etc/pgbackrest:ro"
@@ -537,13 +537,13 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "0fe3a1960a5802cc"
+      lurus.config: "30cd31c3a2768f92"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
       - "--web.listen-address=0.0.0.0:9187"
     environment:
-      DATA_SOURCE_PASS: "${PG_MONITOR_PASSWORD:?run cargo xtask secrets minimal}"
+      DATA_SOURCE_PASS: "${PG_MONITOR_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       DATA_SOURCE_URI: "pg-1:5432/postgres?sslmode=disable"
       DATA_SOURCE_USER: monitor
       PG_EXPORTER_EXTEND_QUERY_PATH: /etc/postgres-exporter/queries.yml
@@ -584,13 +584,13 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "a24e89beb7fddc8e"
+      lurus.config: "54cc72c0e654122b"
   pg-exporter-2:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
       - "--web.listen-address=0.0.0.0:9187"
     environment:
-      DATA_SOURCE_PASS: "${PG_MONITOR_PASSWORD:?run cargo xtask secrets minimal}"
+      DATA_SOURCE_PASS: "${PG_MONITOR_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       DATA_SOURCE_URI: "pg-2:5432/postgres?sslmode=disable"
       DATA_SOURCE_USER: monitor
       PG_EXPORTER_EXTEND_QUERY_PATH: /etc/postgres-exporter/queries.yml
@@ -631,13 +631,13 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "a24e89beb7fddc8e"
+      lurus.config: "54cc72c0e654122b"
   pg-exporter-3:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
       - "--web.listen-address=0.0.0.0:9187"
     environment:
-      DATA_SOURCE_PASS: "${PG_MONITOR_PASSWORD:?run cargo xtask secrets minimal}"
+      DATA_SOURCE_PASS: "${PG_MONITOR_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       DATA_SOURCE_URI: "pg-3:5432/postgres?sslmode=disable"
       DATA_SOURCE_USER: monitor
       PG_EXPORTER_EXTEND_QUERY_PATH: /etc/postgres-exporter/queries.yml
@@ -678,7 +678,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "a24e89beb7fddc8e"
+      lurus.config: "54cc72c0e654122b"
   pgbouncer-1:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -686,8 +686,8 @@ services:
       - /etc/pgbouncer/start.sh
     environment:
       AUTH_FILE: /tmp/userlist.txt
-      LOOKUP_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run cargo xtask secrets minimal}"
-      STATS_PASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run cargo xtask secrets minimal}"
+      LOOKUP_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      STATS_PASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pgbouncer-1/pgbouncer:/etc/pgbouncer:ro"
     hostname: pgbouncer-1
@@ -738,8 +738,8 @@ services:
       - /etc/pgbouncer/start.sh
     environment:
       AUTH_FILE: /tmp/userlist.txt
-      LOOKUP_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run cargo xtask secrets minimal}"
-      STATS_PASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run cargo xtask secrets minimal}"
+      LOOKUP_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      STATS_PASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pgbouncer-2/pgbouncer:/etc/pgbouncer:ro"
     hostname: pgbouncer-2
@@ -790,8 +790,8 @@ services:
       - /etc/pgbouncer/start.sh
     environment:
       AUTH_FILE: /tmp/userlist.txt
-      LOOKUP_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run cargo xtask secrets minimal}"
-      STATS_PASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run cargo xtask secrets minimal}"
+      LOOKUP_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      STATS_PASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pgbouncer-3/pgbouncer:/etc/pgbouncer:ro"
     hostname: pgbouncer-3
@@ -841,7 +841,7 @@ services:
       - "--pgBouncer.connectionString=postgres://stats@pgbouncer-1:6432/pgbouncer?sslmode=disable"
       - "--web.listen-address=0.0.0.0:9127"
     environment:
-      PGPASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run cargo xtask secrets minimal}"
+      PGPASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     hostname: pgbouncer-exporter-1
     networks:
       data: {}
@@ -869,7 +869,7 @@ services:
       - "--pgBouncer.connectionString=postgres://stats@pgbouncer-2:6432/pgbouncer?sslmode=disable"
       - "--web.listen-address=0.0.0.0:9127"
     environment:
-      PGPASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run cargo xtask secrets minimal}"
+      PGPASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     hostname: pgbouncer-exporter-2
     networks:
       data: {}
@@ -897,7 +897,7 @@ services:
       - "--pgBouncer.connectionString=postgres://stats@pgbouncer-3:6432/pgbouncer?sslmode=disable"
       - "--web.listen-address=0.0.0.0:9127"
     environment:
-      PGPASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run cargo xtask secrets minimal}"
+      PGPASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     hostname: pgbouncer-exporter-3
     networks:
       data: {}
@@ -919,6 +919,121 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: node-3
+  haproxy_ready:
+    image: "haproxy:2.8.28-alpine"
+    environment:
+      HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+    volumes:
+      - "./config/haproxy-1/haproxy:/etc/haproxy:ro"
+    networks:
+      - data
+    init: true
+    read_only: true
+    tmpfs:
+      - "/tmp:size=128m"
+    cap_drop:
+      - ALL
+    security_opt:
+      - "no-new-privileges:true"
+    stop_grace_period: "15s"
+    mem_limit: "256m"
+    ulimits:
+      nofile: 4512
+    logging:
+      driver: json-file
+      options:
+        max-size: "50m"
+        max-file: "5"
+    entrypoint:
+      - sh
+      - "-c"
+    command:
+      - |
+        limit=300
+        end=$$(($$(date +%s) + limit))
+        serves() {
+            member=$$1
+            shift
+            echo "waiting for $$member"
+            until said=$$("$$@" 2>&1); do
+                [ "$$(date +%s)" -lt "$$end" ] || { echo "$$member does not serve after $$limit s: $$said" >&2; exit 1; }
+                sleep 2
+            done
+        }
+        serves haproxy-1 sh -c "wget -q -T 4 -O - \$$0 | grep postgres_rw | grep -cE '(active_servers.*|server=.*L[47]OK..) 1\$$' | grep -qx 2" http://haproxy-1:8404/metrics
+        serves haproxy-2 sh -c "wget -q -T 4 -O - \$$0 | grep postgres_rw | grep -cE '(active_servers.*|server=.*L[47]OK..) 1\$$' | grep -qx 2" http://haproxy-2:8404/metrics
+        serves haproxy-3 sh -c "wget -q -T 4 -O - \$$0 | grep postgres_rw | grep -cE '(active_servers.*|server=.*L[47]OK..) 1\$$' | grep -qx 2" http://haproxy-3:8404/metrics
+  pg_ready:
+    image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
+    build:
+      context: "./build/patroni"
+    pull_policy: never
+    user: postgres
+    environment:
+      LINK_ADDRESS: pg-1
+      LINK_SECRET: "${BACKUPS_LINK:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_REPLICATION_PASSWORD: "${PG_REPLICATION_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_RESTAPI_PASSWORD: "${PG_REST_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_REWIND_PASSWORD: "${PG_REWIND_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_SUPERUSER_PASSWORD: "${PG_SUPERUSER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      PGBACKREST_STANZA: pg
+      ROLE_APP_PASSWORD: "${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+    volumes:
+      - "./config/pg-1/patroni:/etc/patroni:ro"
+      - "./config/pg-1/pgbackrest:/etc/pgbackrest:ro"
+    networks:
+      - data
+    init: true
+    read_only: true
+    tmpfs:
+      - "/tmp:size=349524k"
+      - "/var/run/postgresql:size=349524k"
+      - "/var/lib/postgresql/data:size=349524k"
+    cap_drop:
+      - ALL
+    security_opt:
+      - "no-new-privileges:true"
+    stop_grace_period: "120s"
+    mem_limit: "2g"
+    shm_size: "1g"
+    ulimits:
+      nofile: 16384
+    logging:
+      driver: json-file
+      options:
+        max-size: "50m"
+        max-file: "5"
+    entrypoint:
+      - sh
+      - "-c"
+    command:
+      - |
+        limit=300
+        end=$$(($$(date +%s) + limit))
+        serves() {
+            member=$$1
+            shift
+            echo "waiting for $$member"
+            until said=$$("$$@" 2>&1); do
+                [ "$$(date +%s)" -lt "$$end" ] || { echo "$$member does not serve after $$limit s: $$said" >&2; exit 1; }
+                sleep 2
+            done
+        }
+        serves pg-1 sh -c 'curl -fs -m 4 -o /dev/null $$0/primary || curl -fsS -m 4 $$0/replica | grep -q streaming' http://pg-1:8008
+        serves pg-2 sh -c 'curl -fs -m 4 -o /dev/null $$0/primary || curl -fsS -m 4 $$0/replica | grep -q streaming' http://pg-2:8008
+        serves pg-3 sh -c 'curl -fs -m 4 -o /dev/null $$0/primary || curl -fsS -m 4 $$0/replica | grep -q streaming' http://pg-3:8008
+  pg-ha_wait:
+    image: "haproxy:2.8.28-alpine"
+    pull_policy: never
+    scale: 0
+    network_mode: none
+    depends_on:
+      haproxy_ready:
+        condition: service_completed_successfully
+      pg_ready:
+        condition: service_completed_successfully
 networks:
   data:
     ipam:

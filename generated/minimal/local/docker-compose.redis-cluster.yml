@@ -8,8 +8,8 @@ services:
       - sh
       - /etc/redis/start.sh
     environment:
-      REDISCLI_AUTH: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDISCLI_AUTH: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/redis-1/redis:/etc/redis:ro"
       - "redis-1-data:/data"
@@ -57,8 +57,8 @@ services:
       - sh
       - /etc/redis/start.sh
     environment:
-      REDISCLI_AUTH: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDISCLI_AUTH: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/redis-2/redis:/etc/redis:ro"
       - "redis-2-data:/data"
@@ -106,8 +106,8 @@ services:
       - sh
       - /etc/redis/start.sh
     environment:
-      REDISCLI_AUTH: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDISCLI_AUTH: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/redis-3/redis:/etc/redis:ro"
       - "redis-3-data:/data"
@@ -155,8 +155,8 @@ services:
       - sh
       - /etc/redis/start.sh
     environment:
-      REDISCLI_AUTH: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDISCLI_AUTH: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/redis-4/redis:/etc/redis:ro"
       - "redis-4-data:/data"
@@ -204,8 +204,8 @@ services:
       - sh
       - /etc/redis/start.sh
     environment:
-      REDISCLI_AUTH: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDISCLI_AUTH: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/redis-5/redis:/etc/redis:ro"
       - "redis-5-data:/data"
@@ -253,8 +253,8 @@ services:
       - sh
       - /etc/redis/start.sh
     environment:
-      REDISCLI_AUTH: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDISCLI_AUTH: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/redis-6/redis:/etc/redis:ro"
       - "redis-6-data:/data"
@@ -389,7 +389,7 @@ services:
       - sh
       - /etc/redis/form.sh
     environment:
-      REDISCLI_AUTH: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDISCLI_AUTH: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/redis-form/redis:/etc/redis:ro"
     hostname: redis-form
@@ -430,6 +430,14 @@ services:
       lurus.component: redis
       lurus.host: node-1
       lurus.config: "cde685bb47eed10c"
+  redis-cluster_wait:
+    image: "redis:7.2.17-alpine"
+    pull_policy: never
+    scale: 0
+    network_mode: none
+    depends_on:
+      redis-form:
+        condition: service_completed_successfully
 networks:
   data:
     ipam:

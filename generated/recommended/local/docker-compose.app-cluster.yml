@@ -5,13 +5,13 @@ services:
     image: "ghcr.io/lurus/lurus-billing:1.0.0"
     user: "10001:10001"
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-1:6432/lurus_billing?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@haproxy-1:5000/lurus_billing?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-1:6432/lurus_billing_ro?sslmode=disable"
+      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_billing?sslmode=disable"
+      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5000/lurus_billing?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_billing_ro?sslmode=disable"
       PORT: "18120"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     hostname: billing-1
     networks:
       app: {}
@@ -34,7 +34,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -55,13 +55,13 @@ services:
     image: "ghcr.io/lurus/lurus-billing:1.0.0"
     user: "10001:10001"
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-2:6432/lurus_billing?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@haproxy-2:5000/lurus_billing?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-2:6432/lurus_billing_ro?sslmode=disable"
+      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-2:6432/lurus_billing?sslmode=disable"
+      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5000/lurus_billing?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-2:6432/lurus_billing_ro?sslmode=disable"
       PORT: "18120"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     hostname: billing-2
     networks:
       app: {}
@@ -84,7 +84,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -105,13 +105,13 @@ services:
     image: "ghcr.io/lurus/lurus-billing:1.0.0"
     user: "10001:10001"
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-3:6432/lurus_billing?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@haproxy-3:5000/lurus_billing?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-3:6432/lurus_billing_ro?sslmode=disable"
+      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-3:6432/lurus_billing?sslmode=disable"
+      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5000/lurus_billing?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-3:6432/lurus_billing_ro?sslmode=disable"
       PORT: "18120"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     hostname: billing-3
     networks:
       app: {}
@@ -134,7 +134,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -155,12 +155,12 @@ services:
     image: "ghcr.io/lurus/lurus-gateway:1.0.0"
     user: "10001:10001"
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
+      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18100"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     hostname: gateway-1
     networks:
       app: {}
@@ -174,6 +174,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: ai.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://gateway-1:18100/readyz"
       interval: "10s"
       timeout: "5s"
@@ -183,7 +187,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -204,12 +208,12 @@ services:
     image: "ghcr.io/lurus/lurus-gateway:1.0.0"
     user: "10001:10001"
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
+      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18101"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     hostname: gateway-2
     networks:
       app: {}
@@ -223,6 +227,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: ai.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://gateway-2:18101/readyz"
       interval: "10s"
       timeout: "5s"
@@ -232,7 +240,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -253,12 +261,12 @@ services:
     image: "ghcr.io/lurus/lurus-gateway:1.0.0"
     user: "10001:10001"
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
+      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18100"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     hostname: gateway-3
     networks:
       app: {}
@@ -272,6 +280,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: ai.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://gateway-3:18100/readyz"
       interval: "10s"
       timeout: "5s"
@@ -281,7 +293,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -302,12 +314,12 @@ services:
     image: "ghcr.io/lurus/lurus-gateway:1.0.0"
     user: "10001:10001"
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
+      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18101"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     hostname: gateway-4
     networks:
       app: {}
@@ -321,6 +333,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: ai.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://gateway-4:18101/readyz"
       interval: "10s"
       timeout: "5s"
@@ -330,7 +346,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -351,12 +367,12 @@ services:
     image: "ghcr.io/lurus/lurus-gateway:1.0.0"
     user: "10001:10001"
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
+      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18100"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     hostname: gateway-5
     networks:
       app: {}
@@ -370,6 +386,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: ai.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://gateway-5:18100/readyz"
       interval: "10s"
       timeout: "5s"
@@ -379,7 +399,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -400,12 +420,12 @@ services:
     image: "ghcr.io/lurus/lurus-gateway:1.0.0"
     user: "10001:10001"
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
+      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18101"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     hostname: gateway-6
     networks:
       app: {}
@@ -419,6 +439,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: ai.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://gateway-6:18101/readyz"
       interval: "10s"
       timeout: "5s"
@@ -428,7 +452,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -449,13 +473,13 @@ services:
     image: "ghcr.io/lurus/lurus-log:1.0.0"
     user: "10001:10001"
     environment:
-      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets recommended}@clickhouse-1:9000/logs"
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
+      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@clickhouse-1:9000/logs"
+      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18130"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     hostname: log-1
     networks:
       app: {}
@@ -479,7 +503,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -500,13 +524,13 @@ services:
     image: "ghcr.io/lurus/lurus-log:1.0.0"
     user: "10001:10001"
     environment:
-      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets recommended}@clickhouse-1:9000/logs"
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
+      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@clickhouse-1:9000/logs"
+      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18130"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     hostname: log-2
     networks:
       app: {}
@@ -530,7 +554,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -551,13 +575,13 @@ services:
     image: "ghcr.io/lurus/lurus-log:1.0.0"
     user: "10001:10001"
     environment:
-      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets recommended}@clickhouse-1:9000/logs"
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
+      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@clickhouse-1:9000/logs"
+      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18130"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     hostname: log-3
     networks:
       app: {}
@@ -581,7 +605,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -604,13 +628,13 @@ services:
     command:
       - "--log-dir="
     environment:
-      CRYPTO_SECRET: "${NEW_API_CRYPTO_SECRET:?run cargo xtask secrets recommended}"
+      CRYPTO_SECRET: "${NEW_API_CRYPTO_SECRET:?run sh generated/recommended/local/secrets.sh}"
       MEMORY_CACHE_ENABLED: "true"
       NODE_TYPE: master
       PORT: "3000"
-      ROOT_PASSWORD: "${NEW_API_ROOT_PASSWORD:?run cargo xtask secrets recommended}"
-      SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run cargo xtask secrets recommended}"
-      SQL_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
+      ROOT_PASSWORD: "${NEW_API_ROOT_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+      SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run sh generated/recommended/local/secrets.sh}"
+      SQL_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
@@ -628,6 +652,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: api.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://new-api-1:3000/api/status"
       interval: "10s"
       timeout: "5s"
@@ -637,7 +665,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=256m"
+      - "/tmp:size=256m,uid=1000,gid=1000"
     cap_drop:
       - ALL
     security_opt:
@@ -660,13 +688,13 @@ services:
     command:
       - "--log-dir="
     environment:
-      CRYPTO_SECRET: "${NEW_API_CRYPTO_SECRET:?run cargo xtask secrets recommended}"
+      CRYPTO_SECRET: "${NEW_API_CRYPTO_SECRET:?run sh generated/recommended/local/secrets.sh}"
       MEMORY_CACHE_ENABLED: "true"
       NODE_TYPE: slave
       PORT: "3000"
-      ROOT_PASSWORD: "${NEW_API_ROOT_PASSWORD:?run cargo xtask secrets recommended}"
-      SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run cargo xtask secrets recommended}"
-      SQL_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
+      ROOT_PASSWORD: "${NEW_API_ROOT_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+      SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run sh generated/recommended/local/secrets.sh}"
+      SQL_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
@@ -684,6 +712,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: api.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://new-api-2:3000/api/status"
       interval: "10s"
       timeout: "5s"
@@ -693,7 +725,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=256m"
+      - "/tmp:size=256m,uid=1000,gid=1000"
     cap_drop:
       - ALL
     security_opt:
@@ -716,13 +748,13 @@ services:
     command:
       - "--log-dir="
     environment:
-      CRYPTO_SECRET: "${NEW_API_CRYPTO_SECRET:?run cargo xtask secrets recommended}"
+      CRYPTO_SECRET: "${NEW_API_CRYPTO_SECRET:?run sh generated/recommended/local/secrets.sh}"
       MEMORY_CACHE_ENABLED: "true"
       NODE_TYPE: slave
       PORT: "3000"
-      ROOT_PASSWORD: "${NEW_API_ROOT_PASSWORD:?run cargo xtask secrets recommended}"
-      SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run cargo xtask secrets recommended}"
-      SQL_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
+      ROOT_PASSWORD: "${NEW_API_ROOT_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+      SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run sh generated/recommended/local/secrets.sh}"
+      SQL_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
@@ -740,6 +772,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: api.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://new-api-3:3000/api/status"
       interval: "10s"
       timeout: "5s"
@@ -749,7 +785,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=256m"
+      - "/tmp:size=256m,uid=1000,gid=1000"
     cap_drop:
       - ALL
     security_opt:
@@ -770,13 +806,13 @@ services:
     image: "ghcr.io/lurus/lurus-provider:1.0.0"
     user: "10001:10001"
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@haproxy-1:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
+      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
+      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18110"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     hostname: provider-1
     networks:
       app: {}
@@ -799,7 +835,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -820,13 +856,13 @@ services:
     image: "ghcr.io/lurus/lurus-provider:1.0.0"
     user: "10001:10001"
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@haproxy-2:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
+      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
+      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18110"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     hostname: provider-2
     networks:
       app: {}
@@ -849,7 +885,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -870,13 +906,13 @@ services:
     image: "ghcr.io/lurus/lurus-provider:1.0.0"
     user: "10001:10001"
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@haproxy-3:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
+      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
+      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18110"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     hostname: provider-3
     networks:
       app: {}
@@ -899,7 +935,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -920,12 +956,12 @@ services:
     image: "ghcr.io/lurus/lurus-sync:1.0.0"
     user: "10001:10001"
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
+      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18140"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
-      REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     hostname: sync-1
     networks:
       app: {}
@@ -948,7 +984,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:

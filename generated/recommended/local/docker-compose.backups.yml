@@ -13,8 +13,8 @@ services:
       - serve
     environment:
       LINK_ADDRESS: backups-1
-      LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets recommended}"
-      PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run cargo xtask secrets recommended}"
+      LINK_SECRET: "${BACKUPS_LINK:?run sh generated/recommended/local/secrets.sh}"
+      PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run sh generated/recommended/local/secrets.sh}"
     volumes:
       - "./config/backups-1/backups:/etc/backups:ro"
       - "backups-1-repository:/var/lib/postgresql/data"
@@ -56,7 +56,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: mon-1
-      lurus.config: "294208a44eff96f1"
+      lurus.config: "757077834f324395"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
@@ -70,12 +70,12 @@ services:
       - nats
     environment:
       LINK_ADDRESS: backups-nats
-      LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets recommended}"
-      NATS_PASSWORD: "${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}"
+      LINK_SECRET: "${BACKUPS_LINK:?run sh generated/recommended/local/secrets.sh}"
+      NATS_PASSWORD: "${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
       NATS_SERVERS: "nats-1:4222,nats-2:4222,nats-3:4222"
       NATS_STREAMS: "USAGE,EVENTS"
       NATS_USER: app
-      PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run cargo xtask secrets recommended}"
+      PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run sh generated/recommended/local/secrets.sh}"
     volumes:
       - "backups-1-repository:/var/lib/postgresql/data"
     hostname: backups-nats
@@ -116,12 +116,12 @@ services:
       - nats
     environment:
       LINK_ADDRESS: backups-nats-try
-      LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets recommended}"
-      NATS_PASSWORD: "${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}"
+      LINK_SECRET: "${BACKUPS_LINK:?run sh generated/recommended/local/secrets.sh}"
+      NATS_PASSWORD: "${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
       NATS_SERVERS: "nats-1:4222,nats-2:4222,nats-3:4222"
       NATS_STREAMS: "USAGE,EVENTS"
       NATS_USER: app
-      PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run cargo xtask secrets recommended}"
+      PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run sh generated/recommended/local/secrets.sh}"
     volumes:
       - "backups-1-repository:/var/lib/postgresql/data"
     hostname: backups-nats-try
@@ -162,8 +162,8 @@ services:
       - pg
     environment:
       LINK_ADDRESS: backups-pg
-      LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets recommended}"
-      PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run cargo xtask secrets recommended}"
+      LINK_SECRET: "${BACKUPS_LINK:?run sh generated/recommended/local/secrets.sh}"
+      PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run sh generated/recommended/local/secrets.sh}"
     volumes:
       - "backups-1-repository:/var/lib/postgresql/data"
     hostname: backups-pg
@@ -204,8 +204,8 @@ services:
       - pg
     environment:
       LINK_ADDRESS: backups-pg-try
-      LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets recommended}"
-      PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run cargo xtask secrets recommended}"
+      LINK_SECRET: "${BACKUPS_LINK:?run sh generated/recommended/local/secrets.sh}"
+      PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run sh generated/recommended/local/secrets.sh}"
     volumes:
       - "backups-1-repository:/var/lib/postgresql/data"
     hostname: backups-pg-try
@@ -246,9 +246,9 @@ services:
       - redis
     environment:
       LINK_ADDRESS: backups-redis
-      LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets recommended}"
-      PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run cargo xtask secrets recommended}"
-      REDISCLI_AUTH: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      LINK_SECRET: "${BACKUPS_LINK:?run sh generated/recommended/local/secrets.sh}"
+      PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run sh generated/recommended/local/secrets.sh}"
+      REDISCLI_AUTH: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
       REDIS_SERVERS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
     volumes:
       - "backups-1-repository:/var/lib/postgresql/data"
@@ -290,9 +290,9 @@ services:
       - redis
     environment:
       LINK_ADDRESS: backups-redis-try
-      LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets recommended}"
-      PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run cargo xtask secrets recommended}"
-      REDISCLI_AUTH: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      LINK_SECRET: "${BACKUPS_LINK:?run sh generated/recommended/local/secrets.sh}"
+      PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run sh generated/recommended/local/secrets.sh}"
+      REDISCLI_AUTH: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
       REDIS_SERVERS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
     volumes:
       - "backups-1-repository:/var/lib/postgresql/data"

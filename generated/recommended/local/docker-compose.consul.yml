@@ -10,7 +10,7 @@ services:
       - nats-1
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "483183819B"
     volumes:
@@ -64,7 +64,7 @@ services:
       - nats-2
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "483183819B"
     volumes:
@@ -118,7 +118,7 @@ services:
       - nats-3
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "483183819B"
     volumes:
@@ -172,7 +172,7 @@ services:
       - app-1
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
     volumes:
@@ -215,7 +215,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: app-1
-      lurus.config: "971b66c8d1bf0e3c"
+      lurus.config: "87e27bf496631835"
   consul-agents-app-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -225,7 +225,7 @@ services:
       - app-2
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
     volumes:
@@ -268,7 +268,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: app-2
-      lurus.config: "1c3607b8dfa991df"
+      lurus.config: "5b9bcf5cd9d63a80"
   consul-agents-app-3:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -278,7 +278,7 @@ services:
       - app-3
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
     volumes:
@@ -321,7 +321,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: app-3
-      lurus.config: "c4f4a423f2adbd34"
+      lurus.config: "7094e2cb702cf42b"
   consul-agents-pg-1:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -331,7 +331,7 @@ services:
       - pg-1
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
     volumes:
@@ -384,7 +384,7 @@ services:
       - pg-2
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
     volumes:
@@ -437,7 +437,7 @@ services:
       - pg-3
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
     volumes:
@@ -490,7 +490,7 @@ services:
       - redis-1
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
     volumes:
@@ -543,7 +543,7 @@ services:
       - redis-2
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
     volumes:
@@ -596,7 +596,7 @@ services:
       - redis-3
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
     volumes:
@@ -649,7 +649,7 @@ services:
       - redis-4
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
     volumes:
@@ -702,7 +702,7 @@ services:
       - redis-5
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
     volumes:
@@ -755,7 +755,7 @@ services:
       - redis-6
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
     volumes:
@@ -808,7 +808,7 @@ services:
       - mon-1
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
     volumes:
@@ -861,7 +861,7 @@ services:
       - mon-2
       - "0.0.0.0"
     environment:
-      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
+      CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
     volumes:

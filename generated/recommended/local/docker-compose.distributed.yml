@@ -9,3 +9,64 @@ include:
   - docker-compose.nats-cluster.yml
   - docker-compose.pg-ha.yml
   - docker-compose.redis-cluster.yml
+services:
+  nginx_ready:
+    image: "nginx:1.30.9-alpine"
+    user: "101:101"
+    volumes:
+      - "./config/nginx-1/nginx:/etc/nginx:ro"
+      - type: bind
+        source: "./provided/lurus-cn"
+        target: /etc/tls/lurus-cn
+        read_only: true
+        bind:
+          create_host_path: false
+    networks:
+      - app
+    init: true
+    read_only: true
+    tmpfs:
+      - "/tmp:size=256m"
+    cap_drop:
+      - ALL
+    security_opt:
+      - "no-new-privileges:true"
+    stop_grace_period: "605s"
+    mem_limit: "512m"
+    ulimits:
+      nofile: 9216
+    logging:
+      driver: json-file
+      options:
+        max-size: "50m"
+        max-file: "5"
+    entrypoint:
+      - sh
+      - "-c"
+    command:
+      - |
+        limit=300
+        end=$$(($$(date +%s) + limit))
+        serves() {
+            member=$$1
+            shift
+            echo "waiting for $$member"
+            until said=$$("$$@" 2>&1); do
+                [ "$$(date +%s)" -lt "$$end" ] || { echo "$$member does not serve after $$limit s: $$said" >&2; exit 1; }
+                sleep 2
+            done
+        }
+        serves caddy-1 nc -w 4 caddy-1 8080 -e true
+        serves caddy-2 nc -w 4 caddy-2 8080 -e true
+        serves caddy-3 nc -w 4 caddy-3 8080 -e true
+        serves new-api-1 sh -c 'at=$$1 probe=$$2; shift 2; exec nc -w 4 "$${at%:*}" "$${at##*:}" -e sh -c "$$probe" sh "$$@"' sh 10.0.0.223:3000 'path=$$1; shift; printf '\''%s\r\n'\'' "GET $$path HTTP/1.1" "$$@" '\''Connection: close'\'' '\'''\''; IFS=$$(printf '\'' \r'\''); next() { read -r -t 4 name value _; }; next || { echo "GET $$path got no answer" >&2 && exit 1; }; case $$value in [23]??) ;; *) echo "GET $$path returned $$value" >&2 && exit 1 ;; esac; while next && [ -n "$$name" ]; do case $$name$$value in [Ll]ocation:https://*) to=/$${value#https://*/} ;; esac; done; [ "$${to:-}" != "$$path" ] || { echo "GET $$path redirects to HTTPS: let the application trust X-Forwarded-Proto" >&2 && exit 1; }' /api/status 'Host: api.lurus.cn' 'X-Forwarded-Proto: https'
+        serves new-api-2 sh -c 'at=$$1 probe=$$2; shift 2; exec nc -w 4 "$${at%:*}" "$${at##*:}" -e sh -c "$$probe" sh "$$@"' sh 10.0.0.137:3000 'path=$$1; shift; printf '\''%s\r\n'\'' "GET $$path HTTP/1.1" "$$@" '\''Connection: close'\'' '\'''\''; IFS=$$(printf '\'' \r'\''); next() { read -r -t 4 name value _; }; next || { echo "GET $$path got no answer" >&2 && exit 1; }; case $$value in [23]??) ;; *) echo "GET $$path returned $$value" >&2 && exit 1 ;; esac; while next && [ -n "$$name" ]; do case $$name$$value in [Ll]ocation:https://*) to=/$${value#https://*/} ;; esac; done; [ "$${to:-}" != "$$path" ] || { echo "GET $$path redirects to HTTPS: let the application trust X-Forwarded-Proto" >&2 && exit 1; }' /api/status 'Host: api.lurus.cn' 'X-Forwarded-Proto: https'
+        serves new-api-3 sh -c 'at=$$1 probe=$$2; shift 2; exec nc -w 4 "$${at%:*}" "$${at##*:}" -e sh -c "$$probe" sh "$$@"' sh 10.0.0.178:3000 'path=$$1; shift; printf '\''%s\r\n'\'' "GET $$path HTTP/1.1" "$$@" '\''Connection: close'\'' '\'''\''; IFS=$$(printf '\'' \r'\''); next() { read -r -t 4 name value _; }; next || { echo "GET $$path got no answer" >&2 && exit 1; }; case $$value in [23]??) ;; *) echo "GET $$path returned $$value" >&2 && exit 1 ;; esac; while next && [ -n "$$name" ]; do case $$name$$value in [Ll]ocation:https://*) to=/$${value#https://*/} ;; esac; done; [ "$${to:-}" != "$$path" ] || { echo "GET $$path redirects to HTTPS: let the application trust X-Forwarded-Proto" >&2 && exit 1; }' /api/status 'Host: api.lurus.cn' 'X-Forwarded-Proto: https'
+  distributed_wait:
+    image: "nginx:1.30.9-alpine"
+    pull_policy: never
+    scale: 0
+    network_mode: none
+    depends_on:
+      nginx_ready:
+        condition: service_completed_successfully

@@ -50,7 +50,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: app-1
-      lurus.config: "8c11320d70c5e296"
+      lurus.config: "25ddac2889bbe3bc"
   caddy-2:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -100,7 +100,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: app-2
-      lurus.config: "96eca8b571ec3740"
+      lurus.config: "084d843dffaf4f94"
   caddy-3:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -150,7 +150,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: app-3
-      lurus.config: "2013cf2ab76f6d8c"
+      lurus.config: "a08f64256094d681"
   nginx-1:
     image: "nginx:1.30.9-alpine"
     user: "101:101"

@@ -116,9 +116,9 @@ services:
       - sh
       - /etc/clickhouse/start.sh
     environment:
-      CLICKHOUSE_ADMIN_PASSWORD: "${CLICKHOUSE_ADMIN_PASSWORD:?run cargo xtask secrets recommended}"
-      CLICKHOUSE_READER_PASSWORD: "${CLICKHOUSE_READER_PASSWORD:?run cargo xtask secrets recommended}"
-      CLICKHOUSE_WRITER_PASSWORD: "${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets recommended}"
+      CLICKHOUSE_ADMIN_PASSWORD: "${CLICKHOUSE_ADMIN_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+      CLICKHOUSE_READER_PASSWORD: "${CLICKHOUSE_READER_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+      CLICKHOUSE_WRITER_PASSWORD: "${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     volumes:
       - "./config/clickhouse-1/clickhouse:/etc/clickhouse:ro"
       - "clickhouse-1-data:/var/tmp"
@@ -170,7 +170,7 @@ services:
       - sh
       - /etc/clickhouse/schema.sh
     environment:
-      CLICKHOUSE_ADMIN_PASSWORD: "${CLICKHOUSE_ADMIN_PASSWORD:?run cargo xtask secrets recommended}"
+      CLICKHOUSE_ADMIN_PASSWORD: "${CLICKHOUSE_ADMIN_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     volumes:
       - "./config/clickhouse-schema/clickhouse:/etc/clickhouse:ro"
     hostname: clickhouse-schema
@@ -266,10 +266,10 @@ services:
       GF_LOG_MODE: console
       GF_METRICS_ENABLED: "true"
       GF_PLUGINS_PREINSTALL_DISABLED: "true"
-      GF_SECURITY_ADMIN_PASSWORD: "${GRAFANA_ADMIN_PASSWORD:?run cargo xtask secrets recommended}"
+      GF_SECURITY_ADMIN_PASSWORD: "${GRAFANA_ADMIN_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
       GF_SECURITY_ADMIN_USER: admin
       GF_SECURITY_DISABLE_GRAVATAR: "true"
-      GF_SECURITY_SECRET_KEY: "${GRAFANA_SECRET_KEY:?run cargo xtask secrets recommended}"
+      GF_SECURITY_SECRET_KEY: "${GRAFANA_SECRET_KEY:?run sh generated/recommended/local/secrets.sh}"
       GF_SERVER_HTTP_ADDR: "0.0.0.0"
       GF_SERVER_HTTP_PORT: "3001"
       GF_UNIFIED_ALERTING_ENABLED: "false"
@@ -1155,7 +1155,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-1
-      lurus.config: "16f338c4f8578000"
+      lurus.config: "7973a722f3f8c1ab"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     command:
@@ -1210,7 +1210,15 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-2
-      lurus.config: "4632fad7166b8335"
+      lurus.config: "0a1902fe37447ecf"
+  monitoring_wait:
+    image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
+    pull_policy: never
+    scale: 0
+    network_mode: none
+    depends_on:
+      clickhouse-schema:
+        condition: service_completed_successfully
 networks:
   app:
     ipam:

@@ -53,6 +53,9 @@ fn every_route_of_the_edge_ends_at_a_service() {
         (("ai.lurus.cn", "/v1/"), ("gateway", "http")),
         (("api.lurus.cn", "/"), ("gateway", "http")),
         (("api.lurus.cn", "/led/"), ("led", "http")),
+        // Their Ingress admits no client.
+        (("api.lurus.cn", "/metrics"), ("gateway", "http")),
+        (("api.lurus.cn", "/metrics/"), ("gateway", "http")),
     ];
     assert_eq!(routes(Objects::of_system()), BTreeMap::from(expected));
 }
@@ -98,6 +101,7 @@ fn routes(objects: &Objects) -> BTreeMap<(&str, &str), (&str, &str)> {
 const SETTINGS_OF_THE_EDGE: &[(&str, &str)] = &[
     ("HelmChartConfig.spec.valuesContent", "text"),
     ("Middleware.spec.headers.stsSeconds", "number"),
+    ("Middleware.spec.ipAllowList.sourceRange[]", "text"),
     ("Middleware.spec.retry.attempts", "number"),
     ("TLSOption.spec.cipherSuites[]", "text"),
     ("TLSOption.spec.minVersion", "text"),
@@ -179,7 +183,9 @@ fn settings(objects: &Objects) -> BTreeSet<(String, &'static str)> {
         let notes = &ingress["metadata"]["annotations"];
         let used = text(&notes["traefik.ingress.kubernetes.io/router.middlewares"]);
         let used: BTreeSet<String> = used.split(',').map(str::to_owned).collect();
-        assert_eq!(used, given);
+        let denies = name(ingress).ends_with(".denied");
+        let own = given.iter().filter(|one| one.contains("-deny@") == denies);
+        assert_eq!(used, own.cloned().collect());
     }
     settings
 }

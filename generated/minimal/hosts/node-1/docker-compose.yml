@@ -80,7 +80,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -264,6 +264,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: ai.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://10.0.0.11:18100/readyz"
       interval: "10s"
       timeout: "5s"
@@ -273,7 +277,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -310,6 +314,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: ai.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://10.0.0.11:18101/readyz"
       interval: "10s"
       timeout: "5s"
@@ -319,7 +327,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -414,7 +422,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -579,6 +587,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: api.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://10.0.0.11:3000/api/status"
       interval: "10s"
       timeout: "5s"
@@ -588,7 +600,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=256m"
+      - "/tmp:size=256m,uid=1000,gid=1000"
     cap_drop:
       - ALL
     security_opt:
@@ -837,7 +849,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "a24e89beb7fddc8e"
+      lurus.config: "54cc72c0e654122b"
   pgbouncer-1:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -990,7 +1002,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -1189,7 +1201,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:

@@ -103,7 +103,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: node-2
-      lurus.config: "2fe710c715748e02"
+      lurus.config: "52f215e3a6c91d64"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
@@ -386,7 +386,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -570,6 +570,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: ai.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://10.0.0.12:18100/readyz"
       interval: "10s"
       timeout: "5s"
@@ -579,7 +583,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -616,6 +620,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: ai.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://10.0.0.12:18101/readyz"
       interval: "10s"
       timeout: "5s"
@@ -625,7 +633,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -720,7 +728,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -847,6 +855,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: api.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://10.0.0.12:3000/api/status"
       interval: "10s"
       timeout: "5s"
@@ -856,7 +868,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=256m"
+      - "/tmp:size=256m,uid=1000,gid=1000"
     cap_drop:
       - ALL
     security_opt:
@@ -1105,7 +1117,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "a24e89beb7fddc8e"
+      lurus.config: "54cc72c0e654122b"
   pgbouncer-2:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -1258,7 +1270,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:

@@ -80,7 +80,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -399,6 +399,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: ai.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://10.0.0.13:18100/readyz"
       interval: "10s"
       timeout: "5s"
@@ -408,7 +412,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -445,6 +449,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: ai.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://10.0.0.13:18101/readyz"
       interval: "10s"
       timeout: "5s"
@@ -454,7 +462,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -609,7 +617,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -736,6 +744,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: api.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://10.0.0.13:3000/api/status"
       interval: "10s"
       timeout: "5s"
@@ -745,7 +757,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=256m"
+      - "/tmp:size=256m,uid=1000,gid=1000"
     cap_drop:
       - ALL
     security_opt:
@@ -994,7 +1006,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "a24e89beb7fddc8e"
+      lurus.config: "54cc72c0e654122b"
   pgbouncer-3:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -1099,7 +1111,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:

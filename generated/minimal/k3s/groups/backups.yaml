@@ -120,20 +120,43 @@ data:
         return spans
 
 
+    def is_corrupt(known):
+        """Whether the newest of these backups has pages with a wrong checksum. pgBackRest only warns of them."""
+        return bool(known and known[-1].get("error"))
+
+
+    def last_clean(known):
+        """The label of the newest backup of the current database system without corrupt pages, if there is one."""
+        clean = (backup for backup in reversed(known) if not backup.get("error") and backup["database"] == known[-1]["database"])
+        return next((backup["label"] for backup in clean), None)
+
+
+    def corruption(archives):
+        """A line for each archive whose newest backup has corrupt pages."""
+        for archive in archives:
+            if is_corrupt(known := backups(archive)):
+                label, clean = known[-1]["label"], last_clean(known)
+                files = json.loads(pgbackrest(archive, "info", "--output=json", f"--set={label}"))[0]["backup"][0]["error-list"]
+                where = ", ".join(files[:5]) + (f" and {len(files) - 5} more" if files[5:] else "")
+                kept = f"the last clean one is {clean}, and none expires" if clean else "there is no clean one"
+                yield f'the backup {label} of {archive} has corrupt pages in {where}; {kept}: follow "A backup has corrupt pages" in the runbook'
+
+
     def watch(archives):
         """What the archives have now, and whether one needs a backup at once."""
         lost, newest, needed = zip(*map(state, archives))
-        return {"archive_missing_segments": sum(lost), "archive_newest_timestamp_seconds": min(newest)}, any(needed)
+        corrupt = sum(is_corrupt(backups(archive)) for archive in archives)
+        return {"corrupt": corrupt, "archive_missing_segments": sum(lost), "archive_newest_timestamp_seconds": min(newest)}, any(needed)
 
 
     MISMATCH = re.compile(r"version ([0-9.]+), system-id ([0-9]+) do not match stanza version ([0-9.]+), system-id ([0-9]+)")
 
 
-    def back_up(archive, kind, adopted):
+    def back_up(archive, kind, adopted, *options):
         """Retries after a failover, or when the first WAL segment was among those that were dropped."""
         for pause in [15, 30, None]:
             try:
-                return pgbackrest(archive, "backup", f"--type={kind}")
+                return pgbackrest(archive, "backup", f"--type={kind}", "--no-expire-auto", *options)
             except Problem as problem:
                 if mismatch := MISMATCH.search(str(problem)):
                     upgrade_stanza(archive, *mismatch.groups(), adopted)
@@ -170,13 +193,19 @@ data:
                 pgbackrest(archive, "stanza-create")
             if lost := state(archive)[0]:
                 print(f"{archive}: {lost} WAL segments are missing: point-in-time recovery resumes with this backup", flush=True)
-            full = [backup["timestamp"]["stop"] for backup in backups(archive) if backup["type"] == "full"]
-            kind = "incr" if full and time.time() - full[-1] < store["full_seconds"] and not doubtful else "full"
-            back_up(archive, kind, adopted)
             known = backups(archive)
+            full = [backup["timestamp"]["stop"] for backup in known if backup["type"] == "full"]
+            kind = "incr" if full and time.time() - full[-1] < store["full_seconds"] and not doubtful else "full"
+            # A repaired file may have its old size and time. Daily full backups would find it too, but fill the disk while none expires.
+            back_up(archive, kind, adopted, *(["--delta"] if is_corrupt(known) else []))
+            known = backups(archive)
+            if not (is_corrupt(known) and last_clean(known)):
+                pgbackrest(archive, "expire")
+                known = backups(archive)
             size += known[-1]["info"]["repository"].get("size") or known[-1]["info"]["size"]
             oldest.append(known[0]["timestamp"]["stop"])
-            print(f"{archive}: {known[-1]['label']} is complete", flush=True)
+            if not is_corrupt(known):
+                print(f"{archive}: {known[-1]['label']} is complete", flush=True)
         return {
             "last_success_timestamp_seconds": time.time(),
             "duration_seconds": time.time() - began,
@@ -341,7 +370,7 @@ data:
       restore STORE [TIME] [--yes]   restores the newest backup, or the last one before TIME, into a running, empty store
               … --only PATTERN       restores only what matches and is missing; the store may be in use
       check                          checks that the repository can take backups
-      compare                        reports stores without backups, and backups of stores that are no longer described
+      compare                        reports stores without backups, corrupt backups, and backups of stores that are no longer described
       forget STORE                   deletes the backups of a store that is no longer described
       adopt STANZA SYSTEM_ID         continues a stanza with a database that was re-created on purpose, and backs it up
       take-over                      makes this target the owner of the backups in the bucket
@@ -437,6 +466,9 @@ data:
             with contextlib.suppress(OSError):
                 metrics.failed(name, word)
             raise
+        # Not recorded as a failed run: the backup exists, and has an alert of its own.
+        if word == "copy" and (found := list(archive.corruption(store.get("archives", [])))):
+            raise Problem("\n".join(found))
 
 
     def run(site, keepers, word, name, store, side, adopted):
@@ -549,8 +581,10 @@ data:
                 print("Type yes to continue:", flush=True)
                 if input() != "yes":
                     raise Problem("nothing was changed")
-            _, said = programs.run(store, "restore", side, *only)
+            things, said = programs.run(store, "restore", side, *only)
             print(f"restored into {name}: {said}", flush=True)
+            if not only and things < chosen.things:
+                print(f"warning: {chosen.things - things} of {chosen.things} are missing. Unless they have expired or were merged, restore an earlier backup")
             if not only and owner.is_ours(site):
                 programs.restored(keepers, name, chosen)
 
@@ -594,6 +628,8 @@ data:
             known = [bool(archive.backups(group)) for group in store.get("archives", [])] or [bool(programs.copies(keepers, name))]
             if not all(known):
                 print(f"{name} has no backup yet")
+            for line in archive.corruption(store.get("archives", [])):
+                print(line)
         for name in left(site, keepers):
             print(f"{name} has backups but is no longer backed up\tpython3 {HERE}/backups.py forget {name}")
         for folder in sorted(os.listdir(VOLUME)):
@@ -664,6 +700,159 @@ data:
                 os.makedirs(aside, exist_ok=True)
                 os.rename(f"{VOLUME}/{name}", f"{aside}/{name}")
                 print(f"moved {name} to {aside}")
+  backups.corruption.py: |
+    # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
+    """What a restore does about backups with corrupt pages. Reads PGBACKREST_STANZA.
+
+      choose TARGET [OPTION…]    prints nothing if the backup that pgBackRest would restore is clean. Otherwise its label, followed by that of
+                                 an earlier, clean backup if one has all the WAL up to it
+      tables LABEL DATA SOCKETS  names what had corrupt pages in that backup, by asking the server that was restored from it
+    """
+
+    import argparse
+    import json
+    import os
+    import re
+    import subprocess
+    import sys
+    from typing import Any
+
+    # An object of `pgbackrest info`.
+    Info = dict[str, Any]
+    SEGMENT_BYTES = 16 << 20
+
+
+    def output(*command: str, **env: str) -> str:
+        return subprocess.check_output(command, text=True, errors="replace", env=os.environ | env).strip()
+
+
+    def pgbackrest(*words: str) -> str:
+        return output("pgbackrest", "--log-level-console=off", "--log-level-stderr=error", *words)
+
+
+    def info(*options: str) -> Info:
+        stanza: Info = json.loads(pgbackrest("info", "--output=json", *options))[0]
+        return stanza
+
+
+    def position(lsn: str) -> int:
+        high, low = lsn.split("/")
+        return int(high, 16) << 32 | int(low, 16)
+
+
+    def timeline(backup: Info) -> int:
+        return int(backup["archive"]["stop"][:8], 16)
+
+
+    def before(target: str, backups: list[Info]) -> list[Info]:
+        """The backups that ended before a recovery target, by the rules of pgBackRest."""
+        if not target:
+            return backups
+        if re.fullmatch("[0-9A-F]+/[0-9A-F]+", target):
+            return [backup for backup in backups if position(backup["lsn"]["stop"]) <= position(target)]
+        seconds = int(output("date", "-d", target, "+%s"))
+        return [backup for backup in backups if backup["timestamp"]["stop"] < seconds]
+
+
+    def substitute(stanza: Info, corrupt: Info) -> Info | None:
+        """The newest clean backup from which the archive leads to the end of the corrupt one. PostgreSQL would take a gap for the end of
+        the WAL, and start without the later transactions."""
+        [archive] = (archive["id"] for archive in stanza["archive"] if archive["database"] == corrupt["database"])
+        folder = f"archive/{stanza['name']}/{archive}"
+        archived = set(re.findall("([0-9A-F]{24})-[0-9a-f]{40}", pgbackrest("repo-ls", "--recurse", folder)))
+        history = pgbackrest("repo-get", f"{folder}/{timeline(corrupt):08X}.history") if timeline(corrupt) > 1 else ""
+        # Where each earlier timeline was left, the oldest first.
+        ends = {int(number): position(lsn) for number, lsn in re.findall(r"^(\d+)\t(\S+)", history, re.M)}
+        goal = position(corrupt["lsn"]["stop"])
+
+        def is_archived(segment: int) -> bool:
+            # The segment with a switch is read from the new timeline.
+            line = next((line for line, end in ends.items() if segment < end // SEGMENT_BYTES), timeline(corrupt))
+            return f"{line:08X}{segment >> 8:08X}{segment & 255:08X}" in archived
+
+        backups: list[Info] = stanza["backup"]
+        for backup in reversed(backups):
+            if backup.get("error") or backup["database"] != corrupt["database"]:
+                continue
+            start, stop = position(backup["lsn"]["start"]), position(backup["lsn"]["stop"])
+            is_ancestor = stop <= (ends | {timeline(corrupt): goal}).get(timeline(backup), 0)
+            if is_ancestor and all(map(is_archived, range(start // SEGMENT_BYTES, (goal - 1) // SEGMENT_BYTES + 1))):
+                return backup
+        return None
+
+
+    def choose(target: str, options: list[str]) -> str:
+        parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
+        parser.add_argument("--set")
+        parser.add_argument("--type")
+        parser.add_argument("--target-timeline")
+        given = parser.parse_known_args(options)[0]
+        stanza = info()
+        backups = stanza["backup"]
+        if not any(backup.get("error") for backup in backups):
+            return ""
+        fitting = [backup for backup in backups if given.set in (backup["label"], "latest")] if given.set else before(target, backups)
+        if not fitting or not fitting[-1].get("error"):
+            return ""
+        corrupt = fitting[-1]
+        says = f"The backup {corrupt['label']} has corrupt pages"
+        # With these options, another backup could give another result.
+        if not (given.set or given.type or given.target_timeline):
+            try:
+                clean = substitute(stanza, corrupt)
+            except subprocess.CalledProcessError:
+                says += ", and the WAL of earlier ones cannot be checked"
+            else:
+                if clean:
+                    print(f"{says}: restoring the clean backup {clean['label']} and the WAL since then.", file=sys.stderr)
+                    return f"{corrupt['label']} {clean['label']}"
+                says += ", and no clean backup has all the WAL up to it"
+        print(f"{says}: restoring it as it is.", file=sys.stderr)
+        return str(corrupt["label"])
+
+
+    RELATION = """SELECT format('%s %s', it.type, it.identity)
+    FROM pg_class AS own LEFT JOIN pg_class AS parent ON parent.reltoastrelid = own.oid,
+      pg_identify_object('pg_class'::regclass, coalesce(parent.oid, own.oid), 0) AS it
+    WHERE pg_relation_filenode(own.oid) = """
+
+
+    def relation(file: str, sockets: str) -> str:
+        """What a file of the data directory belongs to; the file itself if the catalog does not say, for example because it is corrupt too."""
+
+        def ask(database: str, query: str) -> str:
+            return output("psql", "-qAtX", "-h", sockets, "-p", "5432", "-c", query, PGDATABASE=database)
+
+        match = re.search(r"/(\d+)/(\d+)[^/]*$", file)
+        if not match:
+            return file
+        try:
+            database = ask("postgres", f"SELECT datname FROM pg_database WHERE oid = {match[1]}")
+            return f"{ask(database, RELATION + match[2]) or file} in the database {database}"
+        except subprocess.CalledProcessError:
+            return file
+
+
+    def tables(label: str, data: str, sockets: str) -> str:
+        files = info(f"--set={label}")["backup"][0]["error-list"]
+        # The WAL may have dropped or rewritten a table since.
+        names = {relation(file, sockets) for file in files if os.path.exists(f"{data}/{file}") and os.path.getsize(f"{data}/{file}")}
+        if not names:
+            return "The files with corrupt pages were no longer in use at the recovery target."
+        return "\n  ".join(['These had corrupt pages in the backup. Follow "A member has corrupt pages" in the runbook:', *sorted(names)])
+
+
+    if __name__ == "__main__":
+        try:
+            match sys.argv[1:]:
+                case ["choose", target, *options]:
+                    print(choose(target, options))
+                case ["tables", label, data, sockets]:
+                    print(tables(label, data, sockets))
+                case _:
+                    sys.exit(__doc__)
+        except subprocess.CalledProcessError as error:
+            sys.exit(f"{error.cmd[0]} exited with {error.returncode}")
   backups.former.py: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     """Backups that were made before `restic` kept them. Each is a folder, `copies/STORE/TIME`, with the parts of an encrypted archive and
@@ -811,7 +1000,7 @@ data:
 
     from repository import VOLUME, write_whole
 
-    OF_STORES = """last_success_timestamp_seconds last_failure_timestamp_seconds duration_seconds size_bytes things
+    OF_STORES = """last_success_timestamp_seconds last_failure_timestamp_seconds duration_seconds size_bytes things corrupt
     oldest_moment_timestamp_seconds archive_missing_segments archive_newest_timestamp_seconds
     last_proven_restore_timestamp_seconds last_failed_restore_timestamp_seconds restore_duration_seconds restore_lost_seconds""".split()
 
@@ -1357,6 +1546,7 @@ data:
     import time
     from datetime import datetime, timezone
 
+    import metrics
     from repository import HERE, Problem
 
 
@@ -1398,9 +1588,15 @@ data:
         known = copies(keepers, name)
         # The newest of those that are too old covers the start of the retention period.
         old = [copy for copy in known if copy.time < time.time() - keep][:-1]
+        oldest, tests = known[len(old)].time, metrics.of(name)
+        passed = tests["last_proven_restore_timestamp_seconds"]
+        if tests["last_failed_restore_timestamp_seconds"] > passed:
+            # A store may copy its own damage into every later backup, so the last one that passed a restore test stays.
+            proven = [copy for copy in known if copy.time <= passed and not copy.given_up][-1:]
+            old = [copy for copy in old if copy not in proven]
         for keeper in keepers:
             keeper.remove([copy for copy in old if copy.keeper is keeper])
-        return known[len(old)].time
+        return oldest
 
 
     def copy(keepers, name, store, keep, side, doubtful):
@@ -1465,19 +1661,15 @@ data:
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     # recover.sh DATA SIDE MOMENT OPTION…: brings the database from the archive into the folder DATA, as it was at MOMENT (a time, a
     # position of the log, or '' for the end), and starts a server on it that only a socket in the folder SIDE reaches. Ends when the log
-    # is replayed. OPTIONs are those of `pgbackrest restore`.
+    # is replayed. OPTIONs are those of `pgbackrest restore`. With SKIP_CORRUPT_PAGES=yes, the server reads the corrupt pages of a backup as empty.
     set -eu
     data=$1 side=$2 moment=$3
     shift 3
-    case $moment in
-      '') ;;
-      [0-9A-F]*/[0-9A-F]*) set -- "$@" --type=lsn --target="$moment" --target-exclusive --target-action=promote ;;
-      *) set -- "$@" --type=time --target="$moment" --target-action=promote ;;
-    esac
     rm -rf "$side"
     mkdir -p -m 700 "$data" "$side"
 
     free() { df -Pk "$data" | awk 'NR == 2 { print $4 }'; }
+    is_unreadable() { grep -qs 'FATAL: .* exit code 200' "$1"; }
 
     fail() {
       # That there are no workers is meant, below.
@@ -1485,6 +1677,10 @@ data:
       # Not all messages say so. The log comes in parts of 16 MiB.
       if [ "$(free)" -lt 16384 ]; then
         echo "The database is not back: the disk is full. Make room on it, and begin again." >&2
+        exit 1
+      fi
+      if is_unreadable "$1"; then
+        echo "That WAL file is damaged, or the repository did not answer. Without it, this backup only reaches earlier recovery targets." >&2
         exit 1
       fi
       echo "The database is not back. Choose another moment: each backup gives those from its end on, up to a hole in the archive:" >&2
@@ -1505,6 +1701,23 @@ data:
       exit 1
     fi
 
+    corruption=$(dirname "$0")/corruption.py
+    python3 "$corruption" choose "$moment" "$@" >"$side/choice" || echo "Cannot tell whether the backup has corrupt pages." >&2
+    read -r corrupt clean <"$side/choice" || true
+    if [ -n "$clean" ]; then
+      if sh "$0" "$data" "$side" "$moment" "$@" --set="$clean"; then exit 0; fi
+      is_unreadable "$side/server.log" || exit 1
+      echo "Restoring $corrupt instead, with its corrupt pages." >&2
+      exec env PGBACKREST_DELTA=y sh "$0" "$data" "$side" "$moment" "$@" --set="$corrupt"
+    fi
+    # From 2.60 on, pgBackRest would refuse the whole backup for one page. Earlier releases do not have the option.
+    if pgbackrest help restore checksum-page-error >/dev/null 2>&1; then set -- "$@" --no-checksum-page-error; fi
+    case $moment in
+      '') ;;
+      [0-9A-F]*/[0-9A-F]*) set -- "$@" --type=lsn --target="$moment" --target-exclusive --target-action=promote ;;
+      *) set -- "$@" --type=time --target="$moment" --target-action=promote ;;
+    esac
+
     pgbackrest --log-level-console=detail --pg1-path="$data" "$@" restore >"$side/copy.log" 2>&1 &
     copy=$! said=
     while kill -0 "$copy" 2>/dev/null; do
@@ -1514,6 +1727,8 @@ data:
       said=${done%?.*}
     done
     wait "$copy" || fail "$side/copy.log"
+    # PostgreSQL takes every exit code up to 125 for the end of the WAL, and would start without the rest. pgBackRest means that only by 1.
+    sed -i "/^restore_command /s/'\$/ || exit \$((\$? == 1 ? 1 : 200))'/" "$data/postgresql.auto.conf"
 
     # The files of the real server give its memory, its addresses and its rules for access: none of them is right here.
     PATH=/usr/lib/postgresql/$(cat "$data/PG_VERSION")/bin:$PATH
@@ -1525,6 +1740,11 @@ data:
     # speak to others too. Nor may a trigger that answers each login, or a command that tidies an archive.
     set -- max_logical_replication_workers=0 max_worker_processes=0 archive_cleanup_command= recovery_end_command=
     [ "$(cat "$data/PG_VERSION")" -lt 17 ] || set -- "$@" event_triggers=off
+    if [ -n "$corrupt" ] && [ "${SKIP_CORRUPT_PAGES:-}" = yes ]; then
+      echo "Rows on corrupt pages will be missing." >&2
+      # Indexes still count those rows.
+      set -- "$@" zero_damaged_pages=on enable_indexonlyscan=off
+    fi
     # Nobody can read before the log is replayed: rows would be missing without any error. A server that lets nobody read also takes the log of
     # one that has got higher limits since the backup; any other waits for them forever.
     set -- "$@" port=5432 listen_addresses= ssl=off unix_socket_directories="$side" hba_file="$side/hba" ident_file="$side/ident" \
@@ -1534,7 +1754,11 @@ data:
     said=
     while pg_ctl -D "$data" status >/dev/null; do
       # A connection that is refused would be among the reasons.
-      [ "$(sed -n '8s/ *$//p' "$data/postmaster.pid")" != ready ] || exit 0
+      if [ "$(sed -n '8s/ *$//p' "$data/postmaster.pid")" = ready ]; then
+        [ -z "$corrupt" ] || python3 "$corruption" tables "$corrupt" "$data" "$side" >&2 ||
+          echo "List the corrupt files with: pgbackrest info --set=$corrupt" >&2
+        exit 0
+      fi
       position=$(sed -n 's/.*redo in progress.* LSN: //p' "$side/server.log" | tail -n 1)
       [ "$position" = "$said" ] || echo "replayed up to $position"
       said=$position
@@ -2257,7 +2481,7 @@ spec:
         app.kubernetes.io/part-of: backups
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "fcd729ce021d7cb8"
+        lurus/config: "3779c7144decae3d"
         lurus/recipe: "ef82d5b8ad16eeff"
     spec:
       serviceAccountName: backups
@@ -2366,6 +2590,8 @@ spec:
                 path: backups.py
               - key: backups.changes.py
                 path: changes.py
+              - key: backups.corruption.py
+                path: corruption.py
               - key: backups.former.py
                 path: former.py
               - key: backups.link.sh

@@ -172,6 +172,11 @@ spec:
             httpGet:
               path: /livez
               port: http
+              httpHeaders:
+                - name: Host
+                  value: ai.lurus.cn
+                - name: X-Forwarded-Proto
+                  value: https
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 183
@@ -179,6 +184,11 @@ spec:
             httpGet:
               path: /livez
               port: http
+              httpHeaders:
+                - name: Host
+                  value: ai.lurus.cn
+                - name: X-Forwarded-Proto
+                  value: https
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 15
@@ -186,6 +196,11 @@ spec:
             httpGet:
               path: /readyz
               port: http
+              httpHeaders:
+                - name: Host
+                  value: ai.lurus.cn
+                - name: X-Forwarded-Proto
+                  value: https
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 3

@@ -185,6 +185,11 @@ spec:
             httpGet:
               path: /api/status
               port: http
+              httpHeaders:
+                - name: Host
+                  value: api.lurus.cn
+                - name: X-Forwarded-Proto
+                  value: https
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 3
@@ -337,6 +342,11 @@ spec:
             httpGet:
               path: /api/status
               port: http
+              httpHeaders:
+                - name: Host
+                  value: api.lurus.cn
+                - name: X-Forwarded-Proto
+                  value: https
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 3

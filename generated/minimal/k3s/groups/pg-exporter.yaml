@@ -35,6 +35,12 @@ data:
         - differences:
             usage: GAUGE
             description: "1 for each difference between PostgreSQL and its description."
+    pg_checksum:
+      query: "SELECT coalesce(sum(checksum_failures), 0)::bigint AS failures FROM pg_stat_database"
+      metrics:
+        - failures:
+            usage: COUNTER
+            description: "Reads of pages with a wrong checksum."
 ---
 apiVersion: v1
 kind: Service
@@ -88,7 +94,7 @@ spec:
         app.kubernetes.io/part-of: pg-ha
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "e8cda4d1ab1f4103"
+        lurus/config: "7462949f0b79df0b"
     spec:
       serviceAccountName: pg-exporter
       automountServiceAccountToken: false

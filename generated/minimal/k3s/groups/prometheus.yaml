@@ -696,6 +696,14 @@ data:
             annotations:
               summary: "the last restore test of {{ $labels.store }} failed"
               description: "If its data were lost now, you might not be able to restore it. Follow \"A restore test failed or missed the RPO\" in the runbook."
+          - alert: BackupCorrupt
+            expr: "backup_corrupt{job=\"backups\"} > 0"
+            for: "1m"
+            labels:
+              severity: critical
+            annotations:
+              summary: "the newest backup of {{ $labels.store }} has corrupt pages"
+              description: "They were read from the primary's disk, so the live data is damaged too. Follow \"A backup has corrupt pages\" in the runbook."
           - alert: RestoreLosesCopies
             expr: "backup_restore_lost_seconds{job=\"backups\",store=~\"redis|nats\"} > 28860"
             for: "1m"
@@ -1104,6 +1112,14 @@ data:
             annotations:
               summary: "certificate {{ $labels.certificate }} on {{ $labels.host }} expires in less than 10 days"
               description: "Browsers and other clients reject an expired certificate. Its renewal has failed, or the new certificate has not reached this host."
+          - alert: ServiceRestarting
+            expr: "max by (job, host, service, member) (increase(service_restarts_total{job=\"node-exporter\"}[15m])) > 2.5"
+            for: "1m"
+            labels:
+              severity: warning
+            annotations:
+              summary: "{{ $labels.member }} on {{ $labels.host }} keeps crashing"
+              description: "Its program has exited at least three times in 15 minutes. Read its log, and check its memory limit."
           - alert: ServiceInstanceNotReady
             expr: "max by (job, host, service, member) (service_ready{job=\"node-exporter\"}) == 0"
             for: "3m"
@@ -1244,6 +1260,14 @@ data:
             expr: "sum by (job) (pg_stat_activity_count{job=\"pg-exporter\"})"
           - record: "job:pg_stat_database_xact_commit:rate5m"
             expr: "sum by (job) (rate(pg_stat_database_xact_commit{job=\"pg-exporter\"}[5m]))"
+          - alert: PostgresCorrupt
+            expr: "sum by (job, instance) (pg_checksum_failures{job=\"pg-exporter\"}) > 0"
+            for: "1m"
+            labels:
+              severity: critical
+            annotations:
+              summary: "PostgreSQL {{ $labels.instance }} has corrupt pages"
+              description: "Queries that read them fail, and its disk may be failing. Follow \"A member has corrupt pages\" in the runbook."
           - alert: PostgresExporterDown
             expr: "up{job=\"pg-exporter\"} == 0"
             for: "2m"
@@ -1616,7 +1640,7 @@ spec:
         app.kubernetes.io/part-of: monitoring
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "f3c8792b8a7282b4"
+        lurus/config: "1760a8faed3f0b9f"
     spec:
       serviceAccountName: prometheus
       automountServiceAccountToken: false

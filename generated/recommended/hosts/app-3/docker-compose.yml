@@ -31,7 +31,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -163,6 +163,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: ai.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://10.0.0.13:18100/readyz"
       interval: "10s"
       timeout: "5s"
@@ -172,7 +176,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -209,6 +213,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: ai.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://10.0.0.13:18101/readyz"
       interval: "10s"
       timeout: "5s"
@@ -218,7 +226,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -313,7 +321,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -356,6 +364,10 @@ services:
         - "4"
         - "-O"
         - /dev/null
+        - "--header"
+        - "Host: api.lurus.cn"
+        - "--header"
+        - "X-Forwarded-Proto: https"
         - "http://10.0.0.13:3000/api/status"
       interval: "10s"
       timeout: "5s"
@@ -365,7 +377,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=256m"
+      - "/tmp:size=256m,uid=1000,gid=1000"
     cap_drop:
       - ALL
     security_opt:
@@ -607,7 +619,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m"
+      - "/tmp:size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:

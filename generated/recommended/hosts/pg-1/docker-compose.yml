@@ -257,7 +257,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-1
-      lurus.config: "d82337a0fc430f3c"
+      lurus.config: "c1f9f78d5d190e0c"
 volumes:
   consul-agents-pg-1-data: {}
   etcd-1-data: {}

@@ -257,7 +257,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-2
-      lurus.config: "d82337a0fc430f3c"
+      lurus.config: "c1f9f78d5d190e0c"
 volumes:
   consul-agents-pg-2-data: {}
   etcd-2-data: {}

@@ -257,7 +257,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-3
-      lurus.config: "d82337a0fc430f3c"
+      lurus.config: "c1f9f78d5d190e0c"
 volumes:
   consul-agents-pg-3-data: {}
   etcd-3-data: {}

@@ -8,6 +8,7 @@
 #   set-up [old-filter]    installs what is missing, puts the files in system/ into their places, and loads the firewall on trial
 #   reached                by a new connection: confirms the firewall, which is otherwise rolled back after a minute
 #   take                   puts these files into /opt/lurus/recommended, and keeps the older ones until `done`
+#   note-hashes            notes what the containers were made from, before secrets are replaced without `take`
 #   images MEMBER…         gets the images of these members
 #   build MEMBER           builds the image of this member, also if there is one already
 #   note-image IMAGE       notes that a rollout has loaded this image, so that it is removed once it is old
@@ -434,9 +435,71 @@ own_files() {
     done
 }
 
+# Compose labels each container with a hash of its service, which another version of Compose computes differently. So before files are
+# replaced, `$state/hashes` gets a line `HASH DEFINITION` for each container. A label of our own would recreate them all, and miss secrets.
+
+# definition FOLDER SERVICE: a digest of a service's lines in the Compose file, and of the secrets that they name.
+definition() {
+    awk -v service="$2:" -v secrets="$1/.env" '
+        BEGIN { while ((getline line < secrets) > 0) value[substr(line, 1, index(line, "=") - 1)] = line }
+        /^[^ ]/ { section = $1; own = 0 }
+        /^  [^ ]/ { gsub(/"/, ""); own = section == "services:" && $1 == service }
+        own && $1 != "pull_policy:" {
+            rest = $0
+            while (match(rest, /[$][{][A-Z0-9_]+:[?][^}]*/)) {
+                name = substr(rest, RSTART + 2)
+                print substr(rest, 1, RSTART) value[substr(name, 1, index(name, ":") - 1)]
+                rest = substr(rest, RSTART + RLENGTH)
+            }
+            print rest
+        }' "$1/docker-compose.yml" | sha256sum | cut -c 1-64
+}
+
+# container_hashes PROJECT: a line `SERVICE HASH COMPOSE-VERSION` for each container.
+container_hashes() (
+    label=com.docker.compose
+    docker ps --all --filter "label=$label.project=$1" --filter "label=$label.oneoff=False" \
+        --format "{{.Label \"$label.service\"}} {{.Label \"$label.config-hash\"}} {{.Label \"$label.version\"}}"
+)
+
+# service_hashes PROJECT FOLDER STATE: like `docker compose config --hash`, but a container that is up to date has its own hash there.
+service_hashes() (
+    described=$(docker compose -f "$2/docker-compose.yml" config --hash '*') && containers=$(container_hashes "$1") || exit
+    version=''
+    printf '%s\n' "$described" | while read -r service hash; do
+        own=$(printf '%s\n' "$containers" | sed -n "/^$service /{s///p;q;}")
+        made_by=${own#* } own=${own%% *}
+        if [ -n "$own" ] && [ "$own" != "$hash" ]; then
+            if noted=$(grep -s -m 1 "^$own " "$3/hashes"); then
+                [ "$noted" != "$own $(definition "$2" "$service")" ] || hash=$own
+            elif [ ! -e "$3/before" ]; then
+                # No files were replaced since it was made, so only the Compose that made it can show a difference.
+                [ -n "$version" ] || version=$(docker compose version --short) || exit
+                case ${version#v} in "$made_by" | "$made_by"[!0-9]*) ;; *) hash=$own ;; esac
+            fi
+        fi
+        echo "$service $hash"
+    done
+)
+
+note_hashes() {
+    touch "$state/hashes"
+    [ -e "$folder/docker-compose.yml" ] || return 0
+    current=$(service_hashes lurus-recommended "$folder" "$state") && containers=$(container_hashes lurus-recommended) || return
+    printf '%s\n' "$containers" | while read -r service hash _; do
+        if printf '%s\n' "$current" | grep -qxF -- "$service $hash"; then
+            echo "$hash $(definition "$folder" "$service")"
+        else
+            grep -m 1 "^$hash " "$state/hashes" || echo "$hash unknown"
+        fi
+    done > "$state/hashes.new" && mv "$state/hashes.new" "$state/hashes"
+}
+
 take() {
     find_folder
     make_state
+    # The new files may be the repair of ones that Compose cannot read.
+    note_hashes || echo "the containers cannot be compared with the older files" >&2
     if [ ! -e "$folder/docker-compose.yml" ]; then
         touch "$state/first"
     elif [ ! -e "$state/before" ]; then
@@ -524,7 +587,7 @@ leave() {
     systemctl daemon-reload
     own_files "$folder" | delete "$folder"
     rmdir "$folder" 2> /dev/null || true
-    rm -rf "$state/pending" "$state/timers" "$state/brought" "$state/before" "$state/next"
+    rm -rf "$state/pending" "$state/timers" "$state/brought" "$state/hashes" "$state/before" "$state/next"
 }
 
 # A registry may know only the account that has logged in by ssh, from its `docker login`.
@@ -541,6 +604,8 @@ note_image() {
     id=$(image_id "$1") || return
     make_state
     touch "$state/images"
+    # A rebuilt image takes the name of the one before it.
+    awk -v image="$1" -v id="$id" '$1 == image && $2 != id { print $2 }' "$state/images" >> "$state/replaced-images"
     { echo "$1 $id"; awk -v image="$1" '$1 != image' "$state/images"; } > "$state/images.new"
     mv "$state/images.new" "$state/images"
 }
@@ -562,9 +627,19 @@ build() {
     for image in $(compose config --images "$@"); do note_image "$image"; done
 }
 
+# Removes the images that have lost their name to a newer build. Docker refuses while a container uses one.
+remove_replaced_images() {
+    [ -s "$state/replaced-images" ] || return 0
+    unnamed=$(docker image ls --quiet --no-trunc --filter dangling=true) || return
+    printf '%s\n' "$unnamed" | grep -xFf "$state/replaced-images" | while read -r id; do
+        docker image rm "$id" > /dev/null 2>&1 || echo "$id"
+    done > "$state/images.new" && mv "$state/images.new" "$state/replaced-images"
+}
+
 # Of the noted images, keeps the last 3 of each repository, and whatever a container or any cluster on this host uses.
 remove_old_images() {
     [ -s "$state/images" ] || return 0
+    remove_replaced_images || return
     deployed=$(compose --profile '*' config --images) || return
     printf '%s\n' "$deployed" '' | awk '
         NR == FNR { deployed[$1]; next }
@@ -613,6 +688,7 @@ case $word in
     set-up) set_up "$@" ;;
     reached) confirm_firewall ;;
     take) take ;;
+    note-hashes) find_folder; note_hashes ;;
     images) images "$@" ;;
     build) build "$@" ;;
     note-image) note_image "$1" ;;

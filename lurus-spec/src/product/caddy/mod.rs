@@ -64,7 +64,7 @@ pub struct Caddy {
     redirects: Vec<Setting<Redirect>>,
     /// Refuses requests whose path begins so, whatever the routes say. With a domain name, the path of a service's `.metrics(…)` is
     /// refused without this, unless a route has exactly that path.
-    #[option(each = "deny", cost = "reload")]
+    #[option(each = "deny", cost = "reload", entrusted, call = r#".deny("/admin")"#)]
     denied: Vec<Setting<super::route::RoutePath>>,
     /// A network from which a CDN or a load balancer connects to a Caddy with a domain name. Its
     /// `X-Forwarded-For` is trusted for the client's address, and its `X-Forwarded-Proto` for whether

@@ -13,6 +13,8 @@ fi
 # The description says what is in the other files.
 sql --file=- <<'SQL'
 \set member `echo "$member"`
+SELECT format('%s has read corrupt pages in %s: follow "A member has corrupt pages" in the runbook', :'member', coalesce(datname, 'the shared catalogs'))
+FROM pg_stat_database WHERE checksum_failures > 0 ORDER BY datname;
 SELECT format(E'%s has %s = %s by `ALTER SYSTEM`, whatever is described\tpsql -d postgres -c ''ALTER SYSTEM RESET %I'' -c ''SELECT pg_reload_conf()''',
   :'member', name, setting, name)
 FROM pg_file_settings WHERE sourcefile LIKE '%/postgresql.auto.conf' AND (name <> 'default_transaction_read_only' OR pg_stat_file('full', true) IS NULL)

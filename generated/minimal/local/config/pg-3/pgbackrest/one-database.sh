@@ -74,7 +74,7 @@ fi
 sql -c 'SELECT pg_current_xact_id()' >/dev/null
 pgbackrest check || echo "The archive lacks the last minutes, so only an earlier moment can come back." >&2
 # Without archive-mode=off, the copy would write into the archive of the real database.
-sh /etc/pgbackrest/recover.sh "$side/data" "$side/run" "$2" --archive-mode=off 9>&-
+SKIP_CORRUPT_PAGES=yes sh /etc/pgbackrest/recover.sh "$side/data" "$side/run" "$2" --archive-mode=off 9>&-
 copy() { sql -h "$side/run" -p 5432; }
 was=$(echo "SELECT 1 FROM pg_database WHERE datname = :'old'" | copy)
 [ -n "$was" ] || { echo "There was no database $database then." >&2; exit 1; }

@@ -66,6 +66,14 @@ groups:
         annotations:
           summary: "the last restore test of {{ $labels.store }} failed"
           description: "If its data were lost now, you might not be able to restore it. Follow \"A restore test failed or missed the RPO\" in the runbook."
+      - alert: BackupCorrupt
+        expr: "backup_corrupt{job=\"backups\"} > 0"
+        for: "1m"
+        labels:
+          severity: critical
+        annotations:
+          summary: "the newest backup of {{ $labels.store }} has corrupt pages"
+          description: "They were read from the primary's disk, so the live data is damaged too. Follow \"A backup has corrupt pages\" in the runbook."
       - alert: RestoreLosesCopies
         expr: "backup_restore_lost_seconds{job=\"backups\",store=~\"redis|nats\"} > 28860"
         for: "1m"

@@ -8,7 +8,7 @@
   restore STORE [TIME] [--yes]   restores the newest backup, or the last one before TIME, into a running, empty store
           … --only PATTERN       restores only what matches and is missing; the store may be in use
   check                          checks that the repository can take backups
-  compare                        reports stores without backups, and backups of stores that are no longer described
+  compare                        reports stores without backups, corrupt backups, and backups of stores that are no longer described
   forget STORE                   deletes the backups of a store that is no longer described
   adopt STANZA SYSTEM_ID         continues a stanza with a database that was re-created on purpose, and backs it up
   take-over                      makes this target the owner of the backups in the bucket
@@ -104,6 +104,9 @@ def recorded(site, keepers, word, name, adopted=None):
         with contextlib.suppress(OSError):
             metrics.failed(name, word)
         raise
+    # Not recorded as a failed run: the backup exists, and has an alert of its own.
+    if word == "copy" and (found := list(archive.corruption(store.get("archives", [])))):
+        raise Problem("\n".join(found))
 
 
 def run(site, keepers, word, name, store, side, adopted):
@@ -216,8 +219,10 @@ def restore(site, keepers, name, store, moment, only, sure):
             print("Type yes to continue:", flush=True)
             if input() != "yes":
                 raise Problem("nothing was changed")
-        _, said = programs.run(store, "restore", side, *only)
+        things, said = programs.run(store, "restore", side, *only)
         print(f"restored into {name}: {said}", flush=True)
+        if not only and things < chosen.things:
+            print(f"warning: {chosen.things - things} of {chosen.things} are missing. Unless they have expired or were merged, restore an earlier backup")
         if not only and owner.is_ours(site):
             programs.restored(keepers, name, chosen)
 

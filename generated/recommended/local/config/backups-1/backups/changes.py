@@ -31,6 +31,8 @@ def compare(site, keepers):
         known = [bool(archive.backups(group)) for group in store.get("archives", [])] or [bool(programs.copies(keepers, name))]
         if not all(known):
             print(f"{name} has no backup yet")
+        for line in archive.corruption(store.get("archives", [])):
+            print(line)
     for name in left(site, keepers):
         print(f"{name} has backups but is no longer backed up\tpython3 {HERE}/backups.py forget {name}")
     for folder in sorted(os.listdir(VOLUME)):

@@ -7,6 +7,7 @@ import subprocess
 import time
 from datetime import datetime, timezone
 
+import metrics
 from repository import HERE, Problem
 
 
@@ -48,9 +49,15 @@ def tidy(keepers, name, keep):
     known = copies(keepers, name)
     # The newest of those that are too old covers the start of the retention period.
     old = [copy for copy in known if copy.time < time.time() - keep][:-1]
+    oldest, tests = known[len(old)].time, metrics.of(name)
+    passed = tests["last_proven_restore_timestamp_seconds"]
+    if tests["last_failed_restore_timestamp_seconds"] > passed:
+        # A store may copy its own damage into every later backup, so the last one that passed a restore test stays.
+        proven = [copy for copy in known if copy.time <= passed and not copy.given_up][-1:]
+        old = [copy for copy in old if copy not in proven]
     for keeper in keepers:
         keeper.remove([copy for copy in old if copy.keeper is keeper])
-    return known[len(old)].time
+    return oldest
 
 
 def copy(keepers, name, store, keep, side, doubtful):

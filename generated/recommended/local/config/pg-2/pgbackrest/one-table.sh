@@ -47,7 +47,7 @@ fi
 sql -c 'SELECT pg_current_xact_id()' >/dev/null
 pgbackrest check || echo "The archive lacks the last minutes, so only an earlier moment can come back." >&2
 # Without archive-mode=off, the copy would write into the archive of the real database.
-sh /etc/pgbackrest/recover.sh "$side/data" "$side/run" "$moment" --archive-mode=off 9>&-
+SKIP_CORRUPT_PAGES=yes sh /etc/pgbackrest/recover.sh "$side/data" "$side/run" "$moment" --archive-mode=off 9>&-
 
 copy() { about -h "$side/run" -p 5432 "$@"; }
 PATH=/usr/lib/postgresql/$(cat "$side/data/PG_VERSION")/bin:$PATH

@@ -118,6 +118,14 @@ groups:
         annotations:
           summary: "certificate {{ $labels.certificate }} on {{ $labels.host }} expires in less than 10 days"
           description: "Browsers and other clients reject an expired certificate. Its renewal has failed, or the new certificate has not reached this host."
+      - alert: ServiceRestarting
+        expr: "max by (job, host, service, member) (increase(service_restarts_total{job=\"node-exporter\"}[15m])) > 2.5"
+        for: "1m"
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.member }} on {{ $labels.host }} keeps crashing"
+          description: "Its program has exited at least three times in 15 minutes. Read its log, and check its memory limit."
       - alert: ServiceInstanceNotReady
         expr: "max by (job, host, service, member) (service_ready{job=\"node-exporter\"}) == 0"
         for: "3m"

@@ -8,3 +8,9 @@ described:
     - differences:
         usage: GAUGE
         description: "1 for each difference between PostgreSQL and its description."
+pg_checksum:
+  query: "SELECT coalesce(sum(checksum_failures), 0)::bigint AS failures FROM pg_stat_database"
+  metrics:
+    - failures:
+        usage: COUNTER
+        description: "Reads of pages with a wrong checksum."

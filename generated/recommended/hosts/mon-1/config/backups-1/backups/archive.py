@@ -93,20 +93,43 @@ def moments(archive):
     return spans
 
 
+def is_corrupt(known):
+    """Whether the newest of these backups has pages with a wrong checksum. pgBackRest only warns of them."""
+    return bool(known and known[-1].get("error"))
+
+
+def last_clean(known):
+    """The label of the newest backup of the current database system without corrupt pages, if there is one."""
+    clean = (backup for backup in reversed(known) if not backup.get("error") and backup["database"] == known[-1]["database"])
+    return next((backup["label"] for backup in clean), None)
+
+
+def corruption(archives):
+    """A line for each archive whose newest backup has corrupt pages."""
+    for archive in archives:
+        if is_corrupt(known := backups(archive)):
+            label, clean = known[-1]["label"], last_clean(known)
+            files = json.loads(pgbackrest(archive, "info", "--output=json", f"--set={label}"))[0]["backup"][0]["error-list"]
+            where = ", ".join(files[:5]) + (f" and {len(files) - 5} more" if files[5:] else "")
+            kept = f"the last clean one is {clean}, and none expires" if clean else "there is no clean one"
+            yield f'the backup {label} of {archive} has corrupt pages in {where}; {kept}: follow "A backup has corrupt pages" in the runbook'
+
+
 def watch(archives):
     """What the archives have now, and whether one needs a backup at once."""
     lost, newest, needed = zip(*map(state, archives))
-    return {"archive_missing_segments": sum(lost), "archive_newest_timestamp_seconds": min(newest)}, any(needed)
+    corrupt = sum(is_corrupt(backups(archive)) for archive in archives)
+    return {"corrupt": corrupt, "archive_missing_segments": sum(lost), "archive_newest_timestamp_seconds": min(newest)}, any(needed)
 
 
 MISMATCH = re.compile(r"version ([0-9.]+), system-id ([0-9]+) do not match stanza version ([0-9.]+), system-id ([0-9]+)")
 
 
-def back_up(archive, kind, adopted):
+def back_up(archive, kind, adopted, *options):
     """Retries after a failover, or when the first WAL segment was among those that were dropped."""
     for pause in [15, 30, None]:
         try:
-            return pgbackrest(archive, "backup", f"--type={kind}")
+            return pgbackrest(archive, "backup", f"--type={kind}", "--no-expire-auto", *options)
         except Problem as problem:
             if mismatch := MISMATCH.search(str(problem)):
                 upgrade_stanza(archive, *mismatch.groups(), adopted)
@@ -143,13 +166,19 @@ def copy(store, doubtful, adopted=None):
             pgbackrest(archive, "stanza-create")
         if lost := state(archive)[0]:
             print(f"{archive}: {lost} WAL segments are missing: point-in-time recovery resumes with this backup", flush=True)
-        full = [backup["timestamp"]["stop"] for backup in backups(archive) if backup["type"] == "full"]
-        kind = "incr" if full and time.time() - full[-1] < store["full_seconds"] and not doubtful else "full"
-        back_up(archive, kind, adopted)
         known = backups(archive)
+        full = [backup["timestamp"]["stop"] for backup in known if backup["type"] == "full"]
+        kind = "incr" if full and time.time() - full[-1] < store["full_seconds"] and not doubtful else "full"
+        # A repaired file may have its old size and time. Daily full backups would find it too, but fill the disk while none expires.
+        back_up(archive, kind, adopted, *(["--delta"] if is_corrupt(known) else []))
+        known = backups(archive)
+        if not (is_corrupt(known) and last_clean(known)):
+            pgbackrest(archive, "expire")
+            known = backups(archive)
         size += known[-1]["info"]["repository"].get("size") or known[-1]["info"]["size"]
         oldest.append(known[0]["timestamp"]["stop"])
-        print(f"{archive}: {known[-1]['label']} is complete", flush=True)
+        if not is_corrupt(known):
+            print(f"{archive}: {known[-1]['label']} is complete", flush=True)
     return {
         "last_success_timestamp_seconds": time.time(),
         "duration_seconds": time.time() - began,

@@ -108,6 +108,14 @@ groups:
         expr: "sum by (job) (pg_stat_activity_count{job=\"pg-exporter\"})"
       - record: "job:pg_stat_database_xact_commit:rate5m"
         expr: "sum by (job) (rate(pg_stat_database_xact_commit{job=\"pg-exporter\"}[5m]))"
+      - alert: PostgresCorrupt
+        expr: "sum by (job, instance) (pg_checksum_failures{job=\"pg-exporter\"}) > 0"
+        for: "1m"
+        labels:
+          severity: critical
+        annotations:
+          summary: "PostgreSQL {{ $labels.instance }} has corrupt pages"
+          description: "Queries that read them fail, and its disk may be failing. Follow \"A member has corrupt pages\" in the runbook."
       - alert: PostgresExporterDown
         expr: "up{job=\"pg-exporter\"} == 0"
         for: "2m"

@@ -354,6 +354,32 @@ tests:
       - eval_time: "3m"
         alertname: RestoreFailed
         exp_alerts: []
+  - name: "backups: BackupCorrupt fires"
+    interval: "1m"
+    input_series:
+      - series: "backup_corrupt{job=\"backups\",instance=\"a\",store=\"pg\"}"
+        values: "1x60"
+    alert_rule_test:
+      - eval_time: "3m"
+        alertname: BackupCorrupt
+        exp_alerts:
+          - exp_labels:
+              job: backups
+              instance: a
+              store: pg
+              severity: critical
+            exp_annotations:
+              summary: "the newest backup of pg has corrupt pages"
+              description: "They were read from the primary's disk, so the live data is damaged too. Follow \"A backup has corrupt pages\" in the runbook."
+  - name: "backups: BackupCorrupt is silent"
+    interval: "1m"
+    input_series:
+      - series: "backup_corrupt{job=\"backups\",instance=\"a\",store=\"pg\"}"
+        values: "0x60"
+    alert_rule_test:
+      - eval_time: "3m"
+        alertname: BackupCorrupt
+        exp_alerts: []
   - name: "backups: RestoreLosesCopies fires"
     interval: "1m"
     input_series:
@@ -2263,6 +2289,33 @@ tests:
       - eval_time: "62m"
         alertname: CertificateExpires
         exp_alerts: []
+  - name: "node-exporter: ServiceRestarting fires"
+    interval: "1m"
+    input_series:
+      - series: "service_restarts_total{job=\"node-exporter\",instance=\"h\",host=\"h\",service=\"web\",member=\"web-1\"}"
+        values: "0+1x60"
+    alert_rule_test:
+      - eval_time: "3m"
+        alertname: ServiceRestarting
+        exp_alerts:
+          - exp_labels:
+              job: node-exporter
+              service: web
+              host: h
+              member: web-1
+              severity: warning
+            exp_annotations:
+              summary: "web-1 on h keeps crashing"
+              description: "Its program has exited at least three times in 15 minutes. Read its log, and check its memory limit."
+  - name: "node-exporter: ServiceRestarting is silent"
+    interval: "1m"
+    input_series:
+      - series: "service_restarts_total{job=\"node-exporter\",instance=\"h\",host=\"h\",service=\"web\",member=\"web-1\"}"
+        values: "7 7 8x60"
+    alert_rule_test:
+      - eval_time: "3m"
+        alertname: ServiceRestarting
+        exp_alerts: []
   - name: "node-exporter: ServiceInstanceNotReady fires"
     interval: "1m"
     input_series:
@@ -2653,6 +2706,31 @@ tests:
     alert_rule_test:
       - eval_time: "12m"
         alertname: PatroniNoSyncStandby
+        exp_alerts: []
+  - name: "pg-exporter: PostgresCorrupt fires"
+    interval: "1m"
+    input_series:
+      - series: "pg_checksum_failures{job=\"pg-exporter\",instance=\"a\",server=\"x\"}"
+        values: "1x60"
+    alert_rule_test:
+      - eval_time: "3m"
+        alertname: PostgresCorrupt
+        exp_alerts:
+          - exp_labels:
+              job: pg-exporter
+              instance: a
+              severity: critical
+            exp_annotations:
+              summary: "PostgreSQL a has corrupt pages"
+              description: "Queries that read them fail, and its disk may be failing. Follow \"A member has corrupt pages\" in the runbook."
+  - name: "pg-exporter: PostgresCorrupt is silent"
+    interval: "1m"
+    input_series:
+      - series: "pg_checksum_failures{job=\"pg-exporter\",instance=\"a\",server=\"x\"}"
+        values: "0x60"
+    alert_rule_test:
+      - eval_time: "3m"
+        alertname: PostgresCorrupt
         exp_alerts: []
   - name: "pg-exporter: PostgresExporterDown fires"
     interval: "1m"

@@ -2,6 +2,16 @@
 apiVersion: traefik.io/v1alpha1
 kind: Middleware
 metadata:
+  name: lurus-minimal-deny
+  namespace: kube-system
+spec:
+  ipAllowList:
+    sourceRange:
+      - "255.255.255.255/32"
+---
+apiVersion: traefik.io/v1alpha1
+kind: Middleware
+metadata:
   name: lurus-minimal-nginx-tries
   namespace: kube-system
 spec:
