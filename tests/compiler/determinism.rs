@@ -53,12 +53,14 @@ fn another_name_of_a_cluster_reaches_no_member() {
         let targets = ["store/local/", "store/hosts/", "store/k3s/"];
         let runs = targets.iter().any(|target| path.starts_with(target));
         // Only people read these, and learn the new name.
-        if !runs || path.ends_with(".md") || path.ends_with(".svg") {
+        let for_people = [".md", ".svg", "/secrets.sh"];
+        if !runs || for_people.iter().any(|end| path.ends_with(end)) {
             continue;
         }
         let old = read(&before, &path.replacen("store", "shop", 1));
-        // This command is for people too.
+        // These commands are for people too.
         let new = file.text.replace("secrets store", "secrets shop");
+        let new = new.replace("run sh generated/store/", "run sh generated/shop/");
         assert_eq!(new, old, "{path}");
         same += 1;
     }

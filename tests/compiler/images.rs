@@ -138,7 +138,8 @@ fn containers(compiled: &Compiled) -> Vec<Container> {
         }
         let file: Value = serde_yaml::from_str(&file.text).expect("YAML");
         let services = file["services"].as_object().into_iter().flatten();
-        for (name, service) in services {
+        // These never get a container.
+        for (name, service) in services.filter(|(name, _)| !name.ends_with("_wait")) {
             let image = service["image"].as_str().expect("an image");
             let public = match service["build"]["context"].as_str() {
                 Some(context) => {

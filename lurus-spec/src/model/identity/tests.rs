@@ -104,7 +104,8 @@ fn leaks(cluster: &Cluster) -> Vec<String> {
     texts
         .filter(|text| {
             let text = text.to_lowercase().replace("ghcr.io/lurus/", "");
-            text.contains("lurus")
+            // Existing `.env` files quote a final backslash with this empty variable.
+            text.replace("${lurus_nothing:-}", "").contains("lurus")
         })
         .collect()
 }
