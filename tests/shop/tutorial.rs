@@ -29,7 +29,7 @@ pub(crate) fn with_application(mut shop: Cluster, release: &str) -> Cluster {
             .env("DATABASE_URL", dsn.clone())
             .env("RELEASE", release)
             .migrate(["sh", "-c", migration])
-            .readiness(Check::http("/"));
+            .readiness(Check::http("/ready"));
     }
     shop
 }
