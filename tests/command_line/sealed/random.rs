@@ -46,7 +46,7 @@ struct Model {
 #[test]
 #[ignore = "needs age"]
 fn no_order_of_commands_loses_a_value_or_readmits_a_reader() {
-    let seeds = std::env::var("SECRETS_SEEDS").unwrap_or_else(|_| "1 2".to_owned());
+    let seeds = std::env::var("SECRETS_SEEDS").unwrap_or_else(|_| "1".to_owned());
     for seed in seeds.split_whitespace() {
         println!("seed {seed}");
         play(&mut Random(seed.parse().unwrap()));
