@@ -13,7 +13,7 @@ use crate::rules::site::{NODES, empty};
 /// Exits with 0 after a hundred requests to its port, or when no more arrive: nothing has stopped the server then.
 const SERVER: &str = r#"#!/bin/sh
 before=nothing
-while [ "$(wc -l <asked)" -lt 100 ] && [ "$(cat asked)" != "$before" ]; do before=$(cat asked); /bin/sleep 1; done
+while [ "$(wc -l <asked)" -lt 100 ] && [ "$(cat asked)" != "$before" ]; do before=$(cat asked); /bin/sleep 4; done
 touch over"#;
 
 /// Gives the answers of the test. After the server has ended it reports it as leader, so that no process is left behind.

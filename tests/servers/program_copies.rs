@@ -252,6 +252,7 @@ now = {"stop": time.time()}
 archive.info = lambda name=None: [{"db": [1], "backup": [{"type": "full", "label": "1F", "timestamp": now, "info": {"size": 1, "repository": {}}}]}]
 archive.state = lambda name: (0, 0, False)
 archive.back_up = lambda name, kind, adopted: print(kind)
+archive.pgbackrest = lambda name, command: print(command)
 for doubtful in [False, True]:
     archive.copy({"archives": ["pg"], "full_seconds": 600}, doubtful)
 "#;
@@ -260,7 +261,10 @@ for doubtful in [False, True]:
     fs::write(repository.0.path().join("try.sh"), "python3 try.py\n").unwrap();
     let output = shell(&repository.0, "try.sh").output().unwrap();
     let said = String::from_utf8(output.stdout).unwrap();
-    assert_eq!(said, "incr\npg: 1F is complete\nfull\npg: 1F is complete\n");
+    assert_eq!(
+        said,
+        "incr\nexpire\npg: 1F is complete\nfull\nexpire\npg: 1F is complete\n"
+    );
 }
 
 /// A bucket on this machine, with an archive of PostgreSQL whose pass is `one`. It ends with the test.

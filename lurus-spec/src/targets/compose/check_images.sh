@@ -8,10 +8,12 @@ trap 'discard; rm -rf "$work"' EXIT
 trap 'exit 1' HUP INT TERM
 problem() { printf '%s: %s\n' "$service" "$1" >&2 && shift && printf '  %s\n' "$@" >&2 && status=1; }
 
-# image SERVICE CONTAINER IMAGE PATH…: each VOLUME of the image has to be among the paths.
+# image SERVICE CONTAINER PATH…: each VOLUME of the member's image has to be among the paths.
 image() {
-    service=$1 container=$2 image=$3
-    shift 3
+    service=$1 container=$2
+    shift 2
+    # Read from the compose file, so that a release does not change this script.
+    image=$(awk -v head="  ${member:?}:" '{ gsub(/["\r]/, "") } $0 == head { found = 1 } found && $1 == "image:" { print $2; exit }' "$(dirname "$0")"/docker-compose*.yml)
     docker image inspect --format '{{range $path, $_ := index .Config "Volumes"}}{{println $path}}{{end}}' "$image" > "$work/volumes"
     while IFS= read -r path; do
         [ -n "$path" ] || continue

@@ -119,11 +119,8 @@ fn checks(deployed: &Deployed<'_>) -> Vec<String> {
         .chain(&workload.scratch_programs)
         .chain(&container.anonymous_volumes)
         .chain(container.host_mounts.iter().map(|mount| &mount.path));
-    let (name, image) = (
-        format!("{project}-{}-1", member.name),
-        workload.image.to_string(),
-    );
-    let head = ["image", workload.name.as_str(), &name, &image];
+    let name = format!("{project}-{}-1", member.name);
+    let head = ["image", workload.name.as_str(), &name];
     let mut lines = vec![line(
         head.into_iter().chain(described.map(|path| path.as_str())),
     )];

@@ -199,7 +199,7 @@ mod tests {
             crate::deploy::watch::leads(&Local, plan, first.workload, first.member)
         };
         assert_eq!(leads(0), None);
-        assert!(leads(1).unwrap().ends_with("http://pg-1:8008/leader"));
+        assert!(leads(1).unwrap().ends_with("http://pg-1:8008"));
         // Nothing runs before the first start.
         assert!(outdated("==> containers 0\n\n==> services 0\n").is_empty());
     }

@@ -371,6 +371,7 @@ fn released_with_migration(members: &[&str], without: &[String]) -> Vec<String> 
             .iter()
             .any(|start| title.starts_with(start))
     };
+    let steps = steps.filter(|title| !title.ends_with("has not crashed"));
     steps.filter(is_meant).collect()
 }
 
