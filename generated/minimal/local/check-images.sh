@@ -10,10 +10,12 @@ trap 'discard; rm -rf "$work"' EXIT
 trap 'exit 1' HUP INT TERM
 problem() { printf '%s: %s\n' "$service" "$1" >&2 && shift && printf '  %s\n' "$@" >&2 && status=1; }
 
-# image SERVICE CONTAINER IMAGE PATH…: each VOLUME of the image has to be among the paths.
+# image SERVICE CONTAINER PATH…: each VOLUME of the member's image has to be among the paths.
 image() {
-    service=$1 container=$2 image=$3
-    shift 3
+    service=$1 container=$2
+    shift 2
+    # Read from the compose file, so that a release does not change this script.
+    image=$(awk -v head="  ${member:?}:" '{ gsub(/["\r]/, "") } $0 == head { found = 1 } found && $1 == "image:" { print $2; exit }' "$(dirname "$0")"/docker-compose*.yml)
     docker image inspect --format '{{range $path, $_ := index .Config "Volumes"}}{{println $path}}{{end}}' "$image" > "$work/volumes"
     while IFS= read -r path; do
         [ -n "$path" ] || continue
@@ -103,67 +105,67 @@ volume() {
 }
 
 host_path() {
-    [ -e "$1" ] || problem "this machine has no $1" "create it, and let the program's user access it: Lurus does not change paths of the host"
+    [ -e "$1" ] || problem "this machine has no $1" "create it, and let the program's user access it"
 }
 
 for member; do
     case $member in
         (billing-1)
-            image billing lurus-minimal-billing-1-1 ghcr.io/lurus/lurus-billing:1.0.0 /tmp
+            image billing lurus-minimal-billing-1-1 /tmp
             ;;
         (billing-2)
-            image billing lurus-minimal-billing-2-1 ghcr.io/lurus/lurus-billing:1.0.0 /tmp
+            image billing lurus-minimal-billing-2-1 /tmp
             ;;
         (billing-3)
-            image billing lurus-minimal-billing-3-1 ghcr.io/lurus/lurus-billing:1.0.0 /tmp
+            image billing lurus-minimal-billing-3-1 /tmp
             ;;
         (gateway-1)
-            image gateway lurus-minimal-gateway-1-1 ghcr.io/lurus/lurus-gateway:1.0.0 /tmp
+            image gateway lurus-minimal-gateway-1-1 /tmp
             ;;
         (gateway-2)
-            image gateway lurus-minimal-gateway-2-1 ghcr.io/lurus/lurus-gateway:1.0.0 /tmp
+            image gateway lurus-minimal-gateway-2-1 /tmp
             ;;
         (gateway-3)
-            image gateway lurus-minimal-gateway-3-1 ghcr.io/lurus/lurus-gateway:1.0.0 /tmp
+            image gateway lurus-minimal-gateway-3-1 /tmp
             ;;
         (gateway-4)
-            image gateway lurus-minimal-gateway-4-1 ghcr.io/lurus/lurus-gateway:1.0.0 /tmp
+            image gateway lurus-minimal-gateway-4-1 /tmp
             ;;
         (gateway-5)
-            image gateway lurus-minimal-gateway-5-1 ghcr.io/lurus/lurus-gateway:1.0.0 /tmp
+            image gateway lurus-minimal-gateway-5-1 /tmp
             ;;
         (gateway-6)
-            image gateway lurus-minimal-gateway-6-1 ghcr.io/lurus/lurus-gateway:1.0.0 /tmp
+            image gateway lurus-minimal-gateway-6-1 /tmp
             ;;
         (log-1)
-            image log lurus-minimal-log-1-1 ghcr.io/lurus/lurus-log:1.0.0 /tmp
+            image log lurus-minimal-log-1-1 /tmp
             ;;
         (log-2)
-            image log lurus-minimal-log-2-1 ghcr.io/lurus/lurus-log:1.0.0 /tmp
+            image log lurus-minimal-log-2-1 /tmp
             ;;
         (log-3)
-            image log lurus-minimal-log-3-1 ghcr.io/lurus/lurus-log:1.0.0 /tmp
+            image log lurus-minimal-log-3-1 /tmp
             ;;
         (new-api-1)
-            image new-api lurus-minimal-new-api-1-1 calciumion/new-api:v1.0.0-rc.51 /tmp
+            image new-api lurus-minimal-new-api-1-1 /tmp
             ;;
         (new-api-2)
-            image new-api lurus-minimal-new-api-2-1 calciumion/new-api:v1.0.0-rc.51 /tmp
+            image new-api lurus-minimal-new-api-2-1 /tmp
             ;;
         (new-api-3)
-            image new-api lurus-minimal-new-api-3-1 calciumion/new-api:v1.0.0-rc.51 /tmp
+            image new-api lurus-minimal-new-api-3-1 /tmp
             ;;
         (provider-1)
-            image provider lurus-minimal-provider-1-1 ghcr.io/lurus/lurus-provider:1.0.0 /tmp
+            image provider lurus-minimal-provider-1-1 /tmp
             ;;
         (provider-2)
-            image provider lurus-minimal-provider-2-1 ghcr.io/lurus/lurus-provider:1.0.0 /tmp
+            image provider lurus-minimal-provider-2-1 /tmp
             ;;
         (provider-3)
-            image provider lurus-minimal-provider-3-1 ghcr.io/lurus/lurus-provider:1.0.0 /tmp
+            image provider lurus-minimal-provider-3-1 /tmp
             ;;
         (sync-1)
-            image sync lurus-minimal-sync-1-1 ghcr.io/lurus/lurus-sync:1.0.0 /tmp
+            image sync lurus-minimal-sync-1-1 /tmp
             ;;
         (*) echo "no service here has a member $member" >&2 && exit 2 ;;
     esac

@@ -115,7 +115,7 @@ authority() {
         mv "$work/new" "$ca"
     fi
     if [ ! -e "$ca/ca.key" ] || ! ssl x509 -in "$ca/ca.crt" -noout -subject | grep -q 'cluster authority '; then
-        fail "this script signs only with a CA that Lurus has created: for the one in $folder/$ca, run \`$xtask\`"
+        fail "this script signs only with a generated CA: for the one in $folder/$ca, run \`$xtask\`"
     fi
     put 644 "$ca/ca.crt" "$tls/ca.crt"
     expiry=$(expires "$ca/ca.crt")
