@@ -73,6 +73,7 @@ requests() {
 }
 
 remove_all
+[ "${1:-}" != down ] || exit 0
 trap finish EXIT
 mkdir -p "$work/bin"
 trace_ssh

@@ -178,7 +178,10 @@ mod tests {
             &"pg".parse().unwrap(),
             When::SETTLED,
         );
-        let (_, said) = waited(&lines[1], false);
+        let (_, said) = waited(
+            &format!("sleep() {{ echo 3600 >now; }}; {}", lines[1]),
+            false,
+        );
         let first = "waiting at most 3600 s for pg to pass its check (no member waits for a restart, and automatic failover is not paused)";
         assert_eq!(said.lines().next(), Some(first));
     }

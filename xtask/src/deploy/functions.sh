@@ -79,7 +79,8 @@ ready() {
     states=$1 project=$2 host=$3 limit=${time_limit:-900} begin=$(date +%s) counted=''
     shift 3
     while true; do
-        listed=$(probe "docker_on '$host' compose -p $project ps --all --format '{{.Service}}:{{.State}}:{{.Health}}:{{.ExitCode}}' $*") || true
+        listed=$(probe "docker_on '$host' compose -p $project ps --all --format '{{.Service}}:{{.State}}:{{.Health}}:{{.ExitCode}}' $*") ||
+            listed=${listed:-no answer}
         slow=
         for member; do
             printf '%s\n' "$listed" | grep -qxE "$member:$states" || slow=${slow:-$member}

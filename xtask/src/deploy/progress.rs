@@ -79,7 +79,11 @@ impl<'a> Progress<'a> {
 
 /// Not `terminal::eprint`, which would drop cursor movements together with colours.
 fn write(text: &str) {
-    let _ = io::stderr().write_all(text.as_bytes());
+    match cfg!(test) {
+        // Only the macro is captured, but it panics once a terminal has closed.
+        true => eprint!("{text}"),
+        false => drop(io::stderr().write_all(text.as_bytes())),
+    }
 }
 
 /// The lines of the running steps, at the bottom of the terminal.

@@ -343,7 +343,8 @@ mod tests {
             for is_script in [false, true] {
                 let folder = tempfile::tempdir().unwrap();
                 let mut shell = shell(Utf8Path::from_path(folder.path()).unwrap());
-                shell.prelude += "sleep() { :; }; : >>done\n";
+                shell.prelude += "sleep() { :; }\n";
+                std::fs::write(shell.folder.join("done"), "").unwrap();
                 let has_passed = match is_script {
                     true => shell.ask(&script("shop", "", &stages)).is_ok(),
                     false => shell.all(&stages).is_ok(),

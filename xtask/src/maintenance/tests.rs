@@ -85,7 +85,7 @@ fn leaders_move_first_and_clients_stop_before_their_stores() {
     );
     let texts = [
         "kubectl cordon",
-        "pg has no primary",
+        "move any primary of pg",
         "--disable-eviction --pod-selector app.kubernetes.io/managed-by=lurus,app.kubernetes.io/instance=minimal",
         "node-2 reboots",
         "kubectl uncordon",
