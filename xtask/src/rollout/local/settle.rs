@@ -31,7 +31,9 @@ pub(super) fn wait(
     secrets: &[&str],
 ) -> Result<(), Failure> {
     let (cluster, timeout) = (&compiled.name, options.timeout);
-    let mut shell = Shell::new(&workspace.root, plan);
+    // The commands of a target name its files from the folder that has `generated`.
+    let root = workspace.generated.parent().unwrap_or(&workspace.root);
+    let mut shell = Shell::new(root, plan);
     shell.prelude += &format!("time_limit={timeout}\n");
     let advice = format!(
         "{cluster} keeps running; if it only needs longer, run `cargo xtask up {cluster}` again"
@@ -106,19 +108,20 @@ fn remaining_drift(
     secrets: &[&str],
     limit: Duration,
 ) -> Result<Vec<Finding>, Failure> {
-    let start = Instant::now();
+    let (start, mut has_run) = (Instant::now(), false);
     loop {
         let (_, findings) = drift::find(workspace, compiled, plan, On::Local)?;
+        if findings.iter().any(|one| one.kind == Kind::Unknown) && start.elapsed() < limit {
+            eprint("waiting until every component answers `status`\n");
+            thread::sleep(Duration::from_secs(5));
+            continue;
+        }
         let due = first_runs(plan, &findings);
-        let is_known = findings.iter().all(|one| one.kind != Kind::Unknown);
-        if due.is_empty() && is_known || start.elapsed() >= limit {
+        // A task that fails has printed why, and the cluster is usable without it.
+        if has_run || due.is_empty() || shell.all_hiding(&due, secrets).is_err() {
             return Ok(findings);
         }
-        // A run fails while the component does the same work by itself, and has printed why.
-        if due.is_empty() || shell.all_hiding(&due, secrets).is_err() {
-            eprint("waiting until `status` has nothing to report\n");
-            thread::sleep(Duration::from_secs(10));
-        }
+        has_run = true;
     }
 }
 
