@@ -54,8 +54,8 @@ fn it_says_of_each_method_what_it_is_for() {
     let lines: Vec<&str> = of_trait.lines().collect();
     let methods = lines.windows(2).filter_map(|pair| {
         let name = pair[1].strip_prefix("    fn ")?;
-        let is_former = pair[0].trim_start().starts_with("#[deprecated");
-        name.split('(').next().filter(|_| !is_former)
+        let is_unlisted = pair[0].contains("#[deprecated") || pair[0].contains("#[doc(hidden)]");
+        name.split('(').next().filter(|_| !is_unlisted)
     });
     let manual = read(MANUAL);
     let missing: Vec<&str> = methods

@@ -40,7 +40,7 @@
 //! A **flow** allows members of one workload to open connections to a port of another. Firewalls, network policies and
 //! access lists are generated from flows alone: connections without a flow are not allowed.
 //!
-//! Members have no kernel capabilities and cannot gain privileges. A workload that needs them cannot be planned.
+//! Members have no kernel capabilities and cannot gain privileges, unless their [`Container`] says so.
 //! Settings of the member's network, in [`Workload::kernel`], can allow more: to listen on port 443, a program needs a
 //! network in which that port is not privileged, not a capability.
 //!
@@ -56,7 +56,7 @@
 //! their own certificate and key. These are provided files too, but `cargo xtask secrets` creates
 //! them.
 //!
-//! A **secret** appears only in variables, never in a file or a command. Files that need a secret refer to its
+//! A **secret** appears only in variables, never in a generated file or a command. Files that need a secret refer to its
 //! variable.
 
 mod body;
