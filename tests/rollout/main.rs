@@ -129,6 +129,7 @@ fn pods(stage: &str) -> Cluster {
         let migrate = r#"psql "$DATABASE_URL" -c "CREATE TABLE IF NOT EXISTS release_$RELEASE ()""#;
         cluster.add(
             Service::new("web", ImageRef::new("postgres"))
+                .anonymous_volume("/var/lib/postgresql/data")
                 .on(on(2))
                 .user(999)
                 .port("http", 8000)

@@ -52,6 +52,7 @@ pub(crate) fn clusters() -> Vec<Cluster> {
     if revision.contains("migration") {
         cluster.add(
             Service::new("web", ImageRef::new("postgres"))
+                .anonymous_volume("/var/lib/postgresql/data")
                 .on([NODE_1])
                 .user(999)
                 .command(["sleep", "infinity"])

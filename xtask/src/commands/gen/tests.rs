@@ -146,13 +146,15 @@ fn a_cluster_keeps_its_data_under_another_name() {
         let [before, after] = [&diff.before, &diff.after].map(|text| {
             let text = text.as_deref().unwrap_or_default();
             text.replace("secrets store", "secrets shop")
+                .replace("generated/store/", "generated/shop/")
         });
         let path = diff.path.as_str();
         // Only files for people have the new name; the files of running services stay the same.
         let is_read = ["store/local/", "store/hosts/", "store/k3s/"]
             .iter()
             .any(|target| path.starts_with(target));
-        if is_read && !path.ends_with(".md") && !path.ends_with(".svg") {
+        let for_people = [".md", ".svg", "/secrets.sh"];
+        if is_read && !for_people.iter().any(|end| path.ends_with(end)) {
             assert_eq!(before, after, "{path}");
         }
     }

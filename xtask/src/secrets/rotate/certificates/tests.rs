@@ -10,7 +10,7 @@ use lurus_spec::plan::Handshake;
 use lurus_spec::targets::local::Local;
 
 use super::*;
-use crate::deploy::runner::Shell;
+use crate::deploy::runner::{FUNCTIONS, Shell};
 
 /// A line that contains `$fails` fails. After each restart and reload, all members must accept each other's files.
 const PROGRAMS: &str = r#"
@@ -43,7 +43,7 @@ fn rotate(place: &Place, on: On, first: Phase, fails: &str) -> (Result<(), Failu
     let shell = Shell {
         advisor: Default::default(),
         folder: root,
-        prelude: format!("fails='{fails}'{PROGRAMS}"),
+        prelude: format!("{FUNCTIONS}fails='{fails}'{PROGRAMS}"),
     };
     let running =
         ["cache-1", "pg-1", "pg-2"].map(|name| format!("1\t{name}\trunning\tUp\ti\td\tf\n"));
