@@ -43,7 +43,7 @@ crashing_release() {
     local before rollout process
     before=$(all_starts | grep -v shop-web-)
     # Without its folder, the program exits at each start.
-    on node-2 sh -ec 'chmod 0 /opt/lurus/shop/config/web-2/www; docker restart --time 0 lurus-shop-web-2-1'
+    on node-2 sh -ec "chmod 0 $(web 2 '{{.GraphDriver.Data.MergedDir}}')/www; docker restart --time 0 lurus-shop-web-2-1"
     eventually is_crashing 2
     describe "WEB_IMAGE=$repaired"
     lurus rollout shop --yes &
@@ -55,7 +55,6 @@ crashing_release() {
     for host in "${hosts[@]}"; do on "$host" test ! -e "$state/lock" || fail "a cancelled rollout has left its lock on $host"; done
     says interrupted lurus history shop -n 1
 
-    on node-2 chmod 755 /opt/lurus/shop/config/web-2/www
     rolled_out
     serves 1 2 3
     [ "$(all_starts | grep -v shop-web-)" = "$before" ] || fail "other members than those of web were restarted"
