@@ -268,6 +268,14 @@ fn an_env_file_is_read_like_compose_or_refused() {
         ("E", "a#b"),
     ];
     assert_eq!(compose.services["web-1"].environment(), expected.into());
+    let settings = |service: Service| {
+        let all = lurus_spec::model::Settings::settings(&service).into_iter();
+        all.map(|set| set.value).collect::<Vec<_>>()
+    };
+    assert_eq!(
+        settings(web().env_file("A=5$$\nB='5$$'")),
+        settings(web().env("A", "5$").env("B", "5$$"))
+    );
     for line in ["hush", "A=\"hush", "A=\"hush\\n\"", "A='hush'x"] {
         let report = format!("{:?}", found(&everywhere(web().env_file(line))));
         assert!(

@@ -342,6 +342,21 @@ fn nothing_is_substituted_and_no_shell_is_implied() {
 }
 
 #[test]
+fn a_file_is_not_a_path_and_has_no_placeholder_left() {
+    let file = |text| web().file("/etc/app/app.conf", text);
+    let zone = "zone=${ZONE}";
+    for (service, words) in [
+        (file("./app.conf"), "include_str!"),
+        (file("a=@ONE@ b=@TWO@").fill("@ONE@", "1"), "add a `.fill"),
+        (file(zone), "replace it with `.fill"),
+    ] {
+        finds(with(service), "Warning L1253", words);
+    }
+    is_fine(with(file(zone).env("ZONE", "UTC")));
+    is_fine(with(file(zone).fill("${ZONE}", "UTC")));
+}
+
+#[test]
 fn a_heap_has_to_fit() {
     for (name, text) in [
         ("JAVA_OPTS", "-Xms64m -Xmx2G"),

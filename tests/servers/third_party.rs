@@ -310,7 +310,7 @@ fn volumes_and_their_owners_are_compared_with_the_image() {
 
     project.describe([web().user(1001)]);
     let said = project.refuses(CHECK, "write `.user(1000)`");
-    let chown = said.lines().last().expect("a command");
+    let chown = said.lines().rev().nth(1).expect("a command");
     project.run(&chown.replace("busybox", BUSYBOX));
     project.run(&format!("{CHECK}; up; inside touch /app/uploads/photo"));
 }

@@ -29,6 +29,13 @@ fn check_route_path(text: &str) -> Result<(), LiteralError> {
     };
     let is_allowed =
         |c: char| c.is_ascii_alphanumeric() || matches!(c, '/' | '.' | '_' | '~' | '-');
+    if text.ends_with('*') {
+        let beginning = text.trim_end_matches(['*', '/']).trim_start_matches('/');
+        return refuse(&format!(
+            "`*` is not allowed; write `/{}`, which matches every path that begins so",
+            beginning.escape_debug()
+        ));
+    }
     if let Some(bad) = text.chars().find(|&c| !is_allowed(c)) {
         return refuse(&format!(
             "`{}` is not allowed; write letters, digits and `.`, `_`, `~`, `-` between slashes",

@@ -3,6 +3,7 @@
 //! product.
 
 use lurus_spec::ir::Compiled;
+use lurus_spec::plan::Workload;
 use lurus_spec::record::Record;
 use lurus_spec::targets::{Kept, Target};
 
@@ -34,6 +35,16 @@ pub(super) fn lost(
     let (mut before, after) = (kept(|diff| &diff.before), kept(|diff| &diff.after));
     let lines = earlier.and_then(|(record, compiled)| {
         let plan = compiled.plans.get(target.name())?;
+        // Stacks of the development target share volumes, and the file of the owner may be unchanged.
+        if !target.is_production() {
+            for (workload, member) in plan.members() {
+                let own = workload.volumes.iter();
+                let own = own.map(|volume| Workload::volume(member, volume));
+                for volume in own.filter(|volume| !after.volumes.contains_key(volume)) {
+                    before.volumes.remove(&volume);
+                }
+            }
+        }
         Some(resized(record, plan, &mut before, &after))
     });
     let mut lines = lines.unwrap_or_default();
@@ -118,6 +129,25 @@ mod tests {
                 kept.volumes.insert(volume.to_owned(), users);
             }
             Ok(kept)
+        }
+    }
+
+    #[test]
+    fn a_volume_that_a_removed_stack_shared_stays_with_its_owner() {
+        let compiled = lurus_spec::ir::compile(&crate::fixture::cluster("shop")).unwrap();
+        let earlier = (compiled.record.clone(), &compiled);
+        for (volume, dangers) in [("cache-1-data", 0), ("worker-1-data", 1)] {
+            let stack = format!(
+                "name: lurus-shop\nservices:\n  worker-1: {{image: 'a:1', volumes: ['{volume}:/data']}}\nvolumes: {{{volume}: {{}}}}\n"
+            );
+            let diff = changed_file(
+                "shop/local/docker-compose.worker.yml",
+                Some(&stack),
+                None,
+                None,
+            );
+            let lines = lost(&targets::local::Local, &[&diff], Some(&earlier));
+            assert_eq!(lines.len(), dangers, "{:?}", texts(&lines));
         }
     }
 

@@ -18,6 +18,13 @@ stays_up() {
     done
 }
 
+# has_stayed_up SECONDS PROJECT HOST MEMBER UPTIME: the same, but a member that has already run for a minute is not watched.
+has_stayed_up() {
+    uptime=$(query "docker_on '$3' ps --filter name=$2-$4-1 --format '{{.Status}}'") || return
+    case $uptime in *second* | *Paused*) ;; Up*) return 0 ;; esac
+    stays_up "$@"
+}
+
 # note_restarts PROJECT HOST MEMBER: remembers the restart count of an instance that has become ready.
 note_restarts() {
     project=$1 host=$2

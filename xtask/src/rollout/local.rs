@@ -173,7 +173,7 @@ fn start(
             ));
         }
         let advice = format!(
-            "later members run as before; `cargo xtask status {cluster}` shows the state of all, and `--at-once` recreates them together"
+            "later steps have not run: fix the cause, and run `cargo xtask up {cluster}` again. If members wait for each other, `--at-once` recreates them together"
         );
         let secrets: Vec<&str> = values.values().map(String::as_str).collect();
         let pauses = shell

@@ -262,6 +262,11 @@ fn ports(view: &View<'_>, report: &mut Report) {
             let known = wanted.and_then(|wanted| nearest(wanted, has.iter().copied()));
             report.push(match known {
                 Some(meant) => finding.help(format!("write `{meant}`")),
+                None if !has.is_empty() => finding.help(format!(
+                    "write `{}`, or add `.port(\"{}\", port!(…))`",
+                    has[0],
+                    wanted.unwrap_or("http")
+                )),
                 None => finding.help(format!(
                     "add `.port(\"{}\", port!(…))`",
                     wanted.unwrap_or("http")

@@ -35,17 +35,24 @@ impl Service {
 }
 
 /// `None` for a line that readers of env files do not take literally.
-fn assignment(line: &str) -> Option<(&str, &str)> {
+fn assignment(line: &str) -> Option<(&str, String)> {
     let (name, value) = line
         .strip_prefix("export ")
         .unwrap_or(line)
         .split_once('=')?;
     let quoted = value.trim_start();
     let Some(quote) = quoted.chars().next().filter(|c| matches!(c, '"' | '\'')) else {
-        return Some((name.trim(), value.split(" #").next()?.trim()));
+        return Some((
+            name.trim(),
+            value.split(" #").next()?.trim().replace("$$", "$"),
+        ));
     };
     let (value, rest) = quoted[1..].split_once(quote)?;
     let has_escapes = value.ends_with('\\') || quote == '"' && value.contains('\\');
     let ends = rest.is_empty() || rest.trim_start().starts_with('#');
+    let value = match quote {
+        '"' => value.replace("$$", "$"),
+        _ => value.to_owned(),
+    };
     (ends && !has_escapes).then_some((name.trim(), value))
 }

@@ -6,7 +6,7 @@ use crate::report::Report;
 
 pub(super) const SHELL_SYNTAX: Rule = Rule {
     code: "L1253",
-    ensures: "Warn of a variable or a command that expects a shell or variable substitution.",
+    ensures: "Warn of a variable, a file or a command that expects a shell or variable substitution.",
     explain: r#"A program gets its variables and arguments exactly as the description has them. Nothing replaces `${TZ:-UTC}`, `$$` stays two
 dollar signs, and `&&` is an argument like any other, so the command after it never runs.
 
@@ -39,7 +39,13 @@ fn check(view: &View<'_>, report: &mut Report) {
                     mistake,
                 ))
             });
-        for (title, origin, (why, help)) in variables.chain(commands) {
+        let files = service.files.iter().filter_map(|set| {
+            let content = service.content(&set.value);
+            let mistake = content.texts().find_map(|text| in_file(service, text))?;
+            let title = format!("nothing is substituted in `{}` of `{name}`", set.value.path);
+            Some((title, set.origin.clone(), mistake))
+        });
+        for (title, origin, (why, help)) in variables.chain(commands).chain(files) {
             let finding = SHELL_SYNTAX.warning(title).primary(origin, why);
             // The default of a variable may be a password.
             report.push(finding.help(help).hiding_lines());
@@ -63,6 +69,36 @@ fn in_variable(text: &str) -> Option<Mistake> {
         "the program gets the dollar sign and the name as text",
         "write the value itself, or a value such as `pg.primary().dsn(\"app\")`; if the program substitutes it, add `.accept(\"L1253\", \"the reason\")`",
     ))
+}
+
+fn in_file(service: &Service, text: &str) -> Option<Mistake> {
+    let names = |open: &'static str, close: char| {
+        let starts = text
+            .match_indices(open)
+            .map(move |(at, _)| &text[at + open.len()..]);
+        let names = starts.filter_map(move |rest| Some(rest.split_once(close)?.0));
+        names.filter(|name| is_upper_case_name(name))
+    };
+    // Scripts and many programs substitute the variables that they have.
+    let is_unset = |name: &str| service.environment().all(|(own, ..)| own.as_str() != name);
+    if text.starts_with("./") && !text.contains(char::is_whitespace) {
+        Some((
+            "this is the content of the file, not its source",
+            "put the file beside the description, and write `include_str!(\"NAME\")`",
+        ))
+    } else if !service.fills.is_empty() && names("@", '@').next().is_some() {
+        Some((
+            "it still has a placeholder such as `@NAME@`",
+            "add a `.fill(…)` for it",
+        ))
+    } else if !text.starts_with("#!") && names("${", '}').any(is_unset) {
+        Some((
+            "it has a `${NAME}` that is no variable of the service",
+            "replace it with `.fill(\"${NAME}\", …)`; if the program substitutes it, set it with `.env(…)`",
+        ))
+    } else {
+        None
+    }
 }
 
 fn in_command(words: &[String]) -> Option<Mistake> {

@@ -88,7 +88,7 @@ impl Scripts {
             let other =
                 "        (*) echo \"no service here has a member $member\" >&2 && exit 2 ;;";
             let main = format!(
-                "for member; do\n    case $member in\n{checks}{other}\n    esac\ndone\nexit $status\n"
+                "for member; do\n    case $member in\n{checks}{other}\n    esac\ndone\n[ $status = 0 ] || echo 'they differ, as described above' >&2\nexit $status\n"
             );
             tree.put(CHECK_IMAGES, script(format!("{functions}{main}")));
         }

@@ -12,7 +12,7 @@ use lurus_spec::targets::local::Local;
 use super::rolling::WHEN;
 use super::{Options, TIMEOUT};
 use crate::deploy::checks::health_check;
-use crate::deploy::crashes::UPTIME;
+use crate::deploy::crashes::FIRST_UPTIME;
 use crate::deploy::runner::Shell;
 use crate::deploy::runtime::OnLocal;
 use crate::deploy::stage::{Stage, Step, StepKind};
@@ -79,14 +79,15 @@ fn checks(plan: &Plan, timeout: Option<u64>) -> Vec<Stage> {
 /// Watches the services that nothing asks. Docker restarts one that dies at its start, so a single look often finds it running.
 fn unchecked_services(plan: &Plan, timeout: Option<u64>) -> Stage {
     let (runtime, project) = (OnLocal::new(plan), plan.identity().project());
-    let [limit, uptime] = [timeout.unwrap_or(TIMEOUT), UPTIME].map(|seconds| seconds.to_string());
+    let [limit, uptime] =
+        [timeout.unwrap_or(TIMEOUT), FIRST_UPTIME].map(|seconds| seconds.to_string());
     let steps = plan.workloads.iter().filter_map(|workload| {
         let member = workload.members.first()?;
         let is_service = workload.connections.is_some() && workload.kind == plan::Kind::Service;
         let is_asked =
             workload.health.is_some() || runtime.serving(workload, member, timeout).is_some();
         let line = quoted(&[
-            "stays_up",
+            "has_stayed_up",
             &limit,
             &project,
             "",
