@@ -131,4 +131,5 @@ for member; do
         (*) echo "no service here has a member $member" >&2 && exit 2 ;;
     esac
 done
+[ $status = 0 ] || echo 'they differ, as described above' >&2
 exit $status
