@@ -218,7 +218,7 @@ fn a_guessed_secret_is_a_warning_that_can_be_accepted() {
 
 #[test]
 fn public_values_and_references_to_secrets_are_no_secrets() {
-    let references = "url = postgres://web:${PASSWORD}@crm.example.com\npassword: <%= ENV['A'] %>\nSECRET_KEY = os.environ['A']\n\
+    let references = "url = postgres://web:${DB_PASSWORD}@crm.example.com\npassword: <%= ENV['A'] %>\nSECRET_KEY = os.environ['A']\n\
                       password = \"\"\ntoken:\n  ttl: 1h\nsort_key: name\nsite: http://example.com:80\nadmin: ops@example.com\n";
     is_fine(with(
         web()

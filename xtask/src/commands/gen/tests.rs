@@ -161,7 +161,7 @@ fn a_cluster_keeps_its_data_under_another_name() {
 
     assert_eq!(place.r#gen(STORE_FORMERLY_SHOP, None), Verdict::Fine);
     let after = place.read("store/local/docker-compose.pg-ha.yml").unwrap();
-    assert_eq!(before.replace("secrets shop", "secrets store"), after);
+    assert_eq!(before.replace("generated/shop/", "generated/store/"), after);
     for path in owned {
         let now = path.replacen("shop", "store", 1);
         assert_eq!(place.read(&now).as_deref(), Some("A=secret\n"), "{now}");
