@@ -315,7 +315,7 @@ fn with_readiness(group: RuleGroup) -> RuleGroup {
                 "Its program has exited at least three times in 15 minutes. Read its log, and check its memory limit.",
             )
             .fires(
-                &[(&restarts, "0+1x60")],
+                &[(&restarts, "0+3x60")],
                 &[service.as_slice(), &[("host", "h"), ("member", "web-1")]].concat(),
             )
             .silent(&[(&restarts, "7 7 8x60")]),
