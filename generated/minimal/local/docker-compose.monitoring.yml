@@ -568,7 +568,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-1
-      lurus.config: "b092ecb1e17d6de2"
+      lurus.config: "fc914ed17eacf4e5"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     command:
@@ -623,7 +623,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-2
-      lurus.config: "ae354ceafc6089f6"
+      lurus.config: "2894f16d26a5619f"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

@@ -2268,7 +2268,7 @@ tests:
     interval: "1m"
     input_series:
       - series: "service_restarts_total{job=\"node-exporter\",instance=\"h\",host=\"h\",service=\"web\",member=\"web-1\"}"
-        values: "0+1x60"
+        values: "0+3x60"
     alert_rule_test:
       - eval_time: "3m"
         alertname: ServiceRestarting
