@@ -120,6 +120,8 @@ impl Course {
         };
         let mut starts = Local.start(plan).into_iter().map(|step| step.command);
         let up = starts.find(|command| command.starts_with("docker compose"));
+        // `--wait` gives up at the first unhealthy member. This test waits itself, and lets members recover from a change.
+        let up = up.map(|command| command.replace("--wait", "-d"));
         images::build(root)?;
         let folder = root.join("generated").join(plan.folder.as_str());
         Ok(Some(Self {

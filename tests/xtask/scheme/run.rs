@@ -139,7 +139,9 @@ fn another_description(compiled: &Compiled) -> Vec<Line> {
         format!("cp --recursive --remove-destination new/generated/{name}/. generated/{name}");
     let mut up = Local.start(&compiled.plans[Local.name()]).into_iter();
     let up = up.find(|step| step.command.starts_with("docker compose"));
-    let lines = [copy].into_iter().chain(up.map(|step| step.command));
+    // `--wait` would give up at a member that has not yet recovered.
+    let up = up.map(|step| step.command.replace("--wait", "-d"));
+    let lines = [copy].into_iter().chain(up);
     lines.map(|types| Line::new(name, types)).collect()
 }
 
