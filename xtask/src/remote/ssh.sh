@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 
-# connect NAME ARGUMENT…: ssh, over the connection that all calls with this name share. An empty name logs in anew.
+# connect NAME ARGUMENT…: ssh, over the connection that all calls with this name share. An empty name gets a new login.
 connect() (
     name=$1 socket=${LURUS_RUN_DIR:-}/$1 status=0
     shift
