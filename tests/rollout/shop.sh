@@ -21,9 +21,11 @@ cd "$(dirname "$0")/../.."
 . tests/rollout/reboots.sh
 # shellcheck source=tests/rollout/guards.sh
 . tests/rollout/guards.sh
+# shellcheck source=tests/rollout/dropped.sh
+. tests/rollout/dropped.sh
 
 scenarios=(new_hosts refused first_start drivers open_ports daily_work good_release broken_release failed_migration out_of_service second_account killed_set_up dead_host replaced_host rebooted_host no_write_lost)
-optional+=" rotated_passwords rebooted_hosts uploads checkout_behind newer_compose crashing_worker crashing_release"
+optional+=" rotated_passwords rebooted_hosts uploads checkout_behind newer_compose crashing_worker crashing_release dropped_in_release dropped_in_restart dropped_in_rotation"
 program=shop package=tests/shop
 programs() { get_programs shop shop shop-edited; }
 hosts=(node-1 node-2 node-3)

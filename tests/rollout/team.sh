@@ -120,6 +120,7 @@ has_token() {
     local number
     for number in 1 2; do
         [ "$(on "node-$number" docker exec "lurus-shop-mailer-$number-1" printenv MAIL_TOKEN)" = "$(<"$work/token")" ] || fail "mailer-$number has another token"
+        [ "$(on "node-$number" docker exec "lurus-shop-mailer-$number-1" cat /etc/mail.conf)" = "token=$(<"$work/token")" ] || fail "mailer-$number has another file"
     done
 }
 

@@ -91,6 +91,10 @@ fn edited(mut cluster: Cluster) -> Cluster {
         cluster.add(
             mailer
                 .command(["sleep", "1000000"])
+                .file(
+                    "/etc/mail.conf",
+                    "token=" + Value::from(secret!("mail-token")),
+                )
                 .env("MAIL_TOKEN", secret!("mail-token")),
         );
     }

@@ -12,7 +12,7 @@ pub(super) fn print_address(ip: Ip, network: &str) -> String {
     format!("{ip} on {network}")
 }
 
-fn read_address(text: &str) -> Option<(Ip, &str)> {
+pub(super) fn read_address(text: &str) -> Option<(Ip, &str)> {
     let (ip, network) = text.split_once(" on ")?;
     Some((ip.parse().ok()?, network))
 }

@@ -1,7 +1,8 @@
 //! Groups that get more or fewer members. In: the old record and a workload of the new plan. Out: the steps for its members.
 
+use super::moved::read_address;
 use super::{Record, Subject};
-use crate::plan::{Cost, MemberSteps, MostMembers, Steps, Workload};
+use crate::plan::{Cost, Member, MemberSteps, MostMembers, Steps, Workload};
 
 impl Record {
     /// The steps for members that are new while others of their group have data; `None` if the component is new too, or needs no
@@ -22,6 +23,34 @@ impl Record {
     pub fn members_of(&self, workload: &Workload) -> usize {
         let hosts = self.one(&Subject::Component(workload.component.to_string()), "on");
         hosts.map_or(0, |hosts| hosts.split(", ").count())
+    }
+
+    /// The members that such a group has in this description, and no longer has in the new one.
+    #[doc(hidden)]
+    pub fn leaving(&self, workload: &Workload) -> Vec<Member> {
+        let hosts = self.one(&Subject::Component(workload.component.to_string()), "on");
+        let hosts = (1..).zip(hosts.unwrap_or_default().split(", "));
+        let members = hosts
+            .skip(workload.members.len())
+            .filter_map(|(index, host)| {
+                let like = workload.members.first()?;
+                let addresses = self
+                    .said
+                    .get(&(Subject::Host(host.to_owned()), "address".to_owned()))?;
+                let mut addresses = addresses
+                    .iter()
+                    .filter_map(|said| read_address(&said.value));
+                let (address, _) =
+                    addresses.find(|(_, network)| *network == like.network.as_str())?;
+                Some(Member {
+                    name: format!("{}-{index}", workload.name).parse().ok()?,
+                    index,
+                    host: host.parse().ok()?,
+                    address,
+                    ..like.clone()
+                })
+            });
+        members.collect()
     }
 
     /// Whether a component is placed on this host.

@@ -187,6 +187,28 @@ mod tests {
     }
 
     #[test]
+    fn a_long_wait_shows_what_the_check_prints() {
+        let (_, said) = waited(r#"awaits pg 70 'echo "pg-2 | stopped"' '1 ok'"#, false);
+        assert!(said.contains("for pg; it prints: pg-2 stopped\n"), "{said}");
+    }
+
+    #[test]
+    fn a_worker_that_has_just_started_is_watched() {
+        let passes = |uptime: &str, restarts: &str| {
+            let docker = format!(
+                "docker() {{ case $1 in ps) echo Up {uptime} ;; *) echo running:{restarts} ;; esac; }}"
+            );
+            waited(
+                &format!("{docker}; has_stayed_up 30 lurus-shop '' worker-1 20"),
+                false,
+            )
+            .0
+        };
+        assert!(!passes("3 seconds", "$(cat now)"));
+        assert!(passes("3 seconds", "1") && passes("2 hours", "$(cat now)"));
+    }
+
+    #[test]
     fn a_warning_of_sudo_is_no_answer() {
         assert!(
             run(

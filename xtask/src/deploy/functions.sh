@@ -27,7 +27,10 @@ awaits() {
             echo "waited $limit s in vain for $awaited" >&2
             return 1
         fi
-        echo "waiting at most $limit s for $awaited" >&2
+        # Nobody should have to wait for the limit to learn why.
+        seen=
+        [ "$waited" -lt 60 ] || seen="; it prints: $(printf '%s' "${printed:-nothing}" | tr -s '\n|+-' '   -' | cut -c -600)"
+        printf '%s\n' "waiting at most $limit s for $awaited$seen" >&2
         # Each run costs a host more than a probe does.
         back_off $((waited + 4))
     done

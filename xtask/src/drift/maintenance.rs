@@ -18,7 +18,16 @@ pub(super) fn out_of_service(plan: &Plan, on: On, host: &str, purpose: Purpose) 
 /// On Kubernetes, these are the cordoned nodes.
 pub(super) fn cordoned(plan: &Plan, ask: &Ask<'_>) -> Vec<Finding> {
     let line = "kubectl get nodes --field-selector spec.unschedulable=true -o name";
-    let answer = ask(line, None).unwrap_or_default();
+    let answer = match ask(line, None) {
+        Ok(answer) => answer,
+        Err(why) => {
+            return vec![Finding {
+                kind: Kind::Unknown,
+                says: format!("cannot tell whether a host is in maintenance: {why}"),
+                types: vec![line.to_owned()],
+            }];
+        }
+    };
     let hosts = answer.lines().filter_map(|line| line.strip_prefix("node/"));
     hosts
         .map(|host| out_of_service(plan, On::K3s, host, Purpose::Maintenance))

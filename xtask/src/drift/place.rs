@@ -43,6 +43,9 @@ pub(super) struct Place<'c> {
 /// States of a service that a new start would not mend.
 const AT_WORK: [&str; 4] = ["starting", "unhealthy", "restarting", "running"];
 
+/// An application may crash once or twice while its stores start.
+const CRASHES: u64 = 3;
+
 /// Which hints start members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Files {
@@ -95,6 +98,11 @@ impl Place<'_> {
             findings.extend(tasks(plan, host, answer("tasks")));
         }
         findings.extend(self.members(plan, &made, answer("services"), files));
+        match answers.get("restarts") {
+            Some(Ok(counts)) => findings.extend(self.crashing(plan, &made, counts)),
+            Some(Err(why)) => findings.push(self.silent(why)),
+            None => {}
+        }
         let running = made.iter().map(|made| &made.container);
         let running = running.filter(|container| container.state == "running");
         let running = running.map(|container| container.service.clone());
@@ -194,6 +202,30 @@ impl Place<'_> {
         let differs = older.chain(others);
         findings.extend(differs.map(|says| finding(Kind::Differs, says, up.clone())));
         findings
+    }
+
+    /// The instances of applications that look fine only because Docker has just restarted them once more. Stores have checks of their own.
+    fn crashing(&self, plan: &Plan, made: &[ObservedContainer], counts: &str) -> Vec<Finding> {
+        let on = self.host.map(|host| format!(" on {host}"));
+        let on = on.unwrap_or_default();
+        let findings = counts.lines().filter_map(|line| {
+            let (id, count) = line.split_once(' ')?;
+            let count = count.parse().ok().filter(|count: &u64| *count >= CRASHES)?;
+            let name = &made
+                .iter()
+                .find(|made| made.container.id == id)?
+                .container
+                .service;
+            let (group, _) = plan.members().find(|(_, one)| one.name.as_str() == name)?;
+            group.connections.is_some().then(|| Finding {
+                kind: Kind::NotReady,
+                says: format!(
+                    "{name}{on}: has crashed {count} times, last in the past two minutes"
+                ),
+                types: self.logs(plan, name),
+            })
+        });
+        findings.collect()
     }
 
     /// What makes these members from the files, and removes those that are not described; without members, only the latter.

@@ -97,6 +97,25 @@ fn found(answer: &str) -> Vec<(Kind, String)> {
 }
 
 #[test]
+fn a_worker_is_reported_between_two_crashes() {
+    let mut cluster = cluster("mini");
+    cluster.add(
+        Service::new("worker", images::GATEWAY)
+            .user(1000)
+            .on([hosts::NODE_1]),
+    );
+    let compiled = lurus_spec::ir::compile(&cluster).unwrap();
+    let is_reported = |count: u32| {
+        let answer = format!(
+            "==> containers 0\nab\tworker-1\trunning\tUp 4 seconds\ta:1\tb\tc\n==> restarts 0\nab {count}\n"
+        );
+        let (findings, _) = place(None).judge(&compiled.plans["local"], &answer);
+        text(&findings).contains("worker-1: has crashed")
+    };
+    assert!(is_reported(3) && !is_reported(2));
+}
+
+#[test]
 fn each_difference_is_found() {
     let findings = found(ANSWER);
     assert!(findings.is_empty(), "{findings:?}");

@@ -20,6 +20,7 @@ use crate::changes::danger::dangers;
 use crate::changes::{
     Action, Round, Stale, Turn, by_hand, by_program, compose_files, forced_restarts, order,
 };
+use crate::deploy::answer::Answer;
 use crate::deploy::drain;
 use crate::deploy::runtime::serves;
 use crate::deploy::stage::Stage;
@@ -188,6 +189,11 @@ impl Rollout<'_> {
         let before = comparison.before(&format!("{}/{NAME}", self.compiled.name));
         let before = Record::parse(&before.unwrap_or_default());
         let mut first = membership::leaves(&Hosts, self.plan, |group| before.members_of(group));
+        let switchovers = membership::switchovers(self.plan, &before, |line| {
+            // `left` reports a host that does not answer.
+            !matches!(Answer::to(self.shell, line), Answer::Unknown(_))
+        });
+        first.splice(..0, switchovers.values().cloned());
         first.push(self.pass.orders(&Hosts, self.plan));
         first.retain(|stage| !stage.steps.is_empty());
         let leaders = self.leaders(&concerned, &turns, anyway)?;
@@ -212,6 +218,7 @@ impl Rollout<'_> {
             // While a host is down, its alerts begin to fire one by one.
             .filter(|_| !self.pass.turns_clients() && self.without.is_empty()),
             first,
+            switchovers,
             before,
         };
         if self.pass.is_falling() {

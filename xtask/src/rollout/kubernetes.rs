@@ -24,11 +24,13 @@ use self::nodes::{Nodes, SetUp};
 use self::pods::Pods;
 use super::facts::HostFacts;
 use super::{Options, Rollout, refuse};
+use crate::deploy::answer::Answer;
 use crate::deploy::stage::Stage;
 use crate::deploy::watch::{Alerts, leaders};
 use crate::drift;
 use crate::outcome::Failure;
 use crate::remote::each;
+use crate::terminal::{WARNING, eprint};
 
 impl Rollout<'_> {
     /// Makes sure that `kubectl` reaches the Kubernetes of these hosts, if they have one. Returns how far its pods are encrypted.
@@ -216,8 +218,14 @@ impl Rollout<'_> {
         let others = cluster.nodes.keys().map(String::as_str);
         let others: Vec<&str> = others.filter(|name| !hosts.contains_key(*name)).collect();
         let ours = each(&others, |host| {
-            let answer = self.shell.ask(&nodes::is_ours(self.plan, host));
-            answer.ok().map(|_| (*host).to_owned())
+            match Answer::to(self.shell, &nodes::is_ours(self.plan, host)) {
+                Answer::Yes => return Some((*host).to_owned()),
+                Answer::No => {}
+                Answer::Unknown(why) => eprint(&format!(
+                    "{WARNING}warning:{WARNING:#} the node {host} has no members, and stays in Kubernetes because it does not answer: {why}\n"
+                )),
+            }
+            None
         });
         ours.into_iter().flatten().collect()
     }

@@ -2,15 +2,19 @@
 //!
 //! In: the group's membership, and the members that hosts had. Out: steps. This module must not depend on any product.
 
+use std::collections::BTreeMap;
+
 use lurus_spec::ir::Plan;
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Act, Joining, Member, Workload};
+use lurus_spec::record::Record;
 use lurus_spec::targets::Target;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::encryption::ordered_line;
 use super::outage;
 use crate::deploy::stage::{Stage, Step, StepKind};
+use crate::deploy::watch::leads;
 
 /// The lines that let a member without data into a group that runs, before its first ordinary start. They start over if they are
 /// repeated: a mark tells what an interrupted try has written from data that has to be kept.
@@ -53,4 +57,61 @@ pub(super) fn leaves(
         })
     });
     all.collect()
+}
+
+/// By component, the stage that takes the lead from members that leave: load balancers forget them before they stop. `answers` says
+/// whether a line gets an answer, because a host may leave for being dead.
+pub(super) fn switchovers(
+    plan: &Plan,
+    before: &Record,
+    answers: impl Fn(&str) -> bool,
+) -> BTreeMap<Name, Stage> {
+    let groups = plan
+        .workloads
+        .iter()
+        .filter(|group| group.name == group.component);
+    let stages = groups.filter_map(|group| {
+        let words = group.switchover.as_ref()?;
+        let lines = before.leaving(group).into_iter().filter_map(|member| {
+            let leads = leads(&Hosts, plan, group, &member).filter(|line| answers(line))?;
+            let switchover = Hosts.asks(plan, &member, words)?;
+            Some(quoted(&[
+                "if_primary",
+                member.name.as_str(),
+                &leads,
+                &switchover,
+            ]))
+        });
+        let lines: Vec<String> = lines.collect();
+        // One of them may pass the lead to another.
+        let lines = vec![lines.clone(); lines.len()].concat();
+        let title = format!(
+            "switchover if a member that leaves {} is the primary",
+            group.name
+        );
+        Some((group.name.clone(), Stage::alone(title, lines)))
+    });
+    stages.filter(|(_, stage)| !stage.is_empty()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_member_that_leaves_gives_up_the_lead_unless_its_host_is_dead() {
+        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
+        let before = Record::parse(
+            "component pg on = \"node-1, node-2, node-3, old\"\nhost old address = \"10.0.1.99 on data\"",
+        );
+        let stages = |answers| switchovers(&compiled.plans["hosts"], &before, |_| answers);
+        let (_, stage) = stages(true).pop_first().unwrap();
+        let line = &stage.steps[0].lines[0];
+        assert!(line.starts_with("if_primary pg-4 "), "{line}");
+        assert!(
+            line.contains("ssh old ") && line.contains("10.0.1.99:8008"),
+            "{line}"
+        );
+        assert!(stages(false).is_empty());
+    }
 }

@@ -40,6 +40,8 @@ pub(super) struct Known<'t> {
     pub(super) alerts: Option<Alerts>,
     /// What is done once the hosts are ready for the change, before the first member changes.
     pub(super) first: Vec<Stage>,
+    /// What takes the lead from the leaving members of a component. A rolling restart may have given it to them.
+    pub(super) switchovers: BTreeMap<Name, Stage>,
     /// The settings that the hosts were described with.
     pub(super) before: Record,
     /// Members that an interrupted rollout has started, and may not have seen ready.
@@ -305,6 +307,8 @@ impl<'p> Builder<'p, '_> {
         }
         self.has_replaced |= is_running;
         self.restart(component, &others);
+        self.stages
+            .extend(self.known.switchovers.get(component).cloned());
         self.check(component, false);
     }
 

@@ -20,7 +20,7 @@ use crate::component::{
 };
 use crate::literal::{Cidr, DomainName, Duration, Input, Port, Size};
 use crate::model::{Meta, Refused, Setting};
-use crate::plan::{Access, Ingress, Outside, PlatformService, Procedure, Workload};
+use crate::plan::{Access, Details, Ingress, Outside, PlatformService, Procedure, Workload};
 use crate::product::balancer::{self, ASKED_EVERY, HEALTHY};
 use crate::product::caddy::edge::Redirect;
 use crate::product::edge::AccessOptions;
@@ -281,6 +281,15 @@ impl Component for Caddy {
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
         lower::lower(self, lowering)
+    }
+
+    fn lower_details(&self, _lowering: &Lowering<'_>, details: &mut Details) {
+        let [_, (https, _)] = OPEN;
+        let sites = self
+            .domains
+            .iter()
+            .map(|name| (name.value.to_string(), https.into()));
+        details.workload_mut(&self.meta.name.value).sites = sites.collect();
     }
 
     fn operations(&self, lowering: &Lowering<'_>) -> Vec<Procedure> {

@@ -168,7 +168,14 @@ impl ObservedContainer {
         ])
     }
 
-    /// Reads the output of that command. Other lines, such as warnings, are skipped.
+    /// The command that prints the ID and the restart count of each container that has run for less than two minutes.
+    pub(in crate::targets) fn restarts(cluster: Identity<'_>) -> String {
+        let script = r#"all=$(docker ps --filter "$0" --filter label=com.docker.compose.oneoff=False --format "{{.ID}} {{.Status}}") || exit; young=$(echo "$all" | sed -nE "s/ Up .*(second|a minute).*//p"); [ -z "$young" ] || docker inspect --format "{{.Id}} {{.RestartCount}}" $young"#;
+        let project = format!("label=com.docker.compose.project={}", cluster.project());
+        shell::line(["sh", "-c", script, &project])
+    }
+
+    /// Reads the output of `list`. Other lines, such as warnings, are skipped.
     pub fn read(text: &str) -> Vec<Self> {
         let lines = text.lines().filter_map(|line| {
             let mut fields = line.split('\t').skip(4).map(str::to_owned);

@@ -74,6 +74,7 @@ impl Hosts {
         ];
         commands.extend(task::question(plan, host).map(|question| ("tasks", question)));
         commands.push(("containers", ObservedContainer::list(plan.identity())));
+        commands.push(("restarts", ObservedContainer::restarts(plan.identity())));
         commands.push(("services", service_hashes(plan, r#""$folder""#)));
         as_root(plan, host, &format!("{READERS}{HASHES}"), &commands)
     }

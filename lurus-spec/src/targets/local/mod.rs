@@ -196,7 +196,8 @@ impl Local {
         if !stacks.is_empty() {
             services = shell::line(["sh", "-c", &services]);
         }
-        all_at_once(&[containers, (name, services)])
+        let restarts = compose::ObservedContainer::restarts(plan.identity());
+        all_at_once(&[containers, ("restarts", restarts), (name, services)])
     }
 
     /// The number at which each port of a member is published on the loopback address.

@@ -404,16 +404,27 @@ fn told<'p>(
     exchanges: bool,
 ) -> Option<Turn<'p>> {
     let (mut types, mut has_steps) = (Vec::new(), false);
+    let grows = grows(plan, hosts, component);
     for (name, members) in plan.placed(component) {
         let host = hosts.get(name.as_str());
         let Some(host) = host.filter(|host| host.exchanges() == exchanges) else {
             continue;
         };
         for member in members {
-            for cost in host.costs(member.name.as_str()) {
+            let name = member.name.as_str();
+            let restarts = host.recreates(name);
+            if restarts && (!grows || exchanges || host.is_new(name)) {
+                continue;
+            }
+            for cost in host.costs(name) {
                 match cost {
+                    // The new members have to be let in before it restarts. It may be down, or reject files meant for its new image.
+                    Cost::Reload(how) if restarts => {
+                        let line = Hosts.reload(plan, member, &how);
+                        types.extend(line.map(|line| format!("{line} || [ $? != 255 ]")));
+                    }
                     Cost::Reload(how) => types.extend(Hosts.reload(plan, member, &how)),
-                    Cost::Steps(_) | Cost::Procedure(_) => has_steps = true,
+                    Cost::Steps(_) | Cost::Procedure(_) => has_steps |= !restarts,
                     Cost::Nothing | Cost::Restart | Cost::Recreate | Cost::DataDanger(_) => {}
                 }
             }
@@ -432,6 +443,16 @@ fn told<'p>(
         says,
         action: Action::Reload(component, types.clone()),
         types,
+    })
+}
+
+/// Whether a store gets new members.
+fn grows(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, component: &Name) -> bool {
+    let groups = plan.workloads.iter();
+    let stores = groups.filter(|group| group.component == *component && !group.volumes.is_empty());
+    stores.flat_map(|group| &group.members).any(|member| {
+        let host = hosts.get(member.host.as_str());
+        host.is_some_and(|host| host.is_new(member.name.as_str()))
     })
 }
 

@@ -20,6 +20,7 @@ fn known<'t>(leaders: &[&str], images: &'t SavedImages) -> Known<'t> {
         anyway: false,
         skips_migrations: false,
         first: Vec::new(),
+        switchovers: BTreeMap::new(),
         before: Record::default(),
         resumed: BTreeSet::new(),
         blank: BTreeSet::new(),

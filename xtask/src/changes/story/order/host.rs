@@ -75,11 +75,8 @@ impl<'c> Host<'c> {
         files.any(|(path, diff)| is_built_from(path) && builds_something_else(diff))
     }
 
-    /// What a running member needs to notice its changed files; nothing if it is recreated.
+    /// What a running member needs to notice its changed files.
     pub(super) fn costs(&self, member: &str) -> BTreeSet<Cost> {
-        if self.recreates(member) {
-            return BTreeSet::new();
-        }
         let files = self.files.iter();
         let files = files.filter(|(path, _)| !path.starts_with(SYSTEM) && !is_compose_file(path));
         let impacts = files.filter_map(|(_, diff)| Some((*diff, diff.impact.as_ref()?)));

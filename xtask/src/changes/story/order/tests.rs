@@ -180,3 +180,14 @@ fn a_key_that_is_read_only_at_start_gets_a_forced_restart() {
     let step = at(&order, "pg: node-1 (pg-1), node-2 (pg-2), node-3 (pg-3)");
     assert_eq!(at(&order, "--force-recreate MEMBERS"), step + 1);
 }
+
+#[test]
+fn members_that_restart_let_a_new_one_in_first() {
+    let order = order("minimal", |path, text| match path {
+        "node-3/docker-compose.yml" => "name: lurus-minimal\nservices: {}\n".to_owned(),
+        _ if path.ends_with("/patroni.yml") => text.replace("10.0.1.13", "10.0.1.12"),
+        _ => text.to_owned(),
+    });
+    assert!(at(&order, "exec -T pg-1") < at(&order, "pg: node-1 (pg-1)"));
+    assert!(!order.contains("exec -T pg-3"), "{order}");
+}

@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# Starts the template's cluster with the program of release 0.3.0, and upgrades it by a rollout while one client writes and another
+# requests a page. `hosts.sh` describes the arguments. Needs what `machines.sh` needs, psql, curl and openssl.
+set -euo pipefail
+shopt -s inherit_errexit
+cd "$(dirname "$0")/../.."
+# shellcheck source=tests/rollout/hosts.sh
+. tests/rollout/hosts.sh
+# shellcheck source=tests/rollout/client.sh
+. tests/rollout/client.sh
+# shellcheck source=tests/rollout/versions.sh
+. tests/rollout/versions.sh
+
+scenarios=(old_release upgrade)
+within=("$machines" client any)
+programs() {
+    copy_programs lurus-trials trials
+    get_old
+    get_new
+}
+
+old_release() {
+    hosts_for old
+    says "rolled out:" lurus rollout shop --yes
+    eventually lurus status shop --on hosts
+}
+
+upgrade() {
+    local asking
+    cp "$work/generated/shop/.env" "$work/former.env"
+    write_to shop "host=10.0.0.11,10.0.0.12,10.0.0.13 port=5000 sslmode=require"
+    describe program=new
+    requests >"$work/requests" &
+    asking=$!
+    says "rolled out:" lurus rollout shop --yes
+    count_writes
+    wait "$asking"
+    echo "$(grep -cvx 200 "$work/requests") of $(wc -l <"$work/requests") requests failed; longest pause of writes: $(pause)"
+    [ "$(sort -u "$work/requests")" = 200 ] || fail "requests have failed"
+    if grep '^[A-Z]' "$work/former.env" | grep -qvxFf "$work/generated/shop/.env"; then fail "a secret has changed"; fi
+    eventually lurus status shop --on hosts
+    says "nothing to do" lurus rollout shop
+}
+
+run_scenarios "$@"
