@@ -132,7 +132,7 @@ impl HostFacts {
         let states = format!("sudo -n {}", encryption::of_containers(plan.identity()));
         let (facts, now, answer, states) = thread::scope(|scope| {
             let now = scope.spawn(|| copy("now"));
-            let answer = scope.spawn(|| shell.ask(&Hosts::state(plan, host, &[])));
+            let answer = scope.spawn(|| shell.ask(&Hosts::containers(plan, host)));
             let states = scope.spawn(|| shell.ask(&quoted(&["ssh", host, &states])));
             (
                 Self::look(host, look, shell),

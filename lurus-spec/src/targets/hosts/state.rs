@@ -49,7 +49,7 @@ impl Hosts {
     /// | `secrets` | in the same format, the digest of each line of `.env` with the name of its variable |
     /// | `brought`, `left-alone`, `lock`, `maintenance` | these files of the [state folder](Self::state_folder); an error if there is none |
     /// | `pending`, `before`, `reboot` | no error while a set-up, a rollout or a reboot is unfinished |
-    /// | `tasks`, `containers`, `services` | what systemd, Docker and Compose say |
+    /// | `tasks`, `containers`, `restarts`, `services` | what systemd, Docker and Compose say |
     pub fn state(plan: &Plan, host: &str, system: &[&str]) -> String {
         let [described, loaded] = packet_filters(plan);
         let state = Hosts::state_folder(plan);
@@ -77,6 +77,16 @@ impl Hosts {
         commands.push(("restarts", ObservedContainer::restarts(plan.identity())));
         commands.push(("services", service_hashes(plan, r#""$folder""#)));
         as_root(plan, host, &format!("{READERS}{HASHES}"), &commands)
+    }
+
+    /// The same line with only the answers `containers` and `services`.
+    #[doc(hidden)]
+    pub fn containers(plan: &Plan, host: &str) -> String {
+        let commands = [
+            ("containers", ObservedContainer::list(plan.identity())),
+            ("services", service_hashes(plan, r#""$folder""#)),
+        ];
+        as_root(plan, host, HASHES, &commands)
     }
 
     /// The line that prints a host's `.env`, certificates and keys. Its answer `contents` has a line for each file: the bytes in
