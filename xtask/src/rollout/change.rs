@@ -189,6 +189,11 @@ impl Rollout<'_> {
         let before = comparison.before(&format!("{}/{NAME}", self.compiled.name));
         let before = Record::parse(&before.unwrap_or_default());
         let mut first = membership::leaves(&Hosts, self.plan, |group| before.members_of(group));
+        let mut servers = self
+            .plan
+            .members()
+            .filter(|(group, _)| group.kind == Kind::Service);
+        let only_shrinks = !first.is_empty() && servers.all(|(_, one)| runs(hosts, one));
         let switchovers = membership::switchovers(self.plan, &before, |line| {
             // `left` reports a host that does not answer.
             !matches!(Answer::to(self.shell, line), Answer::Unknown(_))
@@ -223,6 +228,9 @@ impl Rollout<'_> {
         };
         if self.pass.is_falling() {
             clients_first(&mut actions);
+        }
+        if only_shrinks {
+            monitoring_first(self.plan, &mut actions);
         }
         // A certificate has the name of a new balancer before clients use that one.
         let reloads = reloads.into_iter();
@@ -410,6 +418,18 @@ fn clients_first(actions: &mut [Action<'_>]) {
     }
 }
 
+/// Lets the monitoring forget the members that have left before their alerts can stop the rollout.
+fn monitoring_first(plan: &Plan, actions: &mut [Action<'_>]) {
+    let watches = |name: &Name| {
+        plan.order
+            .iter()
+            .any(|turn| turn.watches && turn.component == *name)
+    };
+    for run in actions.split_mut(|action| action.component().is_none()) {
+        run.sort_by_key(|action| !matches!(action, Action::Reload(name, _) if watches(name)));
+    }
+}
+
 /// For each component, the commands that change settings for all of its members, before these restart and after. One running member
 /// gets them.
 fn settings<'p>(
@@ -468,6 +488,16 @@ mod tests {
                 close
             ]
         );
+    }
+
+    #[test]
+    fn the_monitoring_forgets_members_before_the_others_change() {
+        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
+        let [pg, prometheus]: [Name; 2] = ["pg", "prometheus"].map(|name| name.parse().unwrap());
+        let reload = |component| Action::Reload(component, Vec::new());
+        let mut actions = [&pg, &prometheus].map(reload);
+        monitoring_first(&compiled.plans["hosts"], &mut actions);
+        assert_eq!(actions, [&prometheus, &pg].map(reload));
     }
 
     #[test]
