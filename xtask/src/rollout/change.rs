@@ -194,10 +194,8 @@ impl Rollout<'_> {
             .members()
             .filter(|(group, _)| group.kind == Kind::Service);
         let only_shrinks = !first.is_empty() && servers.all(|(_, one)| runs(hosts, one));
-        let switchovers = membership::switchovers(self.plan, &before, |line| {
-            // `left` reports a host that does not answer.
-            !matches!(Answer::to(self.shell, line), Answer::Unknown(_))
-        });
+        let switchovers =
+            membership::switchovers(self.plan, &before, |line| Answer::to(self.shell, line));
         first.splice(..0, switchovers.values().cloned());
         first.push(self.pass.orders(&Hosts, self.plan));
         first.retain(|stage| !stage.steps.is_empty());

@@ -13,8 +13,10 @@ use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::encryption::ordered_line;
 use super::outage;
+use crate::deploy::answer::Answer;
 use crate::deploy::stage::{Stage, Step, StepKind};
 use crate::deploy::watch::leads;
+use crate::terminal::{WARNING, eprint};
 
 /// The lines that let a member without data into a group that runs, before its first ordinary start. They start over if they are
 /// repeated: a mark tells what an interrupted try has written from data that has to be kept.
@@ -59,12 +61,12 @@ pub(super) fn leaves(
     all.collect()
 }
 
-/// By component, the stage that takes the lead from members that leave: load balancers forget them before they stop. `answers` says
-/// whether a line gets an answer, because a host may leave for being dead.
+/// By component, the stage that switches over from members that leave: load balancers forget them before they stop. One that does not
+/// answer is only a warning, because it may be removed for being dead.
 pub(super) fn switchovers(
     plan: &Plan,
     before: &Record,
-    answers: impl Fn(&str) -> bool,
+    ask: impl Fn(&str) -> Answer,
 ) -> BTreeMap<Name, Stage> {
     let groups = plan
         .workloads
@@ -73,7 +75,14 @@ pub(super) fn switchovers(
     let stages = groups.filter_map(|group| {
         let words = group.switchover.as_ref()?;
         let lines = before.leaving(group).into_iter().filter_map(|member| {
-            let leads = leads(&Hosts, plan, group, &member).filter(|line| answers(line))?;
+            let leads = leads(&Hosts, plan, group, &member)?;
+            if let Answer::Unknown(why) = ask(&leads) {
+                let name = &member.name;
+                eprint(&format!(
+                    "{WARNING}warning:{WARNING:#} cannot tell whether {name} is the primary, so it is removed without a switchover: {why}\n"
+                ));
+                return None;
+            }
             let switchover = Hosts.asks(plan, &member, words)?;
             Some(quoted(&[
                 "if_primary",
@@ -104,14 +113,15 @@ mod tests {
         let before = Record::parse(
             "component pg on = \"node-1, node-2, node-3, old\"\nhost old address = \"10.0.1.99 on data\"",
         );
-        let stages = |answers| switchovers(&compiled.plans["hosts"], &before, |_| answers);
-        let (_, stage) = stages(true).pop_first().unwrap();
+        let stages =
+            |answer: Answer| switchovers(&compiled.plans["hosts"], &before, |_| answer.clone());
+        let (_, stage) = stages(Answer::No).pop_first().unwrap();
         let line = &stage.steps[0].lines[0];
         assert!(line.starts_with("if_primary pg-4 "), "{line}");
         assert!(
             line.contains("ssh old ") && line.contains("10.0.1.99:8008"),
             "{line}"
         );
-        assert!(stages(false).is_empty());
+        assert!(stages(Answer::Unknown("timed out".to_owned())).is_empty());
     }
 }
