@@ -74,7 +74,13 @@ pub(super) fn switchovers(
         .filter(|group| group.name == group.component);
     let stages = groups.filter_map(|group| {
         let words = group.switchover.as_ref()?;
-        let lines = before.leaving(group).into_iter().filter_map(|member| {
+        // A sharded component has more hosts than this group has members.
+        let mut leaving = before.leaving(group);
+        leaving.retain(|gone| {
+            let mut members = plan.members();
+            !members.any(|(own, one)| own.component == group.component && one.host == gone.host)
+        });
+        let lines = leaving.into_iter().filter_map(|member| {
             let leads = leads(&Hosts, plan, group, &member)?;
             if let Answer::Unknown(why) = ask(&leads) {
                 let name = &member.name;
@@ -106,6 +112,32 @@ pub(super) fn switchovers(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_hosts_of_other_shards_do_not_leave() {
+        use lurus_spec::prelude::{Citus, Cluster, Etcd};
+        use released::inventory::minimal::{self, hosts, networks};
+
+        let all = [hosts::NODE_1, hosts::NODE_2, hosts::NODE_3];
+        let mut cluster = Cluster::new("shop", minimal::inventory())
+            .network(networks::DATA)
+            .trusts(networks::DATA)
+            .development();
+        let etcd = cluster.add(Etcd::new("etcd").on(all));
+        cluster.add(
+            Citus::new("pg")
+                .on(all)
+                .etcd(&etcd)
+                .workers(2)
+                .replicas(1)
+                .database("app"),
+        );
+        let compiled = lurus_spec::ir::compile(&cluster).unwrap();
+        let plan = &compiled.plans["hosts"];
+        let coordinator = plan.workload(&"pg".parse().unwrap()).unwrap();
+        assert_eq!(compiled.record.leaving(coordinator).len(), 1);
+        assert!(switchovers(plan, &compiled.record, |_| Answer::No).is_empty());
+    }
 
     #[test]
     fn a_member_that_leaves_gives_up_the_lead_unless_its_host_is_dead() {
