@@ -105,4 +105,15 @@ mod tests {
         assert_eq!(wait(&mut child, Duration::ZERO, || true).unwrap(), None);
         assert_eq!(io::read_to_string(output).unwrap(), "");
     }
+
+    #[test]
+    fn nor_does_one_that_starts_while_the_others_are_listed() {
+        let script =
+            "echo; for _ in $(seq 200); do (sleep 600; echo survived) & sleep 0.002; done; wait";
+        let mut child = shell(script).stdout(Stdio::piped()).spawn().unwrap();
+        let mut output = child.stdout.take().unwrap();
+        output.read_exact(&mut [0]).unwrap();
+        assert_eq!(wait(&mut child, Duration::ZERO, || true).unwrap(), None);
+        assert_eq!(io::read_to_string(output).unwrap(), "");
+    }
 }
