@@ -58,6 +58,7 @@ step() {
     if [ "$code" -ne 0 ]; then
         tail -n 300 "$logs/$name.log"
         grep '^  FAIL ' "$logs/$name.log" || true
+        grep -A 6 -m 10 ' panicked at ' "$logs/$name.log" || true
         printf '==> %s: FAILED after %d s\n\n%d passed, 1 failed\n' "$name" $((SECONDS - begin)) "$(wc -l <"$logs/passed")"
         exit 1
     fi

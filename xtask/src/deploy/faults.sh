@@ -10,6 +10,10 @@ date() (
 )
 : >"ticks.$$"
 tar() { :; }
+# Cases run side by side in one process, which has one such folder, and their members have the same names.
+marks=$LURUS_RUN_DIR LURUS_RUN_DIR=$PWD
+# Only a fault reaches a time limit, however busy the machine is.
+attempt_limit=3000 probe_limit=3000
 
 unsafe() { echo "$*" >>violations; }
 
@@ -57,8 +61,8 @@ ssh() {
         [ "$fault" = hangs ] || return 255
         if [ $count = "$from" ]; then
             # The innermost time limit is reached.
-            if [ -n "${timer:-}" ]; then kill -ALRM "$timer"; else : >"$LURUS_RUN_DIR/hangs.$$"; fi
-            command sleep 100 && unsafe "nothing has ended a call that hangs"
+            if [ -n "${timer:-}" ]; then kill -ALRM "$timer"; else : >"$marks/hangs.$$"; fi
+            command sleep 900 && unsafe "nothing has ended a call that hangs"
             return 255
         fi
     fi
