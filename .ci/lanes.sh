@@ -7,6 +7,11 @@ finish() {
     local group
     while read -r group; do kill -- "-$group" 2>/dev/null || true; done <"$logs/groups"
     wait
+    # Tests outlive their lane while they remove their clusters. What they leave behind would fail the next run.
+    local deadline=$((SECONDS + 180))
+    while read -r group; do
+        while kill -0 -- "-$group" 2>/dev/null && [ "$SECONDS" -lt "$deadline" ]; do sleep 1; done
+    done <"$logs/groups"
     rm -rf "$logs"
 }
 trap finish EXIT
@@ -44,6 +49,15 @@ choose() {
     done
 }
 
+# consent WHAT: ends the run unless the contributor allows these changes to their system.
+consent() {
+    local answer=
+    [ -z "${CI:-}" ] || return 0
+    echo "These steps may $1." >&2
+    if [ -t 0 ]; then read -r -p "Continue? [y/N] " answer; fi
+    [[ $answer == [yY]* ]] || { echo "Nothing was changed. To allow it without a question, set CI=1." >&2 && exit 2; }
+}
+
 # step NAME COMMAND...: runs it if it is chosen, and says how long it took and what it counted. All else that it prints is shown if
 # it fails.
 step() {
@@ -64,7 +78,7 @@ step() {
     fi
     echo "$name" >>"$logs/passed"
     printf '==> %s: passed after %d s, at %d s\n' "$name" $((SECONDS - begin)) "$SECONDS"
-    sed -En 's/^((\w+: )?[0-9]+ (passed|confirmed writes), |skipped: |scenario \w+ passed |test result: ok. [1-9])/    &/p' "$logs/$name.log"
+    sed -En 's/^((\w+: )?[0-9]+ (passed|confirmed writes), |skipped: |figures: |scenario \w+ passed |test result: ok. [1-9])/    &/p' "$logs/$name.log"
 }
 
 # after STEP...: waits until other lanes have passed those of these steps that are chosen.

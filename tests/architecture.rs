@@ -62,10 +62,12 @@ const LAYERS: &[&str] = &[
     "changes",
     "drift",
     "deploy",
+    "vitals",
     "members",
     "maintenance",
     "secrets",
     "rollout",
+    "procedure",
     "commands",
 ];
 

@@ -38,6 +38,20 @@ RUN apt-get update \
 USER 1001
 ENTRYPOINT ["/exporter/usr/bin/prometheus-nginx-exporter"]
 
+FROM lurus-ci/debian:bookworm AS certbot
+ARG RELEASE
+RUN apt-get update \
+ && apt-get install --yes --no-install-recommends ca-certificates openssl python3-pip \
+ && pip install --break-system-packages --no-cache-dir "certbot==$RELEASE" \
+ && rm -rf /var/lib/apt/lists/*
+VOLUME /etc/letsencrypt /var/lib/letsencrypt
+ENTRYPOINT ["certbot"]
+
+FROM programs AS pebble-package
+RUN apt-get download pebble/sid && dpkg-deb --extract pebble_*.deb /pebble
+FROM scratch AS pebble
+COPY --from=pebble-package /pebble/usr/bin/pebble /app
+
 # As docker-library/postgres has it, which is without Python, curl and certificate authorities.
 FROM lurus-ci/debian:$SUITE AS server
 ARG MAJOR=15
@@ -54,8 +68,8 @@ RUN groupadd --system --gid 999 postgres \
  && install --directory --owner postgres --group postgres --mode 1777 /var/lib/postgresql \
  && install --directory --owner postgres --group postgres --mode 3777 /run/postgresql \
  && sed --in-place "s/^#listen_addresses = 'localhost'/listen_addresses = '*'/" /usr/share/postgresql/$MAJOR/postgresql.conf.sample \
- # Debian has no 16, and no stable release has 18.
- && if [ "$MAJOR" = 15 ]; then for other in 16 18; do ln -s 15 /usr/lib/postgresql/$other && ln -s 15 /usr/share/postgresql/$other; done; fi \
+ # Debian has no 16.
+ && if [ "$MAJOR" = 15 ]; then ln -s 15 /usr/lib/postgresql/16 && ln -s 15 /usr/share/postgresql/16; fi \
  && echo 'deb [trusted=yes] file:/pgdg bookworm-pgdg main' >/etc/apt/sources.list.d/pgdg.list \
  # The former major version, for an image that has both.
  && if [ "$MAJOR" = 17 ]; then sed 's/trixie/bookworm/' /etc/apt/sources.list >>/etc/apt/sources.list.d/pgdg.list; fi
@@ -72,7 +86,23 @@ RUN install --directory --owner postgres --group postgres --mode 1777 /var/lib/p
 ENV PGDATA=/var/lib/postgresql/data
 VOLUME /var/lib/postgresql/data
 
+# No stable Debian has 18, so its programs bring their own libraries.
+FROM programs AS unstable
+RUN mkdir -p /debs/partial && : >/debs/status \
+ && apt-get install --yes --download-only --no-install-recommends --target-release sid \
+    --option Dir::Cache::Archives=/debs --option Dir::State::Status=/debs/status postgresql-18 \
+ && rm -f /debs/libperl* /debs/libllvm* /debs/libz3* \
+ && for package in /debs/lib*.deb /debs/zlib*.deb /debs/postgresql*-18_*.deb; do dpkg-deb --extract "$package" /sid; done \
+ && mv /sid/usr/lib/*-linux-gnu /opt/sid \
+ && for program in /sid/usr/lib/postgresql/18/bin/*; do \
+    patchelf --set-interpreter /opt/sid/ld-linux-*.so.? --force-rpath --set-rpath /opt/sid "$program" || exit; done \
+ && sed --in-place "s/^#listen_addresses = 'localhost'/listen_addresses = '*'/" /sid/usr/share/postgresql/18/postgresql.conf.sample
+
 # Since 18, the image has no data directory, and its volume is the parent directory.
 FROM server AS postgres-18
-ENV PGDATA=/var/lib/postgresql/18/docker
+RUN rm -r /usr/lib/postgresql/* /usr/share/postgresql/1?
+COPY --from=unstable /opt/sid /opt/sid
+COPY --from=unstable /sid/usr/lib/postgresql/18 /usr/lib/postgresql/18
+COPY --from=unstable /sid/usr/share/postgresql/18 /usr/share/postgresql/18
+ENV PGDATA=/var/lib/postgresql/18/docker PATH=$PATH:/usr/lib/postgresql/18/bin
 VOLUME /var/lib/postgresql

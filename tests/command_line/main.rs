@@ -5,6 +5,7 @@ mod daily;
 mod danger;
 mod local_secrets;
 mod place;
+mod procedures;
 mod sealed;
 mod secrets;
 mod set_image;

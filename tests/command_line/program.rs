@@ -1,6 +1,8 @@
 //! The commands with two small clusters, because tests start them some hundred times.
 #![expect(deprecated, reason = "the library has the name of release 0.1 here")]
 
+mod ledger;
+
 use std::process::ExitCode;
 
 use lurus_spec::model::{Mirrors, Setting};
@@ -16,6 +18,9 @@ fn clusters() -> Vec<Cluster> {
         Ok(name) => vec![team(&name)],
         Err(_) if std::env::var("LARGE").is_ok() => vec![stores().without_target("local"), cache()],
         Err(_) if std::env::var("KEYS").is_ok() => vec![keys()],
+        Err(_) if std::env::var("LEDGER").is_ok() => {
+            vec![bank("bank"), bank("bank-staging").development()]
+        }
         Err(_) => vec![stores(), cache()],
     }
 }
@@ -121,6 +126,14 @@ fn stores() -> Cluster {
             .disk("10GiB")
             .memory("2GiB"),
     );
+    cluster
+}
+
+/// A component with procedures of its own, on every target.
+fn bank(name: &str) -> Cluster {
+    let mut cluster = empty(name).target("k3s");
+    cluster.add(ledger::Ledger::new("ledger").on(NODES));
+    cluster.add(Service::new("web", released::inventory::images::GATEWAY).on([hosts::NODE_1]));
     cluster
 }
 

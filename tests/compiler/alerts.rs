@@ -248,3 +248,60 @@ fn thresholds_follow_the_number_of_members() {
     assert_eq!(thresholds(3, 3), ["< 2", "== 2", "< 2", "< 6", "< 3"]);
     assert_eq!(thresholds(5, 4), ["< 3", "== 3", "< 4", "< 8", "< 5"]);
 }
+
+#[test]
+fn every_critical_alert_leads_to_a_procedure_and_inhibition_names_real_alerts() {
+    let (mut known, mut inhibited, mut missing) =
+        (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+    let mut replicated = on_nodes("replicated");
+    let cache = replicated.add(Redis::new("cache").on(NODES));
+    replicated.add(HaProxy::new("haproxy").on(NODES).redis(&cache, 6380));
+    let own = [others(), sharded(), replicated, shop::clusters().remove(0)]
+        .map(|cluster| compiled(&cluster));
+    for cluster in own.iter().chain(&crate::compiled::RELEASED[..1]) {
+        let page = format!("{}/book/hosts/README.md", cluster.name);
+        let files = cluster
+            .tree
+            .iter()
+            .map(|(path, file)| (path.as_str(), &file.text));
+        for (path, text) in files.filter(|(path, _)| path.contains("/hosts/")) {
+            if path.ends_with("/alertmanager/alertmanager.yml") {
+                let matchers = text.lines().filter(|line| line.contains("alertname"));
+                let words = matchers.flat_map(|line| line.split(|c: char| !c.is_alphanumeric()));
+                inhibited.extend(
+                    words
+                        .filter(|word| word.starts_with(char::is_uppercase))
+                        .map(str::to_owned),
+                );
+            }
+            if !path.contains("/prometheus-1/prometheus-rules/")
+                || path.contains("/own.")
+                || path.contains("promtool")
+            {
+                continue;
+            }
+            let file = lurus_spec::yaml::value(text).unwrap();
+            for rule in file["groups"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .flat_map(|group| group["rules"].as_array().unwrap())
+            {
+                let name = rule["alert"].as_str().unwrap_or_default();
+                known.insert(name.to_owned());
+                if rule["labels"]["severity"] == "critical" {
+                    assert!(rule["annotations"]["runbook_url"].is_string(), "{name}");
+                    if !read(cluster, &page).contains(&format!("[{name}](")) {
+                        missing.insert(format!("{}: {name}", cluster.name));
+                    }
+                }
+            }
+        }
+    }
+    assert!(missing.is_empty(), "without a procedure: {missing:?}");
+    assert!(
+        inhibited.contains("HostDown") && inhibited.is_subset(&known),
+        "{:?}",
+        &inhibited - &known
+    );
+}

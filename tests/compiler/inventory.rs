@@ -169,8 +169,8 @@ fn new_repositories_begin_with_the_images_that_are_tested() {
     let tested = include_str!("../../lurus-spec/src/fixture/images.toml");
     let tested: BTreeMap<&str, &str> = pins(tested).collect();
     let new = pins(include_str!("../../xtask/lurus/template/spec/images.toml"));
-    // The first one stands for an application.
-    for (name, image) in new.filter(|(name, _)| *name != "web") {
+    // The first one stands for an application. The template's own tests run its major version of PostgreSQL.
+    for (name, image) in new.filter(|(name, _)| !["web", "patroni", "postgres"].contains(name)) {
         // A tag may name more that is in the image.
         let known = tested[name].trim_end_matches('"');
         assert!(image.starts_with(known), "{name}: {image} or {known}?");

@@ -45,3 +45,22 @@ fn members_reach_the_source_only_while_it_is_described() {
         );
     }
 }
+
+#[test]
+fn a_move_has_its_steps_and_knows_the_new_connection_string() {
+    let compiled = with(SqlDatabase::new("shop").source("postgresql://mover@192.0.2.7/legacy"));
+    let sources = read(
+        &compiled,
+        "test/hosts/node-1/config/pg-1/patroni/sources.json",
+    );
+    assert!(sources.contains("postgresql://app:PASSWORD@"), "{sources}");
+    assert!(sources.contains("PASSWORD is PG_APP_PASSWORD"), "{sources}");
+    assert!(read(&compiled, MANIFEST).contains("postgresql://app:PASSWORD@test-pg."));
+    let page = read(&compiled, "test/book/hosts/components/pg.md");
+    for step in "check start status switch dump back finish abort".split(' ') {
+        assert!(
+            page.contains(&format!("cargo xtask move test {step} ")),
+            "{step}"
+        );
+    }
+}

@@ -60,6 +60,13 @@ failover() {
     streams
 }
 
+deleted_rows() {
+    types 'Delete rows'
+    said 'DELETE 1000'
+    [ "$(grep -cx ' *1000' "$work/said")" = 2 ] || fail "the rows are not back"
+    expect 'point-in-time recovery from' cargo xtask backup shop --on local --list
+}
+
 change() {
     local before
     before=$(containers)
@@ -112,5 +119,5 @@ git init --quiet "$work/shop"
 cp xtask/lurus/template/gitignore "$work/shop/.gitignore"
 cd "$work/shop"
 expect written cargo xtask gen
-[ $# -gt 0 ] || set -- first_start failover change releases colleague
+[ $# -gt 0 ] || set -- first_start failover deleted_rows change releases colleague
 scenarios "$@"

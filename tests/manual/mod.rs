@@ -2,5 +2,7 @@
 
 mod book;
 mod readme;
+mod recovery;
 mod reference;
+mod repository;
 mod wording;

@@ -11,7 +11,7 @@ cd "$(dirname "$0")/../.."
 . tests/rollout/client.sh
 # shellcheck source=tests/rollout/move_in.sh
 . tests/rollout/move_in.sh
-scenarios=(first_start settings guards maintenance lost_host release more_hosts fewer_hosts new_secrets tls)
+scenarios=(first_start settings guards maintenance lost_host release more_hosts fewer_hosts new_secrets tls restored)
 optional="sealed_secrets moved_in"
 
 # `k3s.sh` needs this machine's programs, so the hosts are those of the end-to-end test, with its doubles for ssh and systemd.
@@ -122,7 +122,7 @@ get_kubernetes() {
 first_start() {
     get_kubernetes
     describe STAGE=pods-0
-    lurus secrets pods >/dev/null
+    lurus secrets pods --ignore-unreachable >/dev/null
     lurus images pods --save "$work/images"
     boot 1 2 3
     # What release 0.2 left behind for another cluster of this repository.
@@ -278,6 +278,33 @@ tls() {
     [ "$(kube get pods pg-1 pg-2 pg-3 -o 'jsonpath={.items[*].metadata.uid}')" = "$pods" ] || fail "PostgreSQL restarted for a new certificate"
     settled
     count_writes
+}
+
+# Backups are added to the running cluster. Then a table, all of PostgreSQL and Redis Cluster return to an earlier time.
+restored() {
+    local on_k3s=(pods --on k3s) before
+    sql() { lurus psql "${on_k3s[@]}" -- -qAt -v ON_ERROR_STOP=1 -c "$1" </dev/null; }
+    count() { lurus exec "${on_k3s[@]}" redis-1 <<<"INCR counter" | grep -oE '^[0-9]+$'; }
+    describe WITH_BACKUPS=yes
+    lurus secrets pods >/dev/null
+    lurus images pods --save "$work/images"
+    "${rollout[@]}" --yes
+    sql "DROP TABLE IF EXISTS kept, kept_before; CREATE TABLE kept AS SELECT generate_series(1, 1000) AS id"
+    before=$(count)
+    lurus backup "${on_k3s[@]}"
+    count
+    lurus restore "${on_k3s[@]}" redis --confirm pods
+    [ "$(count)" = $((before + 1)) ] || fail "Redis was not restored"
+
+    before=$(date --utc +%FT%T.%6NZ)
+    for what in "--table kept --swap" pg; do
+        sql "DELETE FROM kept"
+        # shellcheck disable=SC2086
+        lurus restore "${on_k3s[@]}" $what --to "$before" --confirm pods
+        [ "$(sql 'SELECT sum(id) FROM kept')" = 500500 ] || fail "\`restore $what\` has not brought the rows back"
+    done
+    says "is the primary now" lurus switchover "${on_k3s[@]}" pg --yes
+    eventually lurus status "${on_k3s[@]}"
 }
 
 # Commits the sealed secrets, and leaves only what a new clone has.

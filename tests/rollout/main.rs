@@ -120,7 +120,11 @@ fn pods(stage: &str) -> Cluster {
     let postgres = cluster.add(with_source(postgres.database("app")));
     cluster.add(HaProxy::new("haproxy").on(on(3)).postgres(&postgres));
     cluster.add(PgBouncer::new("pgbouncer").on(on(3)).postgres(&postgres));
-    cluster.add(RedisCluster::new("redis").on(on(3)).shards(3).replicas(1));
+    let redis = cluster.add(RedisCluster::new("redis").on(on(3)).shards(3).replicas(1));
+    if std::env::var_os("WITH_BACKUPS").is_some() {
+        let backups = Backups::new("backups").on([NODES[2]]).disk("30GiB");
+        cluster.add(backups.of(&postgres).of(&redis).passphrase_stored("a safe"));
+    }
     let stream = Stream::new("WRITES").subject("writes").max_bytes("64MiB");
     let servers = on(if stage == "2" { 5 } else { 3 });
     if let Ok(release) = std::env::var("RELEASE") {
@@ -179,6 +183,9 @@ fn inventory(count: usize, haproxy: &str) -> Inventory {
     let images = images.map(|(name, image)| {
         let image = match name {
             "haproxy" if !haproxy.is_empty() => haproxy,
+            // Clusters that an earlier release has started keep their major version.
+            "patroni" => "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1",
+            "postgres" => "postgres:16.16-bookworm",
             _ => image.trim_matches('"'),
         };
         let name = name.parse().expect("the name of an image");

@@ -7,7 +7,8 @@ move_in() {
     local folder=$work/source bin outside=("${@:3}" runuser -u postgres -- env --chdir /) primary=(lurus exec "$1" pg --on "$2" --)
     local rows='SELECT count(*), md5(string_agg(it::text, NULL ORDER BY id)) FROM orders AS it'
     bin=$(printf '%s\n' /usr/lib/postgresql/*/bin | head -n 1)
-    move() { "${primary[@]}" python3 /etc/patroni/move.py "$1" shop </dev/null; }
+    local place=("$1" --on "$2")
+    move() { lurus move "${place[@]}" "$1" --yes </dev/null; }
     in_cluster() { "${primary[@]}" psql -XAt shop -c "$1" </dev/null; }
     in_source() { "${outside[@]}" psql -XAtq -v ON_ERROR_STOP=1 --host "$folder" legacy "$@"; }
     order() { in_source --user legacy -c "INSERT INTO orders (customer, note) VALUES (4, 'größe')"; }
@@ -27,6 +28,7 @@ move_in() {
     move start
     order
     eventually says "is ready to switch" move status
+    says "postgresql://app:PASSWORD@" move status
     says "The cluster takes the writes" move switch
     if order; then fail "the source is not fenced"; fi
     in_cluster "INSERT INTO orders (customer, note) VALUES (4, '订单')"

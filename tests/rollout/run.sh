@@ -20,6 +20,7 @@ optional=moved_in
 programs() { get_programs lurus-tests fresh; }
 cluster=fresh hosts=(node-1 node-2 node-3)
 within=("$machines" client node-1)
+patroni=$(sed -n 's/^ *"patroni" => "\(.*\)",/\1/p' tests/rollout/main.rs)
 
 writing() { write_to fresh "host=10.0.9.11,10.0.9.12,10.0.9.13 port=5000"; }
 voters() { etcd_members fresh http://10.0.9.11:2379; }
@@ -75,7 +76,7 @@ more_hosts() {
     "$machines" up --docker node-4=10.0.9.14 node-5=10.0.9.15
     describe STAGE=2
     # An image with a Dockerfile is built once, and the new host gets it from another.
-    on node-4 docker rmi --force "$(pinned patroni)" >/dev/null
+    on node-4 docker rmi --force "$patroni" >/dev/null
     rolled_out
     [ "$(voters)" = 5 ] || fail "the new etcd members have not joined"
     [ "$("${chrony[@]}")" = "$before" ] || fail "chrony was restarted"
@@ -130,7 +131,7 @@ script_on_fresh_hosts() {
     "$machines" down
     "$machines" up node-1=10.0.9.11
     "$machines" up --docker node-2=10.0.9.12 node-3=10.0.9.13
-    on node-3 docker rmi --force "$(pinned patroni)" >/dev/null
+    on node-3 docker rmi --force "$patroni" >/dev/null
     lurus rollout fresh --plan "$work/plan.sh"
 
     on node-2 sh -c "mkdir -p $lock && echo a colleague >$lock/by"

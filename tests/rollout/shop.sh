@@ -23,8 +23,10 @@ cd "$(dirname "$0")/../.."
 . tests/rollout/guards.sh
 # shellcheck source=tests/rollout/dropped.sh
 . tests/rollout/dropped.sh
+# shellcheck source=tests/rollout/partial.sh
+. tests/rollout/partial.sh
 
-scenarios=(new_hosts refused first_start drivers open_ports daily_work good_release broken_release failed_migration out_of_service second_account killed_set_up dead_host replaced_host rebooted_host no_write_lost)
+scenarios=(new_hosts refused first_start drivers open_ports daily_work good_release broken_release failed_migration out_of_service frozen_standby hung_primary sick_instances second_account killed_set_up dead_host replaced_host rebooted_host no_write_lost)
 optional+=" rotated_passwords rebooted_hosts uploads checkout_behind newer_compose crashing_worker crashing_release dropped_in_release dropped_in_restart dropped_in_rotation"
 program=shop package=tests/shop
 programs() { get_programs shop shop shop-edited; }
@@ -49,7 +51,7 @@ serves() {
     local number
     for number; do
         for _ in 1 2 3; do
-            [ "$("${laptop[@]}" curl --silent --show-error --fail --max-time 60 --noproxy '*' --cacert "$work/generated/shop/provided/web/tls.crt" \
+            [ "$("${laptop[@]}" curl --http1.1 --silent --show-error --fail --max-time 60 --noproxy '*' --cacert "$work/generated/shop/provided/web/tls.crt" \
                 --resolve "$domain:443:10.0.0.1$number" "https://$domain/")" = "It runs." ] || fail "the edge of node-$number does not serve the application"
         done
     done

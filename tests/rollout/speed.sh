@@ -48,6 +48,12 @@ measure() {
         END { printf "%-14s %-8s %7d %6d %12d %8.1f\n", name, version, logins, NR, chain, end - begin }' >>"$work/rows"
 }
 
+# The CPU time of all three hosts in microseconds.
+cpu_time() {
+    awk '$1 == "usage_usec" { sum += $2 } END { printf "%.0f\n", sum }' \
+        "$(findmnt --noheadings --first-only --types cgroup2 --output TARGET)/lurus-machines-$MACHINES"/node-?/cpu.stat
+}
+
 remove_all
 [ "${1:-}" != down ] || exit 0
 trap finish EXIT
@@ -71,10 +77,14 @@ for version in ${VERSIONS:-old new}; do
     measure release rollout shop --yes
     rm "$work/writes"
     wait $!
+    before=$(cpu_time)
+    sleep 90
+    echo "$version, idle: $((($(cpu_time) - before) / 90000)) thousandths of a core" >>"$work/idle"
 done
 
 printf '%-14s %-8s %7s %6s %12s %8s\n' command version logins calls "in sequence" seconds
 sort --stable --key 1,1 "$work/rows"
+cat "$work/idle"
 for file in "$work"/requests.*; do
     awk -v version="${file##*.}" '$1 != 200 { failed++ } END { printf "%s release: %d of %d requests failed\n", version, failed, NR }' "$file"
 done

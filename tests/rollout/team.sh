@@ -9,7 +9,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/client.sh
 . tests/rollout/client.sh
 
-scenarios=(first_start reader_added pipeline third_party rotation reader_removed clones_lost site_lost)
+scenarios=(first_start reader_added pipeline third_party changed_token rotation reader_removed clones_lost site_lost)
 program=shop-edited package=tests/shop
 programs() { get_programs shop shop-edited; }
 hosts=(node-1 node-2 node-3)
@@ -119,12 +119,11 @@ set_token() { openssl rand -hex 20 | tee "$work/token" | tee --append "$work/val
 has_token() {
     local number
     for number in 1 2; do
-        [ "$(on "node-$number" docker exec "lurus-shop-mailer-$number-1" printenv MAIL_TOKEN)" = "$(<"$work/token")" ] || fail "mailer-$number has another token"
+        [ "$(on "node-$number" docker exec "lurus-shop-mailer-$number-1" sh -c 'echo "$MAIL_TOKEN"')" = "$(<"$work/token")" ] || fail "mailer-$number has another token"
         [ "$(on "node-$number" docker exec "lurus-shop-mailer-$number-1" cat /etc/mail.conf)" = "token=$(<"$work/token")" ] || fail "mailer-$number has another file"
     done
 }
 
-# One person changes a token, another runs `secrets`, and the pipeline deploys it. Then `rotate` does, from a clone that has deployed neither.
 third_party() {
     writing
     export MAILER=1
@@ -135,7 +134,11 @@ third_party() {
     push admin "Add a mailer"
     says "rolled out:" job
     has_token
+}
 
+# One person changes a token, another runs `secrets`, and the pipeline deploys it. Then `rotate` does, from a clone that has deployed neither.
+changed_token() {
+    writing
     starts | grep -v mailer >"$work/starts"
     set_token admin
     push admin "Renew the token"

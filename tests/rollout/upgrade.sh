@@ -39,6 +39,8 @@ upgrade() {
     [ "$(sort -u "$work/requests")" = 200 ] || fail "requests have failed"
     if grep '^[A-Z]' "$work/former.env" | grep -qvxFf "$work/generated/shop/.env"; then fail "a secret has changed"; fi
     eventually lurus status shop --on hosts
+    [ "$(ask 'SHOW synchronous_standby_names' | cut -c -5)" = 'ANY 1' ] || fail "quorum commit is not on"
+    on node-1 docker exec lurus-shop-edge-1-1 sh -c 'kill -0 "$(cat /tmp/eject.pid)"' || fail "the edge does not check its servers"
     says "nothing to do" lurus rollout shop
 }
 

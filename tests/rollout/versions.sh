@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# The cluster of `lurus new`, as release 0.3.0 (`old`) and as this checkout (`new`) compile it.
+# The cluster that `lurus new` wrote in 0.3.0, as release 0.3.0 (`old`) and as this checkout (`new`) compile it.
 # shellcheck disable=SC2034,SC2154
 
 package=tests/shop hosts=(node-1 node-2 node-3) domain=shop.example.com release=lurus-test/web:1.0.2
+export FORMER=yes
 certificate=$work/generated/shop/provided/web
 
 get_old() {
@@ -21,9 +22,10 @@ get_new() {
 
 # Asks the edges in turn until the file `writes` is gone, and prints each status.
 requests() {
+    # A reload answers a new HTTP/2 connection with GOAWAY, which asks for a retry that curl 7 does not make.
     # shellcheck disable=SC2016
     "${laptop[@]}" bash -c 'while [ -e "$1" ]; do
-        curl --silent --max-time 10 --noproxy "*" --output /dev/null --write-out "%{http_code}\n" --cacert "$2" \
+        curl --http1.1 --silent --max-time 10 --noproxy "*" --output /dev/null --write-out "%{http_code}\n" --cacert "$2" \
             --resolve "$3:443:10.0.0.1$((turn++ % 3 + 1))" "https://$3/"
         sleep 0.2
     done' bash "$work/writes" "$certificate/tls.crt" "$domain"

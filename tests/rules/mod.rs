@@ -277,6 +277,7 @@ const CASES: &[(&str, Case)] = &[
     ("L1253", Case::Described(text::l1253)),
     ("L1254", Case::Described(text::l1254)),
     ("L1255", Case::Described(text::l1255)),
+    ("L1256", Case::Described(nginx::l1256)),
     ("L1270", Case::Described(container::l1270)),
     ("L1271", Case::Described(container::l1271)),
     ("L1301", Case::Described(backups::l1301)),

@@ -162,3 +162,19 @@ pub(crate) fn l1239() -> Cluster {
     );
     cluster
 }
+
+pub(crate) fn l1256() -> Cluster {
+    let mut cluster = edge::cluster();
+    let certificate = Certificate::new("web")
+        .covers("*.lurus.cn")
+        .covers("shop.internal")
+        .covers("lurus.cn");
+    cluster.add(
+        Nginx::new("nginx")
+            .on(NODES)
+            .acme(certificate)
+            .http_port(8080)
+            .serves(VirtualHost::new("shop.internal").route("/", edge::api())),
+    );
+    cluster
+}

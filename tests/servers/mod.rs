@@ -11,6 +11,7 @@ mod promtool;
 mod redis_access;
 mod registry;
 mod release;
+mod restore;
 mod shellcheck;
 mod store_copies;
 mod third_party;

@@ -1,4 +1,6 @@
-//! The generated `move.py` between two plain servers: its findings, the dump, and what interrupts it. `move_in/cases.py` has the cases.
+//! The generated `move.py` between two plain servers: its findings, the dump, and what interrupts it. `move_in/test_*.py` have the cases.
+//!
+//! `MOVE_TESTS` names other ones than all of these, as `unittest` takes them.
 
 use std::path::Path;
 use std::process::Command;
@@ -30,10 +32,17 @@ fn a_database_moves_in_or_its_source_keeps_working() {
     });
     let folder = folder(&files.collect::<Vec<_>>());
     let output = Command::new("python3")
-        .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("servers/move_in/cases.py"))
+        .args(["-B", "-m", "unittest"])
+        .args(
+            std::env::var("MOVE_TESTS")
+                .unwrap_or_default()
+                .split_whitespace(),
+        )
+        .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("servers/move_in"))
         .env("MEMBER_FILES", folder.path())
         .output()
         .expect("Python is installed");
+    print!("{}", String::from_utf8_lossy(&output.stdout));
     assert!(
         output.status.success(),
         "{}",

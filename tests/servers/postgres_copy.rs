@@ -8,8 +8,8 @@ use crate::doubles::{folder, shell};
 
 const RECOVER: &str =
     include_str!("../../lurus-spec/src/product/postgres/common/archive/recover.sh");
-const DATABASE: &str =
-    include_str!("../../lurus-spec/src/product/postgres/common/archive/one-database.sh");
+const DATABASES: &str =
+    include_str!("../../lurus-spec/src/product/postgres/common/files/databases.sh");
 const RESTORE: &str =
     include_str!("../../lurus-spec/src/product/postgres/common/archive/restore.sh");
 
@@ -36,6 +36,7 @@ fn nothing_in_a_copy_begins_by_itself() {
         );
         let folder = folder(&[
             ("recover.sh", script.as_str()),
+            ("route.py", ""),
             ("pgbackrest", restore.as_str()),
             ("postgres", "#!/bin/sh\n"),
             (
@@ -59,18 +60,19 @@ fn nothing_in_a_copy_begins_by_itself() {
 /// TimescaleDB refuses the keys of a hypertable in a database that is not being restored.
 #[test]
 fn hypertables_are_loaded_while_their_database_is_being_restored() {
-    let begin = DATABASE.find("sed -e \"0,/").expect("it changes the dump");
-    let (change, _) = DATABASE[begin..].split_once(" |\n").expect("it loads it");
     let extension = "CREATE EXTENSION IF NOT EXISTS timescaledb WITH SCHEMA public;\n";
+    let table = format!("COPY notes FROM stdin;\n{extension}\\.\n");
     let folder = folder(&[
-        ("change.sh", &format!("side=.\n{change}")),
-        ("database.sql", &format!("{extension}a table\n")),
-        ("pre.sql", "before\n"),
-        ("post.sql", "after\n"),
+        ("dump.sh", &format!("{DATABASES}\ndump_database shop")),
+        ("database.sql", &format!("{extension}{table}")),
+        ("psql", "#!/bin/sh\necho public\n"),
+        ("pg_dump", "#!/bin/sh\ncat database.sql\n"),
     ]);
-    let output = shell(&folder, "change.sh").output().unwrap();
+    let output = shell(&folder, "dump.sh").output().unwrap();
     let loaded = String::from_utf8(output.stdout).unwrap();
-    assert_eq!(loaded, format!("{extension}before\na table\nafter\n"));
+    let call = |turn| format!("SELECT public.timescaledb_{turn}_restore();");
+    let expected = format!("{extension}{}\n{table}{}", call("pre"), call("post"));
+    assert!(loaded.starts_with(&expected), "{loaded}");
 }
 
 /// What `restore.sh` says on pg-1 while only the server with this address and port runs.
@@ -129,6 +131,7 @@ esac
 "#;
     let folder = folder(&[
         ("recover.sh", RECOVER),
+        ("route.py", ""),
         ("pgbackrest", archive),
         (
             "df",

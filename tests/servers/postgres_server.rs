@@ -13,7 +13,14 @@ use crate::compiled::{RELEASED, compiled, read};
 use crate::doubles::folder;
 use crate::rules::site::{NODES, empty};
 
-const FILES: [(&str, &str); 6] = [
+const FILES: [(&str, &str); 9] = [
+    // These need a real repository: see `restore.rs`.
+    ("route.py", ""),
+    ("restore.py", ""),
+    (
+        "databases.sh",
+        include_str!("../../lurus-spec/src/product/postgres/common/files/databases.sh"),
+    ),
     (
         "recover.sh",
         include_str!("../../lurus-spec/src/product/postgres/common/archive/recover.sh"),

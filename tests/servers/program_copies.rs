@@ -21,6 +21,9 @@ esac
 echo 2
 "#;
 
+const HISTORY: &str =
+    include_str!("../../lurus-spec/src/product/postgres/common/archive/history.py");
+
 /// A volume, and the program beside it.
 struct Repository(TempDir);
 
@@ -30,6 +33,7 @@ impl Repository {
             Path::new(env!("CARGO_MANIFEST_DIR")).join("../lurus-spec/src/product/backups/files");
         let own = folder(&[
             ("shelf-books.sh", BOOKS),
+            ("history.py", HISTORY),
             ("backups.sh", "exec python3 backups.py \"$@\" 2>&1\n"),
         ]);
         for file in fs::read_dir(program).unwrap() {

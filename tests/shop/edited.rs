@@ -5,15 +5,18 @@
 //! `STORE_IMAGE` adds a Django application, and `GALLERY_IMAGE` two services with a volume.
 //! `CACHE_MEMORY` and `RELEASE` make the edits of the tutorial, and `NGINX_EXPORTER_IMAGE` replaces that image.
 //! With `WORKER_CRASHES=yes`, the worker of that application exits some seconds after each start.
-//! `MAILER` adds a service with a third-party secret.
+//! `MAILER` adds a service with a third-party secret. `BUCKET_URL` replaces both clusters with those of the test of restores.
+//! `FORMER` takes the description that release 0.3.0 wrote. `VARIANT` and `ACME_ROOT` are explained in `variants.rs`.
 //! Out: the commands, for the edited description.
 
 // The literal macros refer to this name.
 extern crate lurus as lurus_spec;
 
+mod recoverable;
 mod store;
 mod tutorial;
 mod uploads;
+mod variants;
 
 use std::process::ExitCode;
 use std::str::FromStr;
@@ -23,7 +26,17 @@ use lurus::prelude::*;
 
 fn main() -> ExitCode {
     lurus::run(|| {
-        let clusters = shop::clusters().into_iter().map(edited);
+        if let Some(bucket) = variable("BUCKET_URL") {
+            return recoverable::clusters(bucket);
+        }
+        if let Some(variant) = variable::<String>("VARIANT") {
+            return vec![variants::cluster(&variant)];
+        }
+        let clusters = match std::env::var("FORMER") {
+            Ok(_) => shop_0_3::clusters(),
+            Err(_) => shop::clusters(),
+        };
+        let clusters = clusters.into_iter().map(edited);
         match variable("NATS_IMAGE") {
             Some(image) => clusters
                 .take(1)

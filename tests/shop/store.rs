@@ -20,7 +20,7 @@ pub(crate) fn with_store(mut shop: Cluster, image: Image) -> Cluster {
     let service = |name| {
         Service::new(name, ImageRef::new("store"))
             // The image is built on that of PostgreSQL.
-            .anonymous_volume("/var/lib/postgresql/data")
+            .anonymous_volume("/var/lib/postgresql")
             .env("DB_HOST", db.host())
             .env("DB_PORT", db.port())
             .env("DB_USER", db.user_name())

@@ -25,7 +25,7 @@ pub(crate) fn with_application(mut shop: Cluster, release: &str) -> Cluster {
             .command(["perl", "/app/server.pl"])
             .file("/app/server.pl", include_str!("../local/server.pl"))
             .file("/app/database", dsn.clone())
-            .writes("/var/lib/postgresql/data")
+            .writes("/var/lib/postgresql")
             .env("DATABASE_URL", dsn.clone())
             .env("RELEASE", release)
             .migrate(["sh", "-c", migration])

@@ -29,7 +29,7 @@ const CASES: &[(&str, &[Edit], &[Edit])] = &[
     ("L0204", &[("on().take(2))", "on().take(1))")], &[(CLAIM, "@«.except(&prometheus)»")]),
     ("L0301", &[(PORT, r#".port("http", 80)"#)], &[(r#".port("http", 80)"#, r#"«.port("http", 8000).fixed_port("http", 80)»"#)]),
     ("L0406", &[(PORT, r#"@.env("A", secret!("mail"))"#)], &[(BEFORE_WEB, r#"«cluster.secret("mail")»; @"#)]),
-    ("L0408", &[(".etcd(&etcd)", "")], &[(r#".database("app")"#, "@«.etcd(&etcd)»")]),
+    ("L0408", &[(".etcd(&etcd)", "")], &[(".database(app)", "@«.etcd(&etcd)»")]),
     (
         "L0420",
         &[API, (PORT, r#"@.env("A", api.url() + "/v1")"#)],

@@ -73,6 +73,7 @@ pub(crate) fn run() -> Result<bool> {
     for (name, text) in [
         ("scenario.py", include_str!("move_in/scenario.py")),
         ("client.py", include_str!("move_in/client.py")),
+        ("load.sh", include_str!("move_in/load.sh")),
         ("legacy.sql", include_str!("../servers/move_in/legacy.sql")),
     ] {
         std::fs::write(folder.path().join(name), text)?;

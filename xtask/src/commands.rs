@@ -1,6 +1,8 @@
 //! One module for each command: it takes the arguments, prints the text and returns the result.
 
+pub(crate) mod backup;
 pub(crate) mod check;
+pub(crate) mod copy;
 pub(crate) mod diff;
 pub(crate) mod e2e;
 pub(crate) mod exec;
@@ -11,12 +13,18 @@ pub(crate) mod history;
 pub(crate) mod images;
 pub(crate) mod local;
 pub(crate) mod logs;
+pub(crate) mod move_in;
 pub(crate) mod options;
 pub(crate) mod pins;
 pub(crate) mod reboot;
 pub(crate) mod restart;
+pub(crate) mod restore;
 pub(crate) mod rollout;
+pub(crate) mod run;
 pub(crate) mod secrets;
 pub(crate) mod set_image;
 pub(crate) mod status;
+pub(crate) mod stop;
+pub(crate) mod switchover;
+pub(crate) mod tunnel;
 pub(crate) mod verify;

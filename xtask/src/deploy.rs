@@ -13,6 +13,7 @@ pub(crate) mod fail_back;
 mod faults;
 pub(crate) mod history;
 pub(crate) mod image_check;
+pub(crate) mod journal;
 pub(crate) mod lock;
 pub(crate) mod migration;
 pub(crate) mod pause;

@@ -7,6 +7,7 @@ mod folder;
 mod kubernetes;
 mod maintenance;
 mod place;
+mod reach;
 #[cfg(test)]
 pub(crate) mod servers;
 #[cfg(test)]
@@ -21,7 +22,6 @@ use lurus_spec::literal::Name;
 use lurus_spec::plan::{Act, Comparison};
 use lurus_spec::targets::compose::{ComposeFile, is_compose_file};
 use lurus_spec::targets::hosts::Hosts;
-use lurus_spec::targets::k3s::K3s;
 use lurus_spec::targets::local::Local;
 
 use crate::drift::folder::Folder;
@@ -29,13 +29,14 @@ use crate::drift::kubernetes::Cluster;
 use crate::drift::place::Place;
 use crate::engine::LocalProject;
 use crate::outcome::Failure;
-use crate::remote::{self, ask, each};
+use crate::remote::each;
 use crate::target::On;
 use crate::terminal::{ERROR, WARNING};
 use crate::workspace::Workspace;
 
 pub(crate) use self::folder::{line_digests, sums};
 pub(crate) use self::kubernetes::survey::{Survey, survey};
+pub(crate) use self::reach::Reach;
 
 /// Something that is not as described.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,39 +63,37 @@ pub(crate) enum Kind {
 /// Runs a line in a shell, with a file as its input. Returns what it printed, or why it failed.
 type Ask<'a> = dyn Fn(&str, Option<&Utf8Path>) -> Result<String, String> + Sync + 'a;
 
-/// The number of services that a cluster has on a target, and how they differ from the committed files.
+/// What the engines or Kubernetes have answered.
+pub(crate) struct Drift {
+    /// The number of described services.
+    pub(crate) services: usize,
+    pub(crate) findings: Vec<Finding>,
+    pub(crate) running: BTreeSet<String>,
+}
+
+/// How a cluster differs from the committed files, without what its products say.
 pub(crate) fn find(
     workspace: &Workspace,
     compiled: &Compiled,
     plan: &Plan,
     on: On,
-) -> Result<(usize, Vec<Finding>), Failure> {
-    // Compose reads the secrets from the `.env` next to its files. Variables of the shell would override them.
-    let secrets = plan.workloads.iter().flat_map(|group| group.secrets());
-    let secrets = secrets.map(|(name, spelling)| spelling.variable(name).to_string());
-    let secrets: BTreeSet<String> = secrets.collect();
-    let kubeconfig = workspace.generated.with_file_name(K3s::kubeconfig(plan));
-    let prelude = match on {
-        On::K3s => remote::prefer_kubeconfig(kubeconfig.as_str()),
-        On::Hosts | On::Local => remote::ssh_function(plan),
-    };
-    let ask =
-        |line: &str, input: Option<&Utf8Path>| ask(&format!("{prelude}{line}"), input, &secrets);
-    Ok(if on == On::K3s {
+    reach: &Reach,
+) -> Result<Drift, Failure> {
+    let ask = |line: &str, input: Option<&Utf8Path>| reach.ask(line, input);
+    if on == On::K3s {
         let cluster = Cluster::of(&workspace.generated, compiled, plan)?;
-        let (found, running) = cluster.compare(&ask);
-        let mut found = with_products(plan, on, found, &running, &ask);
-        found.splice(..0, maintenance::cordoned(plan, &ask));
-        found.extend(kubernetes::expiry::expiring(plan, &ask));
-        (cluster.size(), found)
-    } else {
-        let places = places(workspace, compiled, plan, on)?;
-        let hosts: Vec<&str> = places.iter().filter_map(|place| place.host).collect();
-        remote::mind_jump_hosts(&hosts);
-        let members = places.iter().map(|place| place.project.started().count());
-        let members = members.sum();
-        (members, compare(plan, on, &places, &ask))
-    })
+        let (mut findings, running) = cluster.compare(&ask);
+        findings.splice(..0, maintenance::cordoned(plan, &ask));
+        findings.extend(kubernetes::expiry::expiring(plan, &ask));
+        return Ok(Drift {
+            services: cluster.size(),
+            findings,
+            running,
+        });
+    }
+    let mut places = places(workspace, compiled, plan, on)?;
+    places.retain(|place| place.host.is_none_or(|host| !reach.dead.contains(host)));
+    Ok(of_engines(plan, &places, &ask))
 }
 
 /// The engines of a cluster, with the files that are committed for each.
@@ -144,8 +143,7 @@ fn places<'c>(
     Ok(places.into_values().collect())
 }
 
-/// Asks every engine, and then the products that run.
-fn compare(plan: &Plan, on: On, places: &[Place<'_>], ask: &Ask<'_>) -> Vec<Finding> {
+fn of_engines(plan: &Plan, places: &[Place<'_>], ask: &Ask<'_>) -> Drift {
     let judged = each(places, |place| {
         match ask(&place.line, place.input.as_deref()) {
             Ok(answer) => place.judge(plan, &answer),
@@ -153,13 +151,18 @@ fn compare(plan: &Plan, on: On, places: &[Place<'_>], ask: &Ask<'_>) -> Vec<Find
         }
     });
     let (findings, running): (Vec<_>, Vec<_>) = judged.into_iter().unzip();
-    let findings = findings.into_iter().flatten().collect();
-    let running = running.into_iter().flatten().collect();
-    with_products(plan, on, findings, &running, ask)
+    Drift {
+        services: places
+            .iter()
+            .map(|place| place.project.started().count())
+            .sum(),
+        findings: findings.into_iter().flatten().collect(),
+        running: running.into_iter().flatten().collect(),
+    }
 }
 
 /// Adds what the products report themselves, and sorts everything.
-fn with_products(
+pub(crate) fn with_products(
     plan: &Plan,
     on: On,
     mut findings: Vec<Finding>,
@@ -204,7 +207,15 @@ impl On {
                 return vec![Finding {
                     kind: Kind::Unknown,
                     says: format!("{component}: cannot compare {}: {why}", comparison.what),
-                    types: vec![line],
+                    types: vec![match line.contains('\n') || line.len() > 200 {
+                        true => format!(
+                            "cargo xtask logs {} {} --on {}",
+                            plan.folder,
+                            member.name,
+                            self.name()
+                        ),
+                        false => line,
+                    }],
                 }];
             }
         };

@@ -9,7 +9,7 @@ use lurus_spec::plan::Plan;
 use lurus_spec::targets::hosts::quoted;
 
 /// Compares outputs for one cluster.
-#[derive(Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct ExpectedOutput {
     /// The names of all members, and the addresses of all hosts. Longer ones first, because they may begin with a shorter one.
     names: Vec<String>,

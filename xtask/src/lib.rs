@@ -23,6 +23,7 @@ mod neighbours;
 mod out_of_service;
 mod outcome;
 mod pin_file;
+mod procedure;
 mod registry;
 mod remote;
 mod rollout;
@@ -30,6 +31,7 @@ mod secrets;
 mod target;
 mod terminal;
 mod threads;
+mod vitals;
 mod workspace;
 
 pub mod change;
@@ -112,7 +114,19 @@ enum Command {
     Logs(commands::logs::Arguments),
     Exec(commands::exec::Exec),
     Psql(commands::exec::Client),
+    Queries(commands::exec::Queries),
+    Tunnel(commands::tunnel::Arguments),
     Restart(commands::restart::Arguments),
+    /// Stop the instances of a service, after their running requests
+    Stop(commands::stop::Arguments),
+    /// Start the instances of a service again
+    Start(commands::stop::Arguments),
+    Switchover(commands::switchover::Arguments),
+    Backup(commands::backup::Arguments),
+    Restore(commands::restore::Arguments),
+    Copy(commands::copy::Arguments),
+    Move(commands::move_in::Arguments),
+    Run(commands::run::Arguments),
     Reboot(commands::reboot::Reboot),
     Maintenance(commands::reboot::Service),
     E2e(e2e::Arguments),
@@ -146,7 +160,17 @@ pub fn run(spec: Spec, tools: &'static [Tool]) -> ExitCode {
         Command::Logs(arguments) => commands::logs::run(&workspace, &arguments),
         Command::Exec(arguments) => commands::exec::run(&workspace, &arguments),
         Command::Psql(arguments) => commands::exec::client(&workspace, "psql", &arguments),
+        Command::Queries(arguments) => commands::exec::queries(&workspace, &arguments),
+        Command::Tunnel(arguments) => commands::tunnel::run(&workspace, &arguments),
         Command::Restart(arguments) => commands::restart::run(&workspace, &arguments),
+        Command::Stop(arguments) => commands::stop::stop(&workspace, &arguments),
+        Command::Start(arguments) => commands::stop::start(&workspace, &arguments),
+        Command::Switchover(arguments) => commands::switchover::run(&workspace, &arguments),
+        Command::Backup(arguments) => commands::backup::run(&workspace, &arguments),
+        Command::Restore(arguments) => commands::restore::run(&workspace, &arguments),
+        Command::Copy(arguments) => commands::copy::run(&workspace, &arguments),
+        Command::Move(arguments) => commands::move_in::run(&workspace, &arguments),
+        Command::Run(arguments) => commands::run::run(&workspace, &arguments),
         Command::Reboot(arguments) => commands::reboot::reboot(&workspace, &arguments),
         Command::Maintenance(arguments) => commands::reboot::maintenance(&workspace, &arguments),
         Command::E2e(arguments) => e2e::run(&workspace, &arguments),

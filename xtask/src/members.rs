@@ -6,28 +6,31 @@ use std::process::Command;
 use camino::Utf8PathBuf;
 use clap::Args;
 use lurus_spec::ir::Plan;
-use lurus_spec::plan::{Member, Workload};
+use lurus_spec::plan::{Kind, Member, Workload};
 use lurus_spec::report::nearest;
+use lurus_spec::targets::Access;
 use lurus_spec::targets::hosts::quoted;
 
+use crate::deploy::journal;
 use crate::deploy::lock::HostLock;
 use crate::deploy::runner::Shell;
 use crate::deploy::session::{Consent, Session};
 use crate::deploy::stage::Stage;
 use crate::description::{self, Warnings};
 use crate::outcome::{Failure, Verdict};
-use crate::remote;
+use crate::remote::{self, each};
 use crate::target::On;
+use crate::terminal::eprint;
 use crate::workspace::Workspace;
 
 /// A cluster on a target.
 #[derive(Args)]
 pub(crate) struct Where {
     /// The cluster's name
-    cluster: String,
+    pub(crate) cluster: String,
     /// The target
     #[arg(long, value_name = "TARGET", value_enum, default_value_t = On::Hosts)]
-    on: On,
+    pub(crate) on: On,
 }
 
 /// A cluster that is expected to run.
@@ -55,7 +58,7 @@ impl Running {
             )));
         };
         on.announce(name);
-        let root = workspace.generated.parent().unwrap_or(&workspace.root);
+        let root = workspace.above_generated();
         let enter = quoted(&["cd", root.as_str()]);
         Ok(Self {
             prelude: format!("{enter} || exit\n{}", remote::ssh_function(plan)),
@@ -95,6 +98,9 @@ impl Running {
         stages: &[Stage],
     ) -> Result<Verdict, Failure> {
         let (plan, shell, [command, done, advice]) = (&self.plan, &self.deploy_shell(), words);
+        if self.on == On::Local {
+            journal::must_be_finished(plan, self.on, shell)?;
+        }
         let mut lock = HostLock::new(plan, shell, hosts, command);
         if consent.may_wait() {
             lock = lock.planned_now(None)?;
@@ -143,5 +149,49 @@ pub(crate) fn named<'p>(
         "no container of {} belongs to `{name}`; {hint}name one of these, or one of their members: {}",
         plan.folder,
         groups.join(", ")
+    )))
+}
+
+/// The member with this name; of a component, the primary, or else the first one that runs.
+pub(crate) fn choose<'c>(
+    cluster: &'c Running,
+    name: &str,
+) -> Result<(&'c Workload, &'c Member), Failure> {
+    let (plan, target) = (&cluster.plan, cluster.on.target());
+    let mut members = named(plan, name)?;
+    let (group, first) = members[0];
+    if group.kind != Kind::Service {
+        return Err(Failure::Usage(format!(
+            "{name} is a task, so it has no running container: `cargo xtask logs {} {name}` prints its log",
+            plan.folder
+        )));
+    }
+    if first.name.as_str() == name {
+        return Ok((group, first));
+    }
+    members.retain(|(own, _)| own.name == group.name);
+    let writable = group.console.as_ref().and_then(|own| own.writable.as_ref());
+    let answers = each(&members, |(_, member)| {
+        let line = match writable {
+            Some(words) => target.asks(plan, member, words),
+            None => target.access(plan, member, Access::Probe),
+        };
+        cluster.ask(&line.ok_or("it cannot be asked")?)
+    });
+    if let Some(at) = answers.iter().position(Result::is_ok) {
+        eprint(&format!("member: {}\n", members[at].1.name));
+        return Ok(members[at]);
+    }
+    let reasons = members.iter().zip(answers);
+    let reasons = reasons.filter_map(|((_, one), why)| Some((&one.name, why.err()?)));
+    let reasons = reasons.map(|(member, why)| format!("\n  {member}: {why}"));
+    let problem = match writable {
+        Some(_) => "is the primary; to use another one, name it",
+        None => "runs",
+    };
+    Err(Failure::Machine(format!(
+        "no member of {name} {problem}{}{}",
+        reasons.collect::<Vec<_>>().concat(),
+        cluster.other_target()
     )))
 }

@@ -8,10 +8,10 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use lurus_spec::file_tree::digest;
 use lurus_spec::ir::Plan;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::{Hosts, quoted};
 use lurus_spec::targets::k3s::K3s;
 
-pub(crate) use self::ask::ask;
+pub(crate) use self::ask::{ask, ask_within};
 use crate::threads;
 
 /// The maximum number of lines that run at the same time: each has a process here, and may have a connection.
@@ -61,9 +61,10 @@ pub(crate) fn ssh_function(plan: &Plan) -> String {
     let said: String = said.collect();
     // Two clusters may have different hosts of one name.
     let inventory = &digest(said.as_bytes())[..6];
+    let script = host_script(plan);
     let connect = include_str!("remote/ssh.sh");
     format!(
-        r#"{kubeconfig}{connect}ssh() {{
+        r#"{kubeconfig}{script}{connect}ssh() {{
     is_shared=yes
     for word; do
         case $word in
@@ -77,6 +78,11 @@ pub(crate) fn ssh_function(plan: &Plan) -> String {
 }}
 "#
     )
+}
+
+/// The shell line that tells `ready` where hosts have their script.
+pub(crate) fn host_script(plan: &Plan) -> String {
+    format!("host_script={}/rollout.sh\n", Hosts::folder(plan))
 }
 
 /// The shell line that puts files before the operator's own credentials. `kubectl` skips those that are missing, and the first one wins.

@@ -39,7 +39,7 @@ use crate::deploy::history::{Deployment, ROLLOUT};
 use crate::deploy::lock::HostLock;
 use crate::deploy::runner::Shell;
 use crate::deploy::session::{Consent, Session, refuse};
-use crate::deploy::stage::Stage;
+use crate::deploy::stage::{Stage, StepKind};
 use crate::description::Description;
 use crate::images::SavedImages;
 use crate::outcome::Failure;
@@ -58,6 +58,16 @@ pub(crate) struct Options {
     pub(crate) checkout: Checkout,
     /// Whether it may lack the commit that the hosts run.
     pub(crate) rolls_back: bool,
+    pub(crate) extent: Extent,
+}
+
+/// How much is rolled out. The restore of a site has its own steps between two parts.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Extent {
+    Whole,
+    /// Systems, files and images, but no member.
+    SetUp,
+    Rest,
 }
 
 /// One cluster on its way to the files of a description.
@@ -88,6 +98,7 @@ impl Rollout<'_> {
         plan_of: &dyn Fn(&Compiled) -> Plan,
     ) -> Result<(), Failure> {
         let (_copies, hosts) = self.gather_facts(options.on)?;
+        self.check_procedures(options, &hosts)?;
         self.check_commits(options, &hosts)?;
         self.check_hosts(&hosts, options.anyway)?;
         self.warn_of_small_hosts(&hosts);
@@ -111,10 +122,17 @@ impl Rollout<'_> {
     fn apply(&self, options: &Options, hosts: &BTreeMap<String, HostFacts>) -> Result<(), Failure> {
         let plan = &self.order_components(options, hosts)?;
         let rollout = Rollout { plan, ..*self };
-        let stages = match options.on {
+        let mut stages = match options.on {
             On::K3s => rollout.change_pods(options, hosts)?,
             On::Hosts | On::Local => rollout.change_hosts(options, hosts)?,
         };
+        if options.extent == Extent::SetUp {
+            let starts = |stage: &Stage| {
+                let mut steps = stage.steps.iter();
+                steps.any(|step| matches!(step.kind, StepKind::Restart | StepKind::Migration))
+            };
+            stages.truncate(stages.iter().position(starts).unwrap_or(stages.len()));
+        }
         rollout.execute(options, hosts, &stages)
     }
 
@@ -128,7 +146,7 @@ impl Rollout<'_> {
         let cluster = self.compiled.name.as_str();
         let lock = self.lock(hosts).deploying(Deployment {
             commit: options.checkout.head.clone(),
-            changes: self.summary(options, hosts),
+            changes: self.summary(options, hosts)?,
         });
         if stages.is_empty() {
             // Otherwise the next rollout would need the flag again.
@@ -153,7 +171,11 @@ impl Rollout<'_> {
             lock,
             consent: &options.consent,
             question: format!("deploy {cluster}?"),
-            done: "rolled out",
+            done: if options.extent == Extent::SetUp {
+                "set up"
+            } else {
+                "rolled out"
+            },
             advice: match hosts.values().all(is_first) {
                 true => {
                     "the cluster is not fully started yet: fix the cause and run the command again"

@@ -24,8 +24,8 @@ pub(crate) struct Workspace {
     pub(crate) generated: Utf8PathBuf,
     /// The tools that are built into this program.
     pub(crate) tools: &'static [Tool],
-    /// Whether it is a temporary copy, in which nothing that is written lasts.
-    pub(crate) is_scratch: bool,
+    /// In a temporary copy, the directory of generated files that git has.
+    pub(crate) copy_of: Option<Utf8PathBuf>,
 }
 
 /// The file that every repository of clusters has.
@@ -65,7 +65,7 @@ impl Workspace {
             root: root.to_owned(),
             generated,
             tools: &[],
-            is_scratch: false,
+            copy_of: None,
         })
     }
 
@@ -75,6 +75,16 @@ impl Workspace {
             generated,
             ..self.clone()
         }
+    }
+
+    /// The folder that contains the generated files, whatever their own folder is called.
+    pub(crate) fn above_generated(&self) -> &Utf8Path {
+        self.generated.parent().unwrap_or(&self.root)
+    }
+
+    /// Whether it is a temporary copy, in which nothing that is written lasts.
+    pub(crate) fn is_scratch(&self) -> bool {
+        self.copy_of.is_some()
     }
 
     /// The folder with the sealed secrets of all clusters.

@@ -56,7 +56,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: node-2
-      lurus.config: "8032a5b49ca050d6"
+      lurus.config: "22c0b5aca603faa4"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:

@@ -55,7 +55,7 @@ services:
     labels:
       lurus.component: alertmanager
       lurus.host: node-1
-      lurus.config: "ce84a579433832c8"
+      lurus.config: "eb5d7b8fb07d09a9"
   alertmanager-2:
     image: "prom/alertmanager:v0.35.1"
     command:
@@ -110,7 +110,7 @@ services:
     labels:
       lurus.component: alertmanager
       lurus.host: node-2
-      lurus.config: "ce84a579433832c8"
+      lurus.config: "eb5d7b8fb07d09a9"
   alertmanager-3:
     image: "prom/alertmanager:v0.35.1"
     command:
@@ -165,7 +165,7 @@ services:
     labels:
       lurus.component: alertmanager
       lurus.host: node-3
-      lurus.config: "ce84a579433832c8"
+      lurus.config: "eb5d7b8fb07d09a9"
   clickhouse-1:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     user: "101:101"
@@ -311,7 +311,7 @@ services:
     labels:
       lurus.component: federation
       lurus.host: node-3
-      lurus.config: "e7976373d951ea6c"
+      lurus.config: "7465c5464701ceaa"
   grafana-1:
     image: "grafana/grafana:12.4.15"
     user: "472:0"
@@ -568,7 +568,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-1
-      lurus.config: "fc914ed17eacf4e5"
+      lurus.config: "1b74097e1260c804"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     command:
@@ -623,7 +623,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-2
-      lurus.config: "2894f16d26a5619f"
+      lurus.config: "9a00c0edabf46a37"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

@@ -173,6 +173,7 @@ services:
       - /etc/haproxy/haproxy.cfg
     environment:
       HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/haproxy-1/haproxy:/etc/haproxy:ro"
     hostname: haproxy-1
@@ -218,7 +219,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-1
-      lurus.config: "054460d17239a7e4"
+      lurus.config: "622203ef839411d2"
   haproxy-2:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -229,6 +230,7 @@ services:
       - /etc/haproxy/haproxy.cfg
     environment:
       HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/haproxy-2/haproxy:/etc/haproxy:ro"
     hostname: haproxy-2
@@ -274,7 +276,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-2
-      lurus.config: "054460d17239a7e4"
+      lurus.config: "622203ef839411d2"
   haproxy-3:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -285,6 +287,7 @@ services:
       - /etc/haproxy/haproxy.cfg
     environment:
       HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/haproxy-3/haproxy:/etc/haproxy:ro"
     hostname: haproxy-3
@@ -330,7 +333,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-3
-      lurus.config: "054460d17239a7e4"
+      lurus.config: "622203ef839411d2"
   pg-1:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:
@@ -355,6 +358,7 @@ services:
       ROLE_APP_PASSWORD: "${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pg-1/patroni:/etc/patroni:ro"
       - "./config/pg-1/pgbackrest:/etc/pgbackrest:ro"
@@ -399,7 +403,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "0e9a95b44b8d092b"
+      lurus.config: "6d9c80cc757af9ad"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:
@@ -424,6 +428,7 @@ services:
       ROLE_APP_PASSWORD: "${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pg-2/patroni:/etc/patroni:ro"
       - "./config/pg-2/pgbackrest:/etc/pgbackrest:ro"
@@ -468,7 +473,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "099438f27dcac396"
+      lurus.config: "5b1acae9d1adf78a"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:
@@ -493,6 +498,7 @@ services:
       ROLE_APP_PASSWORD: "${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pg-3/patroni:/etc/patroni:ro"
       - "./config/pg-3/pgbackrest:/etc/pgbackrest:ro"
@@ -537,7 +543,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "30cd31c3a2768f92"
+      lurus.config: "96ff8fc6f5db7467"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
@@ -688,6 +694,7 @@ services:
       AUTH_FILE: /tmp/userlist.txt
       LOOKUP_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       STATS_PASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pgbouncer-1/pgbouncer:/etc/pgbouncer:ro"
     hostname: pgbouncer-1
@@ -730,7 +737,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: node-1
-      lurus.config: "b7af636b263cefbb"
+      lurus.config: "4ec1a07fc5772751"
   pgbouncer-2:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -740,6 +747,7 @@ services:
       AUTH_FILE: /tmp/userlist.txt
       LOOKUP_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       STATS_PASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pgbouncer-2/pgbouncer:/etc/pgbouncer:ro"
     hostname: pgbouncer-2
@@ -782,7 +790,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: node-2
-      lurus.config: "72feb8bd7c27ab83"
+      lurus.config: "d29f35e3ad6bab0b"
   pgbouncer-3:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -792,6 +800,7 @@ services:
       AUTH_FILE: /tmp/userlist.txt
       LOOKUP_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       STATS_PASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pgbouncer-3/pgbouncer:/etc/pgbouncer:ro"
     hostname: pgbouncer-3
@@ -834,7 +843,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: node-3
-      lurus.config: "960d12ffb32d77ed"
+      lurus.config: "6c66b80e01306558"
   pgbouncer-exporter-1:
     image: "quay.io/prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:
@@ -923,6 +932,7 @@ services:
     image: "haproxy:2.8.28-alpine"
     environment:
       HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/haproxy-1/haproxy:/etc/haproxy:ro"
     networks:
@@ -980,6 +990,7 @@ services:
       ROLE_APP_PASSWORD: "${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pg-1/patroni:/etc/patroni:ro"
       - "./config/pg-1/pgbackrest:/etc/pgbackrest:ro"

@@ -217,6 +217,7 @@ generated PG_REPLICATION_PASSWORD 'pg: streaming replication between members' al
 generated PG_REST_PASSWORD "pg: Patroni's REST API" alphanumeric 43
 generated PG_REWIND_PASSWORD 'pg: pg_rewind, when an old primary rejoins' alphanumeric 43
 generated PG_SUPERUSER_PASSWORD 'pg: the superuser, for Patroni' alphanumeric 43
+generated PG_SWITCHOVER_PASSWORD 'pg: pausing the proxies during a switchover' alphanumeric 43
 generated PGBOUNCER_LOOKUP_PASSWORD "pgbouncer: the role that looks up clients' password hashes (auth_user)" alphanumeric 43
 generated PGBOUNCER_STATS_PASSWORD 'pgbouncer: the user that reads statistics' alphanumeric 43
 generated REDIS_PASSWORD 'redis: clients and replication' alphanumeric 43
@@ -243,6 +244,7 @@ variable PG_REPLICATION_PASSWORD PG_REPLICATION_PASSWORD
 variable PG_REST_PASSWORD PG_REST_PASSWORD
 variable PG_REWIND_PASSWORD PG_REWIND_PASSWORD
 variable PG_SUPERUSER_PASSWORD PG_SUPERUSER_PASSWORD
+variable PG_SWITCHOVER_PASSWORD PG_SWITCHOVER_PASSWORD
 variable REDIS_PASSWORD REDIS_PASSWORD
 unchanged BACKUPS_LINK
 unchanged BACKUPS_PASS
@@ -261,6 +263,7 @@ unchanged PG_REPLICATION_PASSWORD
 unchanged PG_REST_PASSWORD
 unchanged PG_REWIND_PASSWORD
 unchanged PG_SUPERUSER_PASSWORD
+unchanged PG_SWITCHOVER_PASSWORD
 unchanged PGBOUNCER_LOOKUP_PASSWORD
 unchanged REDIS_PASSWORD
 put 600 "$work/store" "$store"

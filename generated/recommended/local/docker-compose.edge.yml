@@ -209,7 +209,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: app-1
-      lurus.config: "ee33b1c9ff588d34"
+      lurus.config: "033b8e04a3f1426f"
   nginx-2:
     image: "nginx:1.30.9-alpine"
     user: "101:101"
@@ -268,7 +268,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: app-2
-      lurus.config: "ee33b1c9ff588d34"
+      lurus.config: "033b8e04a3f1426f"
   nginx-3:
     image: "nginx:1.30.9-alpine"
     user: "101:101"
@@ -327,7 +327,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: app-3
-      lurus.config: "ee33b1c9ff588d34"
+      lurus.config: "033b8e04a3f1426f"
   nginx-exporter-1:
     image: "nginx/nginx-prometheus-exporter:1.5.3"
     command:

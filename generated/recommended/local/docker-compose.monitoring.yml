@@ -54,7 +54,7 @@ services:
     labels:
       lurus.component: alertmanager
       lurus.host: mon-1
-      lurus.config: "7c3ad285ddd594ce"
+      lurus.config: "4d46d02d176ce87d"
   alertmanager-2:
     image: "prom/alertmanager:v0.35.1"
     command:
@@ -108,7 +108,7 @@ services:
     labels:
       lurus.component: alertmanager
       lurus.host: mon-2
-      lurus.config: "7c3ad285ddd594ce"
+      lurus.config: "4d46d02d176ce87d"
   clickhouse-1:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     user: "101:101"
@@ -254,7 +254,7 @@ services:
     labels:
       lurus.component: federation
       lurus.host: mon-2
-      lurus.config: "91cbd93750b312a0"
+      lurus.config: "9b51d4c5aad0f5a9"
   grafana-1:
     image: "grafana/grafana:12.4.15"
     user: "472:0"
@@ -1155,7 +1155,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-1
-      lurus.config: "36eae320ca553f02"
+      lurus.config: "0e4bacdb04949ae2"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     command:
@@ -1210,7 +1210,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-2
-      lurus.config: "e80dc8028fa3a7fc"
+      lurus.config: "bd2d4e306177cd8f"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

@@ -173,6 +173,7 @@ services:
       - /etc/haproxy/haproxy.cfg
     environment:
       HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     volumes:
       - "./config/haproxy-1/haproxy:/etc/haproxy:ro"
     hostname: haproxy-1
@@ -218,7 +219,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: app-1
-      lurus.config: "8b9246c80a8b79f7"
+      lurus.config: "e582a188db1653d2"
   haproxy-2:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -229,6 +230,7 @@ services:
       - /etc/haproxy/haproxy.cfg
     environment:
       HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     volumes:
       - "./config/haproxy-2/haproxy:/etc/haproxy:ro"
     hostname: haproxy-2
@@ -274,7 +276,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: app-2
-      lurus.config: "8b9246c80a8b79f7"
+      lurus.config: "e582a188db1653d2"
   haproxy-3:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -285,6 +287,7 @@ services:
       - /etc/haproxy/haproxy.cfg
     environment:
       HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     volumes:
       - "./config/haproxy-3/haproxy:/etc/haproxy:ro"
     hostname: haproxy-3
@@ -330,7 +333,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: app-3
-      lurus.config: "8b9246c80a8b79f7"
+      lurus.config: "e582a188db1653d2"
   pg-1:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:
@@ -355,6 +358,7 @@ services:
       ROLE_APP_PASSWORD: "${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     volumes:
       - "./config/pg-1/patroni:/etc/patroni:ro"
       - "./config/pg-1/pgbackrest:/etc/pgbackrest:ro"
@@ -399,7 +403,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-1
-      lurus.config: "364afd62a213a1b8"
+      lurus.config: "541b7670f5ba85cc"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:
@@ -424,6 +428,7 @@ services:
       ROLE_APP_PASSWORD: "${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     volumes:
       - "./config/pg-2/patroni:/etc/patroni:ro"
       - "./config/pg-2/pgbackrest:/etc/pgbackrest:ro"
@@ -468,7 +473,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-2
-      lurus.config: "eb01a309b43e70d2"
+      lurus.config: "c0af654bf9b347f6"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:
@@ -493,6 +498,7 @@ services:
       ROLE_APP_PASSWORD: "${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     volumes:
       - "./config/pg-3/patroni:/etc/patroni:ro"
       - "./config/pg-3/pgbackrest:/etc/pgbackrest:ro"
@@ -537,7 +543,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-3
-      lurus.config: "cd99f65f51a8e35c"
+      lurus.config: "9697b69dded07ce5"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
@@ -688,6 +694,7 @@ services:
       AUTH_FILE: /tmp/userlist.txt
       LOOKUP_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
       STATS_PASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     volumes:
       - "./config/pgbouncer-1/pgbouncer:/etc/pgbouncer:ro"
     hostname: pgbouncer-1
@@ -730,7 +737,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: app-1
-      lurus.config: "809b9c0e72bed1fc"
+      lurus.config: "7cc6b0d3bffefbed"
   pgbouncer-2:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -740,6 +747,7 @@ services:
       AUTH_FILE: /tmp/userlist.txt
       LOOKUP_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
       STATS_PASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     volumes:
       - "./config/pgbouncer-2/pgbouncer:/etc/pgbouncer:ro"
     hostname: pgbouncer-2
@@ -782,7 +790,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: app-2
-      lurus.config: "8623b87bfd470edc"
+      lurus.config: "3ac2ee511fe23310"
   pgbouncer-3:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -792,6 +800,7 @@ services:
       AUTH_FILE: /tmp/userlist.txt
       LOOKUP_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
       STATS_PASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     volumes:
       - "./config/pgbouncer-3/pgbouncer:/etc/pgbouncer:ro"
     hostname: pgbouncer-3
@@ -834,7 +843,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: app-3
-      lurus.config: "37ade18bcb0c2af8"
+      lurus.config: "b5f59407db9dbce4"
   pgbouncer-exporter-1:
     image: "quay.io/prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:
@@ -923,6 +932,7 @@ services:
     image: "haproxy:2.8.28-alpine"
     environment:
       HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     volumes:
       - "./config/haproxy-1/haproxy:/etc/haproxy:ro"
     networks:
@@ -980,6 +990,7 @@ services:
       ROLE_APP_PASSWORD: "${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     volumes:
       - "./config/pg-1/patroni:/etc/patroni:ro"
       - "./config/pg-1/pgbackrest:/etc/pgbackrest:ro"

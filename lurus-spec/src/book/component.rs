@@ -263,10 +263,25 @@ fn steps(
         })
         .collect();
     let mut blocks = vec![Block::Paragraph(explains)];
+    let usages = usages(part, component, procedure);
+    if !usages.is_empty() {
+        blocks.push(Block::Commands(usages.join("\n")));
+        let by_hand = Block::Paragraph(Markdown::text(sheet.phrases.manual_steps));
+        blocks.extend((!steps.is_empty()).then_some(by_hand));
+    }
     if !steps.is_empty() {
         blocks.push(Block::Steps(steps));
     }
     blocks
+}
+
+/// The commands that run a procedure.
+fn usages(part: &Part<'_>, component: &Name, procedure: &Procedure) -> Vec<String> {
+    let all = part.details.iter().flat_map(|own| own.automations());
+    let own = all.filter(|(of, own)| *of == component && own.procedure == procedure.id);
+    let lines = own.filter_map(|(_, own)| own.usage(part.plan.folder.as_str()));
+    let on = part.target.name();
+    lines.map(|line| format!("{line} --on {on}")).collect()
 }
 
 /// The words of a step that is a check at the top of the page, with a link to it.

@@ -117,6 +117,6 @@ pub(super) fn alerts<'a>(
     let groups = declared.flat_map(|declared| &declared.rule_groups);
     groups.flat_map(|group| {
         let alerts = group.alerts.iter().map(|alert| alert.name.as_ref());
-        alerts.map(|alert| (alert, group.procedures.get(alert).copied()))
+        alerts.map(|alert| (alert, group.procedure_of(alert)))
     })
 }

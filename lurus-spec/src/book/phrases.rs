@@ -167,6 +167,8 @@ pub(super) struct Phrases {
     pub(super) moving: (&'static str, &'static str),
     /// What a procedure is for, in front of its title and in links.
     pub(super) kind: fn(ProcedureKind) -> &'static str,
+    /// Between the command that runs a procedure and its steps.
+    pub(super) manual_steps: &'static str,
     /// The end of a sentence.
     pub(super) stop: &'static str,
     /// Before what a command prints; before what each of several prints; the same for lines among others.

@@ -54,7 +54,11 @@ pub(super) fn topology(checked: &Checked<'_>, plan: &Plan) -> Topology {
         flows.extend(from.into_iter().copied().cycle().zip(to.copied()));
     }
     for (name, watched) in watched {
-        if let Some(component) = drawn.get_mut(name) {
+        // A store that its proxies admit is no monitor.
+        if let Some(component) = drawn
+            .get_mut(name)
+            .filter(|_| !declarations[name].observers.is_empty())
+        {
             component.watches = watched.len();
         }
     }

@@ -130,7 +130,7 @@ fn of_all_targets(
         let (plan, found) = pipeline.planned();
         report.extend(found.clone());
         if let (Some(plan), false) = (plan, report.has_errors()) {
-            book.add(pipeline.target, plan);
+            book.add_ir(pipeline.target, plan);
         }
     }
     if report.has_errors() {

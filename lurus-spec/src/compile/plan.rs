@@ -38,7 +38,11 @@ pub fn lower_ir(checked: &Checked<'_>, target: &dyn Platform) -> ir::Plan {
             let steps = component.encrypted(&lowering);
             encrypted.insert(name.clone(), Encrypted { state, ..steps });
         }
-        workloads.extend(component.lower(&lowering));
+        let mut own = component.lower(&lowering);
+        if target.sets_up_hosts() {
+            crate::product::relax_health_checks(*component, &mut own);
+        }
+        workloads.extend(own);
         component.lower_details(&lowering, &mut details);
         host_services.extend(component.host_services(&lowering));
         client_access.extend(component.client_access(&lowering));
@@ -49,6 +53,7 @@ pub fn lower_ir(checked: &Checked<'_>, target: &dyn Platform) -> ir::Plan {
         rotations.extend(turned.map(|rotation| (rotation.secret.clone(), rotation)));
     }
     workloads.sort_by(|a, b| a.name.cmp(&b.name));
+    details.probes.sort_by(|a, b| a.component.cmp(&b.component));
     details.served = lowering.served_details();
     for workload in &workloads {
         details.workload_mut(&workload.name).probe_headers = lowering.probe_headers(&workload.name);

@@ -266,6 +266,10 @@ impl Cluster {
 
     /// Requires that every component keeps serving after this failure. The compiler tries every
     /// combination. Can be called more than once, for hosts and for zones.
+    ///
+    /// It counts hosts that are cleanly lost. It does not cover slow or frozen members, packet loss, a cut between two hosts, full disks,
+    /// or whether the rest can carry the load: `cargo xtask e2e CLUSTER --hosts -- --partial` tries most of those. Nor does it cover the loss
+    /// of a primary together with all standbys that may have confirmed its last commit.
     #[must_use]
     #[track_caller]
     pub fn survives(mut self, loss: Loss) -> Self {

@@ -123,6 +123,24 @@ impl<'a> Lowering<'a> {
         all.map(|(component, declaration)| (component, &**declaration))
     }
 
+    /// The long-running members of other components that use a store, directly or through a pooler or a load balancer.
+    pub(crate) fn clients(&self, store: &Name) -> Vec<&Name> {
+        let is_of_store = |needed: &super::EndpointRef| {
+            let behind = self.endpoint(needed).and_then(|own| own.behind.as_ref());
+            behind.unwrap_or(needed).component == *store
+        };
+        let others = self.declarations().filter(|(other, _)| *other != store);
+        let groups = others.flat_map(|(_, declared)| {
+            declared.groups.iter().filter(move |group| {
+                let mut needs = declared.needs.iter();
+                !group.task
+                    && needs.any(|need| need.group == group.name && is_of_store(&need.endpoint))
+            })
+        });
+        let members = groups.flat_map(|group| self.members(&group.name));
+        members.map(|member| &member.name).collect()
+    }
+
     /// The rules in the team's files that read series which do not exist on this target.
     pub(crate) fn silent_rules(&self) -> Vec<(&'a WrittenRule, usize)> {
         silent(&self.site, self.declarations)

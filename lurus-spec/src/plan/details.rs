@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use serde::Serialize;
+
+use super::automation::Automation;
 use super::container::Container;
 use super::{PortName, Text};
 use crate::literal::Name;
@@ -12,11 +15,61 @@ use crate::literal::Name;
 #[non_exhaustive]
 pub struct Details {
     workloads: BTreeMap<Name, WorkloadDetails>,
+    /// By the names of the components.
+    automations: BTreeMap<Name, Vec<Automation>>,
+    /// What hosts try every 30 seconds, and when `status` asks.
+    pub(crate) probes: Vec<super::ClientProbe>,
     /// By the names of the edges.
     pub(crate) served: BTreeMap<crate::literal::DomainName, super::ServedDetails>,
 }
 
 impl Details {
+    /// Lets `cargo xtask` run procedures of a component. `english` and `data` are those of its [`runbook`](super::runbook()).
+    ///
+    /// ````markdown
+    /// ```command
+    /// restore store to:time only:text?
+    /// ```
+    /// ```auto check: a backup covers that time
+    /// run any:store-1 store covers <to>
+    /// ```
+    ///
+    /// Load the backup:
+    /// ```destroy: load the backup
+    /// run primary:store-1 store load <to> <only>
+    /// ```
+    /// ````
+    ///
+    /// A `command` block has a verb, a subject and typed parameters. The blocks with an effect and a title below it are its steps. They
+    /// are also the manual steps, unless they begin with `auto`. `docs/own-component.md` lists the types and effects.
+    ///
+    /// # Panics
+    /// The template is wrong.
+    #[track_caller]
+    pub fn automate(&mut self, component: &Name, english: &str, data: &impl Serialize) {
+        let own = self.automations.entry(component.clone()).or_default();
+        own.extend(super::runbook::automations(english, data));
+    }
+
+    /// The procedures that commands run, each with its component.
+    #[doc(hidden)]
+    pub fn automations(&self) -> impl Iterator<Item = (&Name, &Automation)> {
+        let all = self.automations.iter();
+        all.flat_map(|(component, own)| own.iter().map(move |one| (component, one)))
+    }
+
+    /// Whether the cluster obtains the certificate with this name itself.
+    #[doc(hidden)]
+    pub fn is_issued(&self, certificate: &str) -> bool {
+        let mut issuers = self.workloads.values().flat_map(|own| &own.issuer);
+        issuers.any(|issuer| {
+            issuer
+                .certificates
+                .iter()
+                .any(|own| own.as_str() == certificate)
+        })
+    }
+
     /// The details of a workload; the defaults if its component has set none.
     pub fn workload(&self, name: &Name) -> &WorkloadDetails {
         static DEFAULT: LazyLock<WorkloadDetails> = LazyLock::new(WorkloadDetails::default);
@@ -43,6 +96,39 @@ pub struct WorkloadDetails {
     /// For a scheduled task, the line that its component's [`Comparison`](super::Comparison) prints until the task has run once.
     /// `up` runs such a task, because `local` has no scheduler.
     pub before_first_run: Option<String>,
+    /// A command that prints a few words for the table of `status`, or nothing. It runs in each member.
+    pub summary: Option<Vec<Text>>,
+    /// A command that prints the active alerts as JSON: `data.alerts`, each with `state`, `labels` and `annotations`.
+    #[doc(hidden)]
+    pub firing: Option<Vec<Text>>,
+    /// The command of `cargo xtask queries`.
+    #[doc(hidden)]
+    pub queries: Option<Vec<Text>>,
+    /// The workload and the port through which clients reach it, if that is a proxy.
+    #[doc(hidden)]
+    pub proxy: Option<(Name, PortName)>,
+    /// How its members obtain its [`Provided`](super::Provided) certificates, which operators then need not provide.
+    #[doc(hidden)]
+    pub issuer: Option<Issuer>,
+    /// Files that an earlier release read only at start, and that a reload now replaces. They are not written, but stay in the digest
+    /// that labels a container: another label would mean a new container.
+    pub(crate) former_files: Vec<super::ConfigFile>,
     /// The headers of its HTTP probes, by name.
     pub(crate) probe_headers: BTreeMap<String, String>,
+}
+
+/// A workload that writes certificates into the folders of provided ones.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Issuer {
+    /// Their names.
+    pub certificates: Vec<Name>,
+    /// The command that orders those that are due. It prints a warning for each that it does not get.
+    pub order: Vec<Text>,
+}
+
+impl Issuer {
+    /// The file with the chain and the key in use. One file can be replaced atomically.
+    pub const FILE: &'static str = "served.pem";
 }

@@ -59,7 +59,10 @@
 //! A **secret** appears only in variables, never in a generated file or a command. Files that need a secret refer to its
 //! variable.
 
+#[doc(hidden)]
+pub mod automation;
 mod body;
+mod client_probe;
 mod comparison;
 mod console;
 mod container;
@@ -107,11 +110,12 @@ use crate::yaml::Node;
 
 pub use crate::former::plan::*;
 pub use body::{Body, Tree};
+pub(crate) use client_probe::ClientProbe;
 pub use comparison::Comparison;
 pub use console::Console;
 pub use container::*;
 pub use cost::{Cost, KeyCost, Steps};
-pub use details::{Details, WorkloadDetails};
+pub use details::{Details, Issuer, WorkloadDetails};
 pub use draining::Draining;
 pub use edge::{Access, Destination, Edge, Route, ServedName};
 pub use flow::{Egress, EgressNetwork, Flow, Ingress, Outside, Remote};

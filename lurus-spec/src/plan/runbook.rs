@@ -30,6 +30,7 @@
 //!   only once every member has the new settings. An `older` block below it is the output while some members run an older image.
 //! - A step in brackets is the same in all runbooks: `[start MEMBER]`, `[read-log MEMBER]`, `[stop-for-work MEMBER]`,
 //!   `[start-after-work MEMBER]` and `[visit MEMBER PORT NUMBER]`.
+//! - A `command` block lets `cargo xtask` run the procedure: see [`Details::automate`](super::Details::automate).
 //!
 //! The Chinese template has the same headings and paragraphs, but no blocks.
 
@@ -38,6 +39,7 @@ use std::mem::take;
 use serde::Serialize;
 
 use crate::literal::Name;
+use crate::plan::automation::{AutomatedStep, Automation};
 use crate::plan::{Act, Gate, Instruction, Procedure, ProcedureKind, Text};
 use crate::template::render;
 use crate::words::Words;
@@ -78,6 +80,15 @@ pub fn runbook(english: &str, chinese: &str, data: &impl Serialize) -> Vec<Proce
     }
 }
 
+/// What commands run of a runbook.
+#[track_caller]
+pub(super) fn automations(english: &str, data: &impl Serialize) -> Vec<Automation> {
+    match sections(&render("runbook.md.hbs", english, data)) {
+        Ok(all) => all.into_iter().flat_map(|own| own.automations).collect(),
+        Err(error) => panic!("a runbook: {error}"),
+    }
+}
+
 /// The procedures of a runbook that has its values.
 fn read(english: &str, chinese: &str) -> Result<Vec<Procedure>, String> {
     let (english, chinese) = (sections(english)?, sections(chinese)?);
@@ -103,13 +114,14 @@ struct Section {
     title: String,
     explains: String,
     steps: Vec<Step>,
+    automations: Vec<Automation>,
 }
 
 /// A step in one language, with its blocks as they are written.
 #[derive(Default)]
 struct Step {
     says: String,
-    acts: String,
+    acts: Vec<(Name, Act)>,
     output: Option<String>,
     until: Option<String>,
     gate: Option<Gate>,
@@ -141,9 +153,7 @@ fn sections(text: &str) -> Result<Vec<Section>, String> {
         if let Some(block) = line.strip_prefix("```") {
             let text: Vec<&str> = lines.by_ref().take_while(|line| *line != "```").collect();
             let text = text.join("\n");
-            let step = section.steps.last_mut();
-            let step = step.ok_or_else(|| format!("{text}: it belongs to no step"))?;
-            step.block(block, text)?;
+            section.block(block, text)?;
             goes_on = false;
             continue;
         }
@@ -163,6 +173,32 @@ fn sections(text: &str) -> Result<Vec<Section>, String> {
 }
 
 impl Section {
+    /// Takes a block for its last command, its last step, or both.
+    fn block(&mut self, head: &str, text: String) -> Result<(), String> {
+        if head == "command" {
+            let id = self.head.split_once(' ').map_or("", |(_, id)| id);
+            self.automations.push(Automation::declared(id, &text)?);
+            return Ok(());
+        }
+        let manual = self.steps.last_mut();
+        let manual = manual.ok_or_else(|| format!("{text}: it belongs to no step"));
+        let only_automated = head.strip_prefix("auto ");
+        let Some(step) = AutomatedStep::read(only_automated.unwrap_or(head), &text) else {
+            return manual?.block(head, text);
+        };
+        // A partial may also be used by a procedure without a command.
+        let command = self.automations.last_mut();
+        let shown = command.as_deref().map(Automation::placeholders);
+        let acts = step.acts(&shown.unwrap_or_default())?.into_iter();
+        if only_automated.is_none() {
+            manual?.acts = acts.map(|(_, member, act)| (member, act)).collect();
+        }
+        if let Some(command) = command {
+            command.steps.push(step);
+        }
+        Ok(())
+    }
+
     fn procedure(self, chinese: Self) -> Result<Procedure, String> {
         let (kind, id) = self.head.split_once(' ').unwrap_or((&self.head, ""));
         let mut kinds = ProcedureKind::ALL.into_iter();
@@ -182,7 +218,10 @@ impl Step {
     /// Takes a block, of which `head` follows the opening fence.
     fn block(&mut self, head: &str, text: String) -> Result<(), String> {
         match head.split_once(": ").unwrap_or((head, "")) {
-            ("", "") => self.acts = text,
+            ("", "") => {
+                let acts = lines_of_words(&text).into_iter().map(act);
+                self.acts = acts.collect::<Result<_, _>>()?;
+            }
             ("output", "") => self.output = Some(text),
             ("until", "") => self.until = Some(text),
             (kind @ ("output gate" | "output settled-gate"), claim) if !claim.is_empty() => {
@@ -205,10 +244,7 @@ impl Step {
             return shared_step(shared);
         }
         let mut step = Instruction::say(Words::new(self.says, chinese));
-        for line in lines_of_words(&self.acts) {
-            let (member, act) = act(line)?;
-            step = step.and(&member, act);
-        }
+        step.acts = self.acts;
         step.expect = self.output;
         step.until = self.until;
         step.gate = self.gate;
@@ -241,7 +277,7 @@ fn named(member: &str) -> Result<Name, String> {
 }
 
 /// What a line of a block says.
-fn act(line: Vec<String>) -> Result<(Name, Act), String> {
+pub(super) fn act(line: Vec<String>) -> Result<(Name, Act), String> {
     let shown = line.join(" ");
     let mut words = line.into_iter();
     let (Some(verb), Some(member)) = (words.next(), words.next()) else {
@@ -271,7 +307,7 @@ fn act(line: Vec<String>) -> Result<(Name, Act), String> {
 }
 
 /// The words of each line. Quotes keep spaces, line breaks and the other kind of quotes.
-fn lines_of_words(text: &str) -> Vec<Vec<String>> {
+pub(super) fn lines_of_words(text: &str) -> Vec<Vec<String>> {
     let mut lines = Vec::new();
     let (mut line, mut word, mut quote) = (Vec::new(), None, None);
     for character in text.chars().chain(['\n']) {

@@ -94,3 +94,24 @@ pub(in crate::product) fn redirect_loop<'a>(
         asked = further;
     }
 }
+
+const PRIVATE: [&str; 12] = [
+    "arpa",
+    "corp",
+    "home",
+    "internal",
+    "intranet",
+    "invalid",
+    "lan",
+    "local",
+    "localdomain",
+    "localhost",
+    "private",
+    "test",
+];
+
+/// Whether a name cannot be in the public DNS.
+pub(in crate::product) fn is_private(name: &str) -> bool {
+    name.rsplit_once('.')
+        .is_none_or(|(_, last)| PRIVATE.contains(&last))
+}

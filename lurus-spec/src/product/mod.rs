@@ -24,6 +24,7 @@ pub mod vip;
 
 mod balancer;
 mod edge;
+mod probes;
 mod route;
 mod text;
 mod values;
@@ -33,9 +34,9 @@ pub use crate::former::product::*;
 use std::any::Any;
 
 use crate::component::{Cluster, Component, EndpointRef, Rule};
-use crate::literal::Port;
+use crate::literal::{Duration, Port};
 use crate::model::{Described, Manual, Upgrade, ValueDoc, VersionStep};
-use crate::plan::{Ask, Member, Order, Probe, Text};
+use crate::plan::{Ask, Member, Order, Probe, Text, Workload};
 
 /// A built-in kind of component, as the manual and `explain` show it.
 #[derive(Clone, Copy, Debug)]
@@ -179,6 +180,35 @@ fn inline_script<T: Into<Text>>(script: &str, arguments: impl IntoIterator<Item 
     let shell = ["sh", "-c", script.as_str(), "sh"].map(Text::literal);
     let arguments = arguments.into_iter().map(Into::into);
     shell.into_iter().chain(arguments).collect()
+}
+
+/// Lets a host run the health checks of these workloads less often: nothing there acts on them, and they would be a third of an idle
+/// cluster's CPU time. Commands that wait for a member run its check themselves.
+///
+/// Edges, applications and single servers keep their interval, because a change of it recreates the container.
+pub(crate) fn relax_health_checks(component: &dyn Component, workloads: &mut [Workload]) {
+    let own: &dyn Any = component;
+    let is_proxy = own.is::<haproxy::HaProxy>() || own.is::<pgbouncer::PgBouncer>();
+    let is_monitoring = own.is::<prometheus::Prometheus>()
+        || own.is::<alertmanager::Alertmanager>()
+        || own.is::<node_exporter::NodeExporter>()
+        || own.is::<backups::Backups>();
+    let is_store = own.is::<etcd::Etcd>()
+        || own.is::<postgres::Patroni>()
+        || own.is::<nats::Nats>()
+        || own.is::<redis::Redis>()
+        || own.is::<redis::RedisCluster>();
+    for workload in workloads {
+        let can_restart = is_monitoring || ((is_store || is_proxy) && workload.members.len() > 1);
+        if let Some(health) = workload.health.as_mut().filter(|_| can_restart) {
+            // As long as three checks that hang take at the usual interval.
+            (health.interval, health.retries) = (Duration::secs(45), 1);
+            if is_proxy {
+                // Its clients reconnect before the next one restarts.
+                workload.settles = Duration::secs(5);
+            }
+        }
+    }
 }
 
 /// Asks each member who is connected to these of its ports, for programs that serve TLS at others.

@@ -47,7 +47,8 @@ fn a_value_goes_back_only_on_purpose() {
     }
     first
         .ok("xtask secrets seal shop; commit")
-        .says("restored: MAIL_TOKEN");
+        .says("restored: MAIL_TOKEN")
+        .says("--take MAIL_TOKEN@COMMIT");
     assert_eq!(first.token(), "token-2");
     first.deploy();
     for (take, code) in [

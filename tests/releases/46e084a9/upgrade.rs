@@ -6,8 +6,16 @@ mod files;
 use std::process::Command;
 
 #[test]
-fn a_cluster_of_0_3_keeps_its_data_and_gets_no_new_finding() {
+fn a_cluster_of_0_3_keeps_its_data_and_its_edge_and_gets_no_new_finding() {
     let folder = files::unpack("../46e084a9.tar.gz");
+    let edge = || {
+        let text =
+            fs_err::read_to_string(folder.path().join("shop/hosts/node-1/docker-compose.yml"))
+                .unwrap();
+        let file: serde_json::Value = serde_yaml::from_str(&text).unwrap();
+        file["services"].get("edge-1").cloned().unwrap()
+    };
+    let before = edge();
     files::assert_data_is_kept(folder.path(), || {
         let mut command = Command::new(env!("CARGO_BIN_EXE_shop-0-3"));
         command.arg("--generated").arg(folder.path()).arg("gen");
@@ -16,4 +24,5 @@ fn a_cluster_of_0_3_keeps_its_data_and_gets_no_new_finding() {
         assert!(!said.contains("warning["), "{said}");
         written
     });
+    assert_eq!(edge(), before, "a new container would refuse requests");
 }

@@ -120,7 +120,7 @@ crashing_worker() {
 }
 
 migration_runs() { ask 'SELECT CASE WHEN is_called THEN last_value ELSE 0 END FROM migration_runs'; }
-has_begun() { [ "$(migration_runs)" != 0 ]; }
+has_begun() { [ "$(migration_runs)" = 1 ]; }
 migration_script() { on node-1 pgrep --delimiter , --full '^sh .*/migrate-store\.sh'; }
 is_not_awaited() { ! migration_script; }
 # The script sleeps only after it has seen the migration running. One that has failed before that is rightly run again.
@@ -140,8 +140,8 @@ failed_migration() {
     lurus rollout shop --yes &
     rollout=$!
     eventually has_begun
-    # shellcheck disable=SC2016
-    on node-1 sh -c 'cat /sys/fs/cgroup/user.slice/user-$(id -u admin).slice/session-*/cgroup.procs | xargs -r kill -KILL 2>/dev/null; true'
+    eventually is_awaited
+    on node-1 pkill -KILL --full '^sshd-session: admin|^sh .*/migrate-store\.sh'
     if wait "$rollout"; then fail "a rollout has succeeded before its migration"; fi
     eventually is_not_awaited
 

@@ -1,29 +1,11 @@
 //! Backups of a store whose own data is damaged.
 
 use std::fs;
-use std::process::Command;
 use std::time::Duration;
 
 use serde_json::Value;
 
 use super::{BOOKS, Repository};
-
-/// In the backup image, because Debian's pgBackRest is older than the one that refuses to restore corrupt pages.
-#[test]
-#[ignore = "needs Docker and the images; .ci/run has them"]
-fn a_corrupt_page_is_reported_and_survived() {
-    let script = r#"image=$(docker build --quiet ../generated/minimal/local/build/patroni-backups)
-        tar -c -C ../lurus-spec/src product/backups/files product/postgres/common -C "$PWD/servers/program_copies" corruption.sh |
-            docker run --rm --init --interactive --network none --tmpfs /etc/pgbackrest:mode=1777 --workdir /tmp \
-            "$image" sh -c 'tar -x && bash corruption.sh' 2>&1"#;
-    let output = Command::new("sh").args(["-ec", script]).output().unwrap();
-    let said = [output.stdout, output.stderr].concat();
-    assert!(
-        output.status.success(),
-        "{}",
-        String::from_utf8_lossy(&said)
-    );
-}
 
 #[test]
 #[ignore = "needs restic and pgbackrest; .ci/run has them"]

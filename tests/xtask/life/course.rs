@@ -164,7 +164,8 @@ pub(super) fn asked(
     book::RunbookStep {
         says: words.last().copied().unwrap_or_default().to_owned(),
         lines: lines.collect(),
-        expect: Some(prints.to_owned()),
+        expect: Some(format!("…{prints}…")),
+        ..book::RunbookStep::default()
     }
 }
 

@@ -272,7 +272,7 @@ impl Trial {
         Ok(())
     }
 
-    /// Follows a procedure of the runbook. Returns the output that the runbook shows.
+    /// Follows a procedure of the runbook. Returns the durations that it has printed.
     async fn follow(&mut self, steps: &[book::RunbookStep]) -> Result<Vec<String>> {
         let mut shown = Vec::new();
         for step in steps {

@@ -5,13 +5,12 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Result, ensure};
 use lurus_e2e::book::RunbookStep;
-use lurus_e2e::{foreground, process};
+use lurus_e2e::process;
 use tokio::process::Command;
 
 use super::course::{Course, STAGE};
-use super::state;
 
 /// Runs commands in the folder of the cluster.
 #[derive(Clone, Debug)]
@@ -19,7 +18,6 @@ pub(super) struct OperatorShell {
     directory: PathBuf,
     /// This program, which is what `cargo xtask` runs.
     program: PathBuf,
-    project: String,
     /// The stage that is described now.
     pub(super) stage: usize,
 }
@@ -52,7 +50,6 @@ impl OperatorShell {
         Ok(Self {
             directory: course.directory.clone(),
             program: std::env::current_exe()?,
-            project: course.project.clone(),
             stage: 0,
         })
     }
@@ -97,38 +94,33 @@ impl OperatorShell {
         }
     }
 
-    /// Runs the commands of a step. Returns the lines that the runbook shows. If it shows some, one of the members prints them, and
-    /// which one is only known now.
+    /// Runs the commands of a step. If it shows an output, one of the members prints that, and which one is only known now. Returns the
+    /// lines that name a duration.
     pub(super) async fn does(&self, step: &RunbookStep) -> Result<Vec<String>> {
         let Some(expect) = &step.expect else {
-            for line in &step.lines {
-                match &line.until {
-                    Some(until) => {
-                        let line = foreground::ended(&line.types, until, &self.project);
-                        self.types(&line).await?
-                    }
-                    None => self.insists(&line.types).await?,
-                };
-            }
-            return Ok(Vec::new());
+            let followed = step.follow(async |line| match line.until {
+                Some(_) => self.types(&line.types).await,
+                None => self.insists(&line.types).await,
+            });
+            return followed.await.map(|_| Vec::new());
         };
         let start = Instant::now();
         loop {
             let mut said = String::new();
             for line in &step.lines {
                 let printed = self.output(&line.types).await?.everything();
-                if let Some(found) = state::shown(&printed, expect) {
-                    return Ok(found.into_iter().map(str::to_owned).collect());
+                if step.compare(&printed, expect).await.is_ok() {
+                    let timed = printed.lines().filter(|line| line.ends_with(" seconds."));
+                    return Ok(timed.map(str::to_owned).collect());
                 }
                 said += &printed;
             }
-            if start.elapsed() > SOON {
-                bail!(
-                    "no member printed `{expect}` ({}), but:\n{}",
-                    step.says,
-                    end_of(&said)
-                );
-            }
+            ensure!(
+                start.elapsed() <= SOON,
+                "no member printed `{expect}` ({}), but:\n{}",
+                step.says,
+                end_of(&said)
+            );
             tokio::time::sleep(PAUSE).await;
         }
     }
@@ -164,7 +156,6 @@ mod tests {
         OperatorShell {
             directory: "/".into(),
             program: "echo".into(),
-            project: "none".to_owned(),
             stage: 3,
         }
     }
@@ -199,6 +190,7 @@ mod tests {
             says: "Check:".to_owned(),
             lines: lines.into(),
             expect: Some("It took … seconds.".to_owned()),
+            ..RunbookStep::default()
         };
         assert_eq!(shell().does(&step).await.unwrap(), ["It took 3 seconds."]);
     }

@@ -1,5 +1,4 @@
-//! Reads what the commands print: the differences that `status` finds, the steps that `diff` names, and the output that the runbook
-//! shows.
+//! Reads what the commands print: the differences that `status` finds, and the steps that `diff` names.
 //!
 //! In: text. Out: its parts. Nothing is run here.
 
@@ -76,22 +75,6 @@ pub(super) fn order(cluster: &str, text: &str) -> Vec<Vec<String>> {
     turns.collect()
 }
 
-/// The printed lines that the runbook shows; `None` if one of them is missing. `…` stands for any text.
-pub(super) fn shown<'p>(printed: &'p str, expect: &str) -> Option<Vec<&'p str>> {
-    let wanted = expect.lines().filter(|line| line.trim() != "…");
-    let found = wanted.map(|wanted| printed.lines().find(|line| fits(line, wanted)));
-    found.collect()
-}
-
-fn fits(line: &str, wanted: &str) -> bool {
-    let mut rest = line;
-    wanted.split('…').all(|part| {
-        let found = rest.split_once(part.trim());
-        rest = found.map_or(rest, |(_, after)| after);
-        found.is_some()
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -147,17 +130,5 @@ a/hosts is updated in this order, one host at a time; a/book/hosts/planned.md sa
         let expected = [vec!["pg-1"], vec!["redis-1", "redis-5"], vec!["redis-2"]];
         assert_eq!(order("a", text), expected);
         assert!(order("b", text).is_empty());
-    }
-
-    #[test]
-    fn the_shown_lines_are_found_in_what_was_printed() {
-        let printed = "It begins.\nPostgreSQL 17 takes writes. There were none for 6 seconds.\nPostgreSQL 17 is complete.\n";
-        let expect = "…\nPostgreSQL 17 takes writes. There were none for … seconds.\n…\nPostgreSQL 17 is complete.";
-        let found = shown(printed, expect).unwrap();
-        let lines: Vec<&str> = printed.lines().skip(1).collect();
-        assert_eq!(found, lines);
-        assert!(shown("PostgreSQL 17 is complete.", expect).is_none());
-        assert!(shown("ERROR:  permission denied for table a", "permission denied").is_some());
-        assert!(!fits("none for 6", "6 … none"));
     }
 }

@@ -12,7 +12,7 @@ import time
 
 XTASK, SOURCE_IMAGE, CLIENT_IMAGE = sys.argv[1:]
 CLUSTER, PROJECT = "e2e-move", "lurus-e2e-move"
-SOURCE, CLIENT = f"{PROJECT}-source", f"{PROJECT}-client"
+SOURCE, CLIENT, LOAD = f"{PROJECT}-source", f"{PROJECT}-client", f"{PROJECT}-load"
 SECRETS = pathlib.Path(f"generated/{CLUSTER}/local/secrets/.env")
 BEGAN = time.monotonic()
 CHECKSUMS = ";".join(
@@ -22,7 +22,11 @@ CHECKSUMS = ";".join(
 # The copy of this table stops halfway, for as long as a session of the target holds the advisory lock.
 SLOW = """SET ROLE legacy;
     CREATE FUNCTION passes(int) RETURNS bool LANGUAGE sql AS 'SELECT pg_advisory_xact_lock_shared(1) WHERE $1 = 5000; SELECT true';
-    CREATE TABLE slow (id int PRIMARY KEY CHECK (passes(id))); INSERT INTO slow SELECT generate_series(1, 10000)"""
+    CREATE TABLE slow (id int PRIMARY KEY CHECK (passes(id))); INSERT INTO slow SELECT generate_series(1, 10000);
+    ALTER TABLE visits ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; CREATE POLICY home ON visits USING (page = '/')"""
+# Each transaction of the load adds the same amount to all four.
+BALANCES = """SELECT sum(abalance) FROM pgbench_accounts UNION SELECT sum(tbalance) FROM pgbench_tellers
+    UNION SELECT sum(bbalance) FROM pgbench_branches UNION SELECT sum(delta) FROM pgbench_history"""
 LEFT = """SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'logical' UNION SELECT subname FROM pg_subscription
     UNION SELECT pubname FROM pg_publication UNION SELECT nspname FROM pg_namespace WHERE nspname ~ 'lurus'"""
 
@@ -61,7 +65,7 @@ def in_primary(*command, check=True):
 
 
 def move(step, check=True):
-    return in_primary("python3", "/etc/patroni/move.py", step, "shop", check=check)
+    return xtask("move", CLUSTER, *step.split(), "--on", "local", "--yes", check=check)
 
 
 def cluster(sql, check=True):
@@ -90,7 +94,7 @@ def client_writes_to(side):
 
 
 def primary():
-    until("Sync Standby", members)
+    until(" Standby", members)
     return re.search(r"(pg-\d)\t.*Leader", members())[1]
 
 
@@ -114,6 +118,8 @@ def start_source(network):
     source(pathlib.Path("legacy.sql").read_text(encoding="utf-8"))
     source("SET session_replication_role = replica; INSERT INTO orders (customer, note) SELECT 1, 'ß' || generate_series(1, 100000)")
     source(SLOW)
+    run("docker", "exec", SOURCE, "pgbench", "--initialize", "--quiet", "--username=legacy", "legacy")
+    source("INSERT INTO pgbench_accounts VALUES (0, 0, 0); INSERT INTO pgbench_tellers VALUES (0, 0, 0); INSERT INTO pgbench_branches VALUES (0, 0)")
 
 
 def start_client(network):
@@ -121,9 +127,27 @@ def start_client(network):
     sides = ["-eSOURCE=postgresql://legacy:legacy@old.test/legacy", f"-eCLUSTER=postgresql://app:{password}@haproxy-1:5000/shop"]
     program = ["python3", "-c", pathlib.Path("client.py").read_text(encoding="utf-8")]
     run("docker", "run", "-d", f"--name={CLIENT}", f"--network={network}", *sides, CLIENT_IMAGE, *program)
+    run("docker", "run", "-d", f"--name={LOAD}", f"--network={network}", *sides, CLIENT_IMAGE, "sh", "-c", pathlib.Path("load.sh").read_text())
+
+
+def load_writes_to(side):
+    recent = f"SELECT count(DISTINCT aid = 0) || ' workloads' FROM pgbench_history WHERE mtime > '{side('SELECT localtimestamp')}'"
+    until("2 workloads", lambda: side(recent))
+
+
+def check_load():
+    run("docker", "exec", LOAD, "touch", "/tmp/stop")
+    run("docker", "wait", LOAD)
+    said = run("docker", "logs", LOAD)
+    acknowledged = sum(map(int, re.findall(r"actually processed: (\d+)", said)))
+    assert not re.search(r"deadlock detected|deadlock failures: [1-9]", said), said
+    assert 0 < acknowledged <= int(source("SELECT count(*) FROM pgbench_history")), acknowledged
+    assert len(source(BALANCES).split()) == 1
+    say(f"pgbench had no deadlock, the source has its {acknowledged} transactions, and their balances agree")
 
 
 def switch(step, side):
+    load_writes_to(source if side == "CLUSTER" else cluster)
     first = len(writes()) - 1
     say(move(step))
     client_writes_to(side)
@@ -141,12 +165,16 @@ def scenario():
     client_writes_to("SOURCE")
     run("docker", "exec", "-d", container(primary()), "psql", "shop", "-c", "SELECT pg_advisory_lock(1), pg_sleep(3600)")
     until("held", lambda: cluster("SELECT 'held' FROM pg_locks WHERE locktype = 'advisory' AND objid = 1"))
+    assert "ALTER TABLE public.pgbench_history REPLICA IDENTITY FULL;" in move("check", check=False)
+    assert "it's <one-way>, x y" in xtask("move", CLUSTER, "check", "--on=local", "--without-schema=x y", "--without-schema=it's <one-way>", check=False)
+    assert "does not apply now" in move("switch --plan", check=False)
+    source(move("check --sql"))
     say(move("check"))
     say(move("start"))
     # So the failover finds one table half copied, and the others streaming.
     until("blocked", lambda: cluster("SELECT 'blocked' FROM pg_locks WHERE locktype = 'advisory' AND objid = 1 AND NOT granted"))
     until("Still copying: public.slow.", lambda: move("status", check=False))
-    assert "public.slow is still being copied" in move("switch", check=False)
+    assert "still being copied" in move("switch", check=False)
 
     describe("source migration")
     said = xtask("up", CLUSTER, check=False)
@@ -155,18 +183,23 @@ def scenario():
 
     kill_primary()
     until("is ready to switch", lambda: move("status", check=False))
-    until("Sync Standby", members)
+    until(" Standby", members)
     switch("switch", "CLUSTER")
     assert cluster("SELECT name FROM customers WHERE id < 4 ORDER BY 1").split() == ["Äpfel", "apple", "Banana"]
+    url, variable, ca = re.search(r"string: (.*)\n.* is (\w+) in .*\n.* is (.*)", move("status")).groups()
+    password = re.search(f"(?m)^{variable}=(.*)", SECRETS.read_text())[1]
+    assert run("psql", "-XAtc", "SELECT count(*) FROM visits", url.replace("PASSWORD", password).replace("ca.crt", ca)) == "2"
 
     kill_primary()
     client_writes_to("CLUSTER")
     note = writes()[-1][0]
     until(note, lambda: source(f"SELECT note FROM orders WHERE note = '{note}'"))
     say("the new primary writes back to the source")
-    until("Sync Standby", members)
+    until(" Standby", members)
     switch("back", "SOURCE")
 
+    load_writes_to(source)
+    check_load()
     run("docker", "kill", CLIENT)
     acknowledged = {write[0] for write in writes()}
     lost = acknowledged - set(source("SELECT note FROM orders WHERE customer = 4").split())
@@ -190,7 +223,7 @@ def scenario():
 
 
 def remove():
-    run("docker", "rm", "--force", "--volumes", CLIENT, SOURCE, check=False)
+    run("docker", "rm", "--force", "--volumes", CLIENT, LOAD, SOURCE, check=False)
     xtask("down", CLUSTER, "--volumes", check=False)
 
 
@@ -200,7 +233,7 @@ describe("source")
 try:
     scenario()
 except AssertionError:
-    for name in SOURCE, container("pg-1"), container("pg-2"):
+    for name in LOAD, SOURCE, container("pg-1"), container("pg-2"):
         subprocess.run(["docker", "logs", "--tail=30", name])
     raise
 finally:

@@ -50,6 +50,8 @@ fn table_back(plan: &Plan, procedure: &Procedure) -> Vec<RunbookStep> {
     let mut steps = vec![typed(plan, &dropped)];
     for step in &procedure.steps {
         let mut step = typed(plan, step);
+        // The output goes into a file.
+        step.expect = None;
         for line in &mut step.lines {
             line.types = filled(&line.types);
         }
@@ -64,10 +66,7 @@ fn filled(line: &str) -> String {
 }
 
 fn typed(plan: &Plan, step: &Instruction) -> RunbookStep {
-    let mut step = RunbookStep::new(&Local, plan, step);
-    // The test compares whole outputs.
-    step.expect = step.expect.filter(|text| !text.contains('…'));
-    step
+    RunbookStep::new(&Local, plan, step)
 }
 
 #[cfg(test)]

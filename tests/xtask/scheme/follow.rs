@@ -6,7 +6,7 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Result, bail};
 use lurus_e2e::book::RunbookStep;
 use lurus_e2e::drill::{Drill, INTERVAL};
 use lurus_e2e::service::Hazard;
@@ -19,7 +19,7 @@ pub(super) struct Procedure {
     pub(super) title: String,
     /// The folder in which its commands run.
     pub(super) directory: PathBuf,
-    /// Its steps, in order. The last command of each prints exactly what is expected.
+    /// Its steps, in order.
     pub(super) steps: Vec<RunbookStep>,
 }
 
@@ -32,7 +32,10 @@ pub(super) async fn follow(drill: &mut Drill, procedure: &Procedure) -> Result<(
     let (first, shell) = (Instant::now(), LocalShell(procedure.directory.clone()));
     for (number, step) in (1..).zip(&procedure.steps) {
         eprintln!("  {number}. {}", step.says);
-        let outcome = take(step, &shell).await;
+        let outcome = step
+            .follow(async |line| shell.types(&line.types).await)
+            .await
+            .map(drop);
         let failed = outcome.is_err();
         let done = format!("{title}: step {number}");
         drill.score.check("", &done, outcome);
@@ -58,52 +61,4 @@ pub(super) async fn follow(drill: &mut Drill, procedure: &Procedure) -> Result<(
     drill.score.measure(title, event, longest, bound);
     drill.read_back(&format!("after: {title}")).await;
     Ok(())
-}
-
-/// Runs the commands of a step, and compares the output of the last one.
-async fn take(step: &RunbookStep, shell: &LocalShell) -> Result<()> {
-    let mut printed = String::new();
-    for line in &step.lines {
-        printed = shell.types(&line.types).await?;
-    }
-    let printed = printed.trim();
-    if let Some(expect) = &step.expect {
-        ensure!(
-            printed == expect,
-            "it printed `{printed}`, but the procedure expects `{expect}`"
-        );
-    }
-    Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use lurus_e2e::book::Line;
-    use lurus_spec::name;
-
-    use super::*;
-
-    async fn outcome(commands: &[&str], expect: Option<&str>) -> String {
-        let lines = commands.iter();
-        let lines = lines.map(|&line| Line::new(&name!("pg-1"), line.to_owned()));
-        let step = RunbookStep {
-            says: "Do it:".to_owned(),
-            lines: lines.collect(),
-            expect: expect.map(str::to_owned),
-        };
-        match take(&step, &LocalShell("/".into())).await {
-            Ok(()) => "done".to_owned(),
-            Err(why) => format!("{why:#}"),
-        }
-    }
-
-    #[tokio::test]
-    async fn a_step_is_held_to_what_it_says() {
-        assert_eq!(outcome(&["pwd"], Some("/")).await, "done");
-        assert_eq!(outcome(&["echo f", "echo t"], Some("t")).await, "done");
-        let other = outcome(&["echo f"], Some("t")).await;
-        assert_eq!(other, "it printed `f`, but the procedure expects `t`");
-        let failed = outcome(&["echo no >&2; exit 3", "echo t"], Some("t")).await;
-        assert!(failed.ends_with("failed: no"), "{failed}");
-    }
 }

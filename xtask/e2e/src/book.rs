@@ -1,13 +1,16 @@
 //! The procedures of a cluster's runbook, with the commands that an operator copies from it.
 //!
-//! In: a plan, and the target whose commands are typed. Out: [`RunbookStep`]s. Nothing is run here.
+//! In: a plan, and the target whose commands are typed. Out: [`RunbookStep`]s.
 
+mod follow;
+
+use lurus_commands::tool::ExpectedOutput;
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Act, Index, Instruction, Plan, Procedure, ProcedureKind};
 use lurus_spec::targets::Target;
 
 /// A step of a procedure.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct RunbookStep {
     /// The description of the step, which is printed.
     pub says: String,
@@ -15,6 +18,10 @@ pub struct RunbookStep {
     pub lines: Vec<Line>,
     /// The expected output, with `…` for omitted parts.
     pub expect: Option<String>,
+    /// Compares outputs for the step's cluster.
+    pub outputs: ExpectedOutput,
+    /// The Compose project of that cluster.
+    pub project: String,
 }
 
 /// A command, and the member that it is about.
@@ -44,6 +51,8 @@ impl RunbookStep {
             says: step.says.to_string(),
             lines: lines.collect(),
             expect: step.expect.clone(),
+            outputs: ExpectedOutput::of(plan),
+            project: plan.identity().project(),
         }
     }
 }

@@ -10,10 +10,13 @@ mod book;
 mod change;
 mod doors;
 mod fault;
+mod injection;
 mod part;
+mod partial;
 mod program;
 mod rollout;
 mod site;
+mod webhook;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
@@ -21,9 +24,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use camino::{Utf8Path, Utf8PathBuf};
-use clap::Parser;
-use lurus_commands::tool::{Arguments, ExpectedOutput, Files};
+use clap::{Parser, ValueEnum as _};
+use lurus_commands::tool::{Arguments, Files};
 use lurus_spec::Compiled;
+use lurus_spec::component::Cluster;
 use lurus_spec::plan::{Plan, Platform as _};
 use lurus_spec::targets::hosts::Hosts;
 
@@ -31,6 +35,7 @@ use self::agent::{Ask, Listed, Post, Remote};
 use self::book::SshShell;
 use self::change::{Change, Described, changed, upgraded};
 use self::fault::Fault;
+use self::injection::Failure;
 use self::part::Part;
 use self::program::Program;
 use self::site::{CLIENT, Site, named};
@@ -59,6 +64,17 @@ pub(crate) struct Options {
     /// Disconnect and kill only this host; may be repeated [default: every host]
     #[arg(long, value_name = "HOST", conflicts_with = "no_faults")]
     lose: Vec<String>,
+    /// Run these partial failures instead of losing each host [default: all that apply]
+    #[arg(long, value_name = "FAILURE", num_args = 0.., value_delimiter = ',', conflicts_with_all = ["no_faults", "lose"])]
+    partial: Option<Vec<Failure>>,
+    /// How long each partial failure lasts. Most alerts need more than a minute
+    #[arg(
+        long,
+        value_name = "SECONDS",
+        default_value_t = 200,
+        requires = "partial"
+    )]
+    lasting: u64,
     /// Keep the hosts running at the end, for inspection
     #[arg(long)]
     keep: bool,
@@ -83,8 +99,14 @@ pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Argument
     };
     let directory = tempfile::Builder::new().prefix("lurus-e2e-").tempdir()?;
     let root = Utf8PathBuf::try_from(directory.path().to_owned())?;
-    let cluster = files.clusters(Some(compiled.name.as_str()))?.swap_remove(0);
-    let today = Described::write(files, cluster, &root.join("today"), None)?;
+    let described = || -> Result<Cluster> {
+        let mut cluster = files.clusters(Some(compiled.name.as_str()))?.swap_remove(0);
+        if options.partial.is_some() {
+            webhook::add_receiver(&mut cluster, (site.client[0], webhook::PORT).into());
+        }
+        Ok(cluster)
+    };
+    let today = Described::write(files, described()?, &root.join("today"), None)?;
     let folder = today.hosts.clone();
     // The clients of the test get the same secrets and certificates as an operator.
     today.share_secrets(&folder)?;
@@ -94,7 +116,7 @@ pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Argument
         let older = root.join("older");
         let change = upgraded(today, plan, &from, &older)?;
         (First::Older(older), Some(change))
-    } else if part.has(files.change().component) {
+    } else if options.partial.is_none() && part.has(files.change().component) {
         let change = changed(&today, compiled, plan, &root.join("changed"))?;
         (First::Today(today), change)
     } else {
@@ -113,11 +135,13 @@ pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Argument
     let secrets = EnvFile::parse(&read(folder.join(".env").as_ref())?)?;
     let mut field = Field {
         services: service::services(&clients, &secrets, folder.as_ref(), OBSERVER)?,
-        shell: SshShell::new(root.join(TOOLS), &program, ExpectedOutput::of(plan)).await?,
+        shell: SshShell::new(root.join(TOOLS), &program).await?,
         program: Program(program.clone()),
         unseen: options.unseen.iter().cloned().collect(),
         virtual_addresses: clients.floating.values().flatten().copied().collect(),
         cluster: compiled.known_as().to_owned(),
+        described: described()?,
+        files: files.at(root.join("today/generated")),
         plan: plan.clone(),
         part,
         folder,
@@ -177,6 +201,8 @@ enum First {
 struct Field {
     /// The cluster's name on its hosts.
     cluster: String,
+    described: Cluster,
+    files: Files,
     plan: Plan,
     /// The components that are started.
     part: Part,
@@ -232,6 +258,15 @@ impl Field {
         }
         if let Some(change) = change {
             self.make(&change).await?;
+        }
+        if let Some(named) = self.options.partial.clone() {
+            return self
+                .fail_in_parts(if named.is_empty() {
+                    Failure::value_variants()
+                } else {
+                    &named
+                })
+                .await;
         }
         if self.options.no_faults {
             return Ok(());
@@ -362,6 +397,10 @@ impl Field {
                     }),
                 };
                 let mut lane = Lane::new(offer, place);
+                if self.options.partial.is_some() {
+                    // They write for most of an hour.
+                    lane.pace = Duration::from_millis(500);
+                }
                 lane.post = Some(post.clone());
                 self.lanes.push(lane);
             }

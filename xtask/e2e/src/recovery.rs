@@ -45,7 +45,6 @@ use crate::compose::{Engine, Inside as _, LeftOut, Project, Volumes};
 use crate::contract::{self, Clients};
 use crate::drill::{Bounds, INTERVAL, interruptible, read};
 use crate::env_file::EnvFile;
-use crate::foreground;
 use crate::lane::{self, Lane};
 use crate::lock::Lock;
 use crate::log_store::LogStore;
@@ -281,21 +280,19 @@ impl Trial {
     async fn follow(&self, steps: &[RunbookStep], mut operator: Operator<'_>) -> Result<()> {
         for (number, step) in (1..).zip(steps) {
             eprintln!("  {number}. {}", step.says);
-            for line in &step.lines {
-                if self.project.left_out().contains(&line.member) {
-                    continue;
-                }
+            let mut step = operator.prepares(step);
+            step.lines
+                .retain(|line| !self.project.left_out().contains(&line.member));
+            let followed = step.follow(async |line| {
                 let types = operator.fills(line);
-                let printed = if let Some(until) = &line.until {
-                    let line = foreground::ended(&types, until, &self.name);
-                    self.shell.types(&line).await?
-                } else if line.member == self.claims.repository {
-                    self.types_until(&types).await?
-                } else {
-                    self.shell.types(&types).await?
+                let printed = match line.member == self.claims.repository {
+                    true => self.types_until(&types).await?,
+                    false => self.shell.types(&types).await?,
                 };
                 operator.reads(&printed);
-            }
+                Ok(printed)
+            });
+            followed.await?;
         }
         Ok(())
     }

@@ -1,15 +1,14 @@
-//! `exec` and `psql`: run a command or a product's console in a member, with the operator's input and output.
+//! `exec`, `psql` and `queries`: run a command or a product's console in a member, with the operator's input and output.
 
 use std::io::{self, IsTerminal as _};
 
 use clap::Args;
-use lurus_spec::plan::{Kind, Member, Text, Workload};
+use lurus_spec::plan::{Member, Text, Workload};
 use lurus_spec::targets::Access;
 
-use crate::members::{Running, Where, named};
+use crate::members::{Running, Where, choose, named};
 use crate::outcome::{Failure, Verdict};
-use crate::remote::{each, process};
-use crate::terminal::eprint;
+use crate::remote::process;
 use crate::workspace::Workspace;
 
 /// Run a command in a member, or open its console
@@ -52,6 +51,31 @@ pub(crate) struct Client {
     arguments: Vec<String>,
 }
 
+/// Show the blocking, long-running and slowest queries of the primary
+#[derive(Args)]
+#[command(after_help = "\
+Examples:
+  cargo xtask queries shop
+  cargo xtask queries shop pg-2    of this member, even if it is a replica")]
+pub(crate) struct Queries {
+    #[command(flatten)]
+    place: Where,
+    /// A component or a member [default: the only database]
+    name: Option<String>,
+}
+
+pub(crate) fn queries(workspace: &Workspace, arguments: &Queries) -> Result<Verdict, Failure> {
+    let cluster = Running::open(workspace, &arguments.place)?;
+    let command = |group: &Workload| cluster.plan.details_of(group).queries.clone();
+    run_declared(
+        &cluster,
+        "queries to show",
+        arguments.name.as_deref(),
+        &[],
+        command,
+    )
+}
+
 pub(crate) fn run(workspace: &Workspace, arguments: &Exec) -> Result<Verdict, Failure> {
     let cluster = Running::open(workspace, &arguments.place)?;
     let (group, member) = choose(&cluster, &arguments.name)?;
@@ -74,6 +98,23 @@ pub(crate) fn client(
         let command = &group.console.as_ref()?.command;
         (command.first()?.tokens() == program).then(|| command.clone())
     };
+    run_declared(
+        &cluster,
+        program,
+        arguments.name.as_deref(),
+        &arguments.arguments,
+        command,
+    )
+}
+
+/// Runs a command that products declare, in the named component or in the only one that has it.
+fn run_declared(
+    cluster: &Running,
+    program: &str,
+    name: Option<&str>,
+    arguments: &[String],
+    command: impl Fn(&Workload) -> Option<Vec<Text>>,
+) -> Result<Verdict, Failure> {
     let groups = cluster.plan.workloads.iter();
     let groups = groups.filter(|group| command(group).is_some());
     let mut components: Vec<&str> = groups.map(|group| group.component.as_str()).collect();
@@ -84,60 +125,19 @@ pub(crate) fn client(
             false => format!("{problem}: name {}", components.join(" or ")),
         })
     };
-    let name = match (&arguments.name, &components[..]) {
-        (Some(name), _) => name.as_str(),
+    let name = match (name, &components[..]) {
+        (Some(name), _) => name,
         (None, [only]) => *only,
         (None, _) => return Err(refuse(format!("several components have {program}"))),
     };
     let (group, _) = named(&cluster.plan, name)?[0];
     let mut words = command(group).ok_or_else(|| refuse(format!("{name} has no {program}")))?;
-    words.extend(literal(&arguments.arguments));
-    enter(&cluster, choose(&cluster, name)?.1, &words)
+    words.extend(literal(arguments));
+    enter(cluster, choose(cluster, name)?.1, &words)
 }
 
 fn literal(words: &[String]) -> Vec<Text> {
     words.iter().map(|word| Text::literal(word)).collect()
-}
-
-/// The member with this name; of a component, the primary, or else the first one that runs.
-fn choose<'c>(cluster: &'c Running, name: &str) -> Result<(&'c Workload, &'c Member), Failure> {
-    let (plan, target) = (&cluster.plan, cluster.on.target());
-    let mut members = named(plan, name)?;
-    let (group, first) = members[0];
-    if group.kind != Kind::Service {
-        return Err(Failure::Usage(format!(
-            "{name} is a task, so it has no running container: `cargo xtask logs {} {name}` prints its log",
-            plan.folder
-        )));
-    }
-    if first.name.as_str() == name {
-        return Ok((group, first));
-    }
-    members.retain(|(own, _)| own.name == group.name);
-    let writable = group.console.as_ref().and_then(|own| own.writable.as_ref());
-    let answers = each(&members, |(_, member)| {
-        let line = match writable {
-            Some(words) => target.asks(plan, member, words),
-            None => target.access(plan, member, Access::Probe),
-        };
-        cluster.ask(&line.ok_or("it cannot be asked")?)
-    });
-    if let Some(at) = answers.iter().position(Result::is_ok) {
-        eprint(&format!("member: {}\n", members[at].1.name));
-        return Ok(members[at]);
-    }
-    let reasons = members.iter().zip(answers);
-    let reasons = reasons.filter_map(|((_, one), why)| Some((&one.name, why.err()?)));
-    let reasons = reasons.map(|(member, why)| format!("\n  {member}: {why}"));
-    let problem = match writable {
-        Some(_) => "is the primary; to use another one, name it",
-        None => "runs",
-    };
-    Err(Failure::Machine(format!(
-        "no member of {name} {problem}{}{}",
-        reasons.collect::<Vec<_>>().concat(),
-        cluster.other_target()
-    )))
 }
 
 /// Replaces this process with the command, so that signals and the exit code are its own.

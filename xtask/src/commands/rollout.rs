@@ -8,7 +8,7 @@ use crate::deploy::runner::Shell;
 use crate::deploy::session::Consent;
 use crate::description::{self, Warnings};
 use crate::outcome::{Failure, Verdict};
-use crate::rollout::{Options, Pass, Rollout, local, must_be_committed, saved_images};
+use crate::rollout::{Extent, Options, Pass, Rollout, local, must_be_committed, saved_images};
 use crate::target::On;
 use crate::workspace::Workspace;
 
@@ -92,6 +92,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         anyway: *anyway,
         checkout: Checkout::of(workspace, cluster),
         rolls_back: arguments.roll_back,
+        extent: Extent::Whole,
     };
     for compiled in &description.compiled {
         let target = on.name();

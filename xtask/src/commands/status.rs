@@ -1,22 +1,26 @@
-//! `status`: reports drift between the committed files and a running cluster, and what to type to fix it.
+//! `status`: what does not serve and why, the state of a cluster in one table, and its drift from the committed files.
 
 use std::collections::BTreeSet;
+use std::panic::resume_unwind;
+use std::thread;
 
 use clap::{Args, ValueEnum};
 use lurus_spec::ir::{Compiled, Plan};
 
 use crate::commit::Checkout;
-use crate::deploy::history::{History, missing_commits};
+use crate::deploy::history::missing_commits;
+use crate::deploy::journal::Journals;
 use crate::deploy::runner::Shell;
 use crate::description::{self, Warnings};
-use crate::drift::{self, Finding, Kind, text};
+use crate::drift::{self, Finding, Kind, Reach, text};
 use crate::outcome::{Failure, Verdict};
 use crate::secrets::{self, Scope, Scratch};
 use crate::target::On;
 use crate::terminal::{GOOD, count, print};
+use crate::vitals::{Vitals, table};
 use crate::workspace::Workspace;
 
-/// Report drift and unhealthy members: compare a running cluster with its committed files
+/// Show what does not serve, the state of a cluster, and its drift from the committed files
 #[derive(Args)]
 #[command(after_help = "\
 Examples:
@@ -24,13 +28,13 @@ Examples:
   cargo xtask status minimal --on hosts    on its hosts, by ssh
   cargo xtask status minimal --on k3s      on Kubernetes, by kubectl
 
-First comes an unfinished rollout or secret rotation, then members that do not run or
-are not healthy, then drift: containers, images, files, secrets, firewall rules, Kubernetes
-objects, and what products report themselves, such as a missing role. Below each is the command
-that fixes it, if there is one. Nothing is changed.
+First come dead hosts, an unfinished rollout, restore or rotation, and what does not serve. On
+hosts, firing alerts follow, and a table: primaries, versions, backups, disks and certificates.
+Last comes drift: containers, images, files, secrets, firewall rules, Kubernetes objects, and what
+products report themselves. Below each finding is the command that helps. Nothing is changed.
 
 The exit code is 0 if all is as described, 1 if something differs, and 2 if nothing is known to
-differ, but not everything could be compared.")]
+differ, but not everything could be compared. Alerts do not change it.")]
 pub(crate) struct Arguments {
     /// The cluster's name [default: every cluster]
     cluster: Option<String>,
@@ -51,25 +55,7 @@ enum Format {
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
-    let mut kinds = BTreeSet::new();
-    for (name, members, findings) in compared(workspace, arguments).map_err(unknown)? {
-        kinds.extend(findings.iter().map(|finding| finding.kind));
-        let on = arguments.on.name();
-        // A description may leave everything out on this machine.
-        let is_elsewhere = members == 0 && arguments.on == On::Local;
-        let elsewhere = is_elsewhere
-            .then(|| format!("; `cargo xtask status {name} --on hosts` asks its hosts"));
-        let said: String = match arguments.message_format {
-            Format::Json => findings.iter().map(|one| one.json(&name, on)).collect(),
-            Format::Human if findings.is_empty() => format!(
-                "{GOOD}as described:{GOOD:#} {name} on {on}, {}{}\n",
-                count(members, "service"),
-                elsewhere.unwrap_or_default()
-            ),
-            Format::Human => text(&findings),
-        };
-        print(&said)?;
-    }
+    let kinds = report_all(workspace, arguments).map_err(unknown)?;
     if kinds == BTreeSet::from([Kind::Unknown]) {
         return Err(Failure::Usage(
             "nothing is known to differ, but not everything could be compared".to_owned(),
@@ -88,65 +74,183 @@ fn unknown(failure: Failure) -> Failure {
     }
 }
 
-/// The findings of each cluster, with its name and the number of its services.
-fn compared(
-    workspace: &Workspace,
-    arguments: &Arguments,
-) -> Result<Vec<(String, usize, Vec<Finding>)>, Failure> {
-    let name = arguments.cluster.as_deref();
+/// Prints the findings of each cluster, and returns their kinds.
+fn report_all(workspace: &Workspace, arguments: &Arguments) -> Result<BTreeSet<Kind>, Failure> {
+    let (name, on) = (arguments.cluster.as_deref(), arguments.on.name());
     let description = description::compiled(workspace, name, Warnings::Hidden)?;
     description.must_be_fresh(workspace)?;
-    let mut compared = Vec::new();
-    for compiled in &description.compiled {
-        let Some(plan) = compiled.plans.get(arguments.on.name()) else {
-            continue;
-        };
-        arguments.on.announce(compiled.name.as_str());
-        let scope = Scope::of(arguments.on.name());
-        let (clone, scratch) = (workspace, Scratch::opened(workspace, compiled, scope)?);
-        let workspace = scratch.as_ref().map_or(clone, |copy| &copy.workspace);
-        let (members, found) = drift::find(workspace, compiled, plan, arguments.on)?;
-        let mut findings = unfinished(workspace, compiled, arguments.on)?;
-        // Only drift is worth another question, and not while a host would keep it waiting.
-        let has = |kind| found.iter().any(|finding| finding.kind == kind);
-        if arguments.on == On::Hosts && has(Kind::Differs) && !has(Kind::Unknown) {
-            findings.extend(behind(clone, plan));
-        }
-        findings.extend(found);
-        let ending = secrets::tls::ending(workspace, arguments.on.target(), plan)?;
-        findings.extend(ending.map(|(says, command)| Finding {
-            kind: Kind::Differs,
-            says,
-            types: vec![command],
-        }));
-        for finding in findings.iter_mut().filter(|_| workspace.is_scratch) {
-            let (copy, own) = (workspace.generated.as_str(), clone.generated.as_str());
-            // A fix that reads secrets needs them in the clone, where they may be out of date.
-            if finding.types.iter().any(|line| line.contains(copy)) {
-                let lines = finding.types.iter().map(|line| line.replace(copy, own));
-                let decrypt = format!("cargo xtask secrets {}", compiled.name);
-                finding.types = [decrypt].into_iter().chain(lines).collect();
-            }
-        }
-        compared.push((compiled.name.to_string(), members, findings));
-    }
-    if compared.is_empty() {
-        let on = arguments.on.name();
+    let clusters = description.compiled.iter();
+    let clusters =
+        Vec::from_iter(clusters.filter_map(|compiled| Some((compiled, compiled.plans.get(on)?))));
+    if clusters.is_empty() {
         return Err(Failure::Usage(match name {
             Some(name) => format!("{name} is not described for {on}"),
             None => format!("no cluster is described for {on}"),
         }));
     }
-    Ok(compared)
+    let mut kinds = BTreeSet::new();
+    for (compiled, plan) in clusters {
+        arguments.on.announce(compiled.name.as_str());
+        let scratch = Scratch::opened(workspace, compiled, Scope::of(on))?;
+        let mut report = Report {
+            clone: workspace,
+            workspace: scratch.as_ref().map_or(workspace, |copy| &copy.workspace),
+            compiled,
+            plan,
+            on: arguments.on,
+            format: arguments.message_format,
+            has_hints: true,
+            kinds: BTreeSet::new(),
+        };
+        report.run()?;
+        kinds.extend(report.kinds);
+    }
+    Ok(kinds)
+}
+
+/// The report on one cluster. Each part is printed as soon as it is known.
+struct Report<'a> {
+    clone: &'a Workspace,
+    /// The clone, or a copy of it with the sealed secrets opened.
+    workspace: &'a Workspace,
+    compiled: &'a Compiled,
+    plan: &'a Plan,
+    on: On,
+    format: Format,
+    has_hints: bool,
+    /// Of the findings so far.
+    kinds: BTreeSet<Kind>,
+}
+
+impl Report<'_> {
+    fn run(&mut self) -> Result<(), Failure> {
+        let Self {
+            clone,
+            workspace,
+            compiled,
+            plan,
+            on,
+            ..
+        } = *self;
+        let mut reach = Reach::of(workspace, plan, on);
+        if on == On::Hosts {
+            self.findings(reach.find_dead(plan))?;
+        }
+        self.findings(unfinished(workspace, compiled, on)?)?;
+        let shell = Shell::new(clone.above_generated(), plan);
+        let (drift, journals) = thread::scope(|scope| {
+            let journals = scope.spawn(|| Journals::ask_without(plan, on, &shell, &reach.dead));
+            (
+                drift::find(workspace, compiled, plan, on, &reach),
+                journals.join().unwrap_or_else(|panic| resume_unwind(panic)),
+            )
+        });
+        let mut drift = drift?;
+        if let Some(journal) = journals?.unfinished {
+            // The lock is its own, and so is the rollout of a site.
+            drift
+                .findings
+                .retain(|finding| finding.kind != Kind::Unfinished);
+            self.findings(vec![Finding {
+                kind: Kind::Unfinished,
+                says: format!(
+                    "{}; unless it is still running, resume it before anything else",
+                    journal.summary()
+                ),
+                types: vec![journal.command],
+            }])?;
+            // The usual fixes would start members with half of their data.
+            self.has_hints = false;
+        }
+        drift.findings.sort_by_key(|finding| finding.kind);
+        let (causes, mut rest): (Vec<_>, Vec<_>) = drift
+            .findings
+            .into_iter()
+            .partition(|one| one.kind <= Kind::NotReady);
+        self.findings(causes.clone())?;
+        if on == On::Hosts {
+            let vitals = &Vitals::ask(plan, &reach);
+            self.findings(vitals.causes(&[causes, rest.clone()].concat()))?;
+            // They would keep the questions below waiting.
+            drift
+                .running
+                .retain(|member| !vitals.is_unresponsive(member));
+            self.prose(&table::text(vitals))?;
+            if rest.iter().any(|finding| finding.kind == Kind::Differs) {
+                rest.splice(..0, behind(clone, vitals));
+            }
+        }
+        let ending = secrets::tls::ending(workspace, on.target(), plan)?;
+        rest.extend(ending.map(|(says, command)| Finding {
+            kind: Kind::Differs,
+            says,
+            types: vec![command],
+        }));
+        self.findings(drift::with_products(
+            plan,
+            on,
+            rest,
+            &drift.running,
+            &|line, input| reach.ask(line, input),
+        ))?;
+        if !self.kinds.is_empty() {
+            return Ok(());
+        }
+        let name = &compiled.name;
+        // A description may leave everything out on this machine.
+        let elsewhere = (drift.services == 0 && on == On::Local)
+            .then(|| format!("; `cargo xtask status {name} --on hosts` asks its hosts"));
+        self.prose(&format!(
+            "{GOOD}as described:{GOOD:#} {name} on {}, {}{}\n",
+            on.name(),
+            count(drift.services, "service"),
+            elsewhere.unwrap_or_default()
+        ))
+    }
+
+    fn prose(&self, text: &str) -> Result<(), Failure> {
+        match self.format {
+            Format::Human => print(text),
+            Format::Json => Ok(()),
+        }
+    }
+
+    fn findings(&mut self, mut findings: Vec<Finding>) -> Result<(), Failure> {
+        let (name, copy, own) = (
+            self.compiled.name.as_str(),
+            self.workspace.generated.as_str(),
+            self.clone.generated.as_str(),
+        );
+        for finding in &mut findings {
+            self.kinds.insert(finding.kind);
+            finding.types.retain(|_| self.has_hints);
+            // A fix that reads secrets needs them in the clone, where they may be out of date.
+            if self.workspace.is_scratch() && finding.types.iter().any(|line| line.contains(copy)) {
+                let lines = finding.types.iter().map(|line| line.replace(copy, own));
+                finding.types = [format!("cargo xtask secrets {name}")]
+                    .into_iter()
+                    .chain(lines)
+                    .collect();
+            }
+        }
+        print(&match self.format {
+            Format::Json => findings
+                .iter()
+                .map(|one| one.json(name, self.on.name()))
+                .collect(),
+            Format::Human => text(&findings),
+        })
+    }
 }
 
 /// Says if the hosts differ because this checkout is older than they are.
-fn behind(workspace: &Workspace, plan: &Plan) -> Vec<Finding> {
-    let hosts: BTreeSet<&str> = plan.members().map(|(_, one)| one.host.as_str()).collect();
-    let (cluster, shell) = (plan.folder.as_str(), Shell::new(&workspace.root, plan));
-    let answers = History::ask(plan, &shell, &Vec::from_iter(hosts), 1);
-    let checkout = Checkout::of(workspace, cluster);
-    let missing = missing_commits(cluster, &checkout, answers.iter().flatten());
+fn behind(workspace: &Workspace, vitals: &Vitals<'_>) -> Vec<Finding> {
+    let cluster = vitals.plan.folder.as_str();
+    let missing = missing_commits(
+        cluster,
+        &Checkout::of(workspace, cluster),
+        &vitals.histories(),
+    );
     let finding = |says| Finding {
         kind: Kind::Differs,
         says,

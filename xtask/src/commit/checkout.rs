@@ -55,7 +55,8 @@ pub(crate) struct Checkout {
 
 impl Checkout {
     pub(crate) fn of(workspace: &Workspace, cluster: &str) -> Self {
-        Self::at(workspace.generated.clone(), cluster)
+        let generated = workspace.copy_of.as_ref().unwrap_or(&workspace.generated);
+        Self::at(generated.clone(), cluster)
     }
 
     fn at(generated: Utf8PathBuf, cluster: &str) -> Self {

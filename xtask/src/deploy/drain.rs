@@ -88,9 +88,10 @@ pub(crate) fn drained(
     }
     let answers = each(&lines, |line| {
         shell.ask(line).unwrap_or_else(|why| {
-eprint(&format!("{WARNING}warning:{WARNING:#} cannot tell whether a load balancer has instances drained: {why}\n"));
-String::new()
-})
+            let unknown = "cannot tell whether a load balancer has instances drained";
+            eprint(&format!("{WARNING}warning:{WARNING:#} {unknown}: {why}\n"));
+            String::new()
+        })
     });
     let servers = answers.iter().flat_map(|answer| answer.lines());
     // ssh and sudo may print warnings too.

@@ -40,6 +40,7 @@ ssh() {
         *promtool*) call=alerts ;;
         *patronictl*) call=replicas ;;
         *pending_restart*) call=settings ;;
+        *_standby*) call=standby ;;
         *' drain '*) call=drain ;;
         *' enable '*) call=enable ;;
         *' up -d '* | *' restart '*) call=restart ;;
@@ -75,6 +76,7 @@ ssh() {
         alerts) : >is.unwatched ;;
         replicas) : >is.lagging && printf '| pg-1 | a | %s |\n' 'Leader | running | 1 |' 'Sync Standby | streaming | 1 | 0' 'Replica | streaming | 1 | 0' ;;
         settings) echo 0 ;;
+        standby) echo 1 ;;
         drain) echo 1 >"is.drained.$member.$1" ;;
         enable)
             [ ! -s "is.starting.$member" ] || unsafe "$member gets requests before it is ready"

@@ -5,7 +5,7 @@
 # A host that asks for a password, or does not answer, is not waited for.
 ssh() { command ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15 "$@"; }
 
-# A caller may set `time_limit` to seconds that replace the limits of `awaits` and `ready`.
+# A caller may set `time_limit` to seconds that replace the limits of `awaits` and `ready`, and `host_script` to the path of a host's rollout.sh.
 
 # awaits WHAT SECONDS COMMAND ['COUNT PATTERN' …]: repeats a command until its output has so many lines like each pattern; without any
 # pattern, until it prints nothing. WHAT says that in an operator's words.
@@ -86,9 +86,15 @@ ready() {
             listed=${listed:-no answer}
         slow=
         for member; do
-            printf '%s\n' "$listed" | grep -qxE "$member:$states" || slow=${slow:-$member}
+            printf '%s\n' "$listed" | grep -qxE "$member:$states" || slow="${slow:+$slow }$member"
         done
         [ -n "$slow" ] || return 0
+        # Docker's own next check may be most of a minute away.
+        if [ -n "$host" ] && [ -n "${host_script:-}" ]; then
+            passing=$(probe "ssh $host sudo sh $host_script healthy $slow") || passing=
+            slow=$(printf '%s\n' $slow | grep -vxF "${passing:-none}") || return 0
+        fi
+        slow=${slow%%[!a-z0-9-]*}
         how=$(printf '%s\n' "$listed" | awk -F : -v member="$slow" '
             $1 == member { how = $2 == "exited" ? "it has exited with " $4 : "it is " ($2 == "running" && $3 != "" ? $3 : $2) }
             NF != 4 && NF { other = $0 }

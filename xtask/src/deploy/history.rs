@@ -31,7 +31,7 @@ pub(crate) struct Entry {
     pub(crate) deployment: Deployment,
 }
 
-/// What a rollout deploys; empty for other commands.
+/// What a rollout deploys, or the title of a procedure.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Deployment {

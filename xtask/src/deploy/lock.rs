@@ -138,15 +138,17 @@ impl<'a> HostLock<'a> {
                     .err()?
                     .to_string();
             }
-            Some(if why.starts_with("the plan is out of date") {
-                why
-            } else if why.contains(" (process ") {
-                format!(
-                    "{host} is locked by {why}; if that has ended, `cargo xtask rollout {cluster} --unlock` removes the lock"
-                )
-            } else {
-                format!("{host} cannot be locked: {why}")
-            })
+            Some(
+                if why.starts_with("the plan is out of date") || why.contains(" is unfinished ") {
+                    why
+                } else if why.contains(" (process ") {
+                    format!(
+                        "{host} is locked by {why}; if that has ended, `cargo xtask rollout {cluster} --unlock` removes the lock"
+                    )
+                } else {
+                    format!("{host} cannot be locked: {why}")
+                },
+            )
         });
         let refused: BTreeSet<String> = refused.into_iter().flatten().collect();
         refuse(refused.into_iter().collect())

@@ -22,7 +22,7 @@ use super::stage::{Stage, Step};
 use crate::interrupt;
 use crate::outcome::Failure;
 use crate::remote::{self, each, last_line, process};
-use crate::terminal::{ERROR, eprint};
+use crate::terminal::{ERROR, WARNING, eprint};
 
 /// Functions that lines call.
 pub(crate) const FUNCTIONS: &str = concat!(
@@ -52,11 +52,11 @@ pub(crate) struct Secrets<'a> {
 }
 
 /// Why a step has not succeeded.
-struct Stopped {
+pub(crate) struct Stopped {
     /// The line, and the end of what it printed.
-    why: String,
+    pub(crate) why: String,
     /// Whether it got no answer, so that it may have had its effect or not.
-    is_unknown: bool,
+    pub(crate) is_unknown: bool,
 }
 
 impl From<std::io::Error> for Stopped {
@@ -126,15 +126,24 @@ impl<'a> Shell<'a> {
         for (at, step) in &steps {
             progress.begin(*at, step);
         }
-        let (failures, pause) = watching(self, stage.watch.as_ref(), || {
+        let (results, pause) = watching(self, stage.watch.as_ref(), || {
             each(&steps, |&(at, step)| {
-                let result = self.run(at, step, secrets, &progress);
+                let result = self.run(at, step, secrets, &progress, 20);
                 progress.end(at, step, result.is_ok());
-                result.err().map(|stopped| (step.label(), stopped))
+                result.map_err(|stopped| (step.label(), stopped))
             })
         });
-        let failures: Vec<_> = failures.into_iter().flatten().collect();
-        for (label, stopped) in &failures {
+        let printed = results.iter().flatten().flat_map(|said| said.lines());
+        for warning in
+            BTreeSet::from_iter(printed.filter_map(|line| line.strip_prefix("warning: ")))
+        {
+            eprint(&format!("{WARNING}warning:{WARNING:#} {warning}\n"));
+        }
+        let failures: Vec<_> = results.into_iter().filter_map(Result::err).collect();
+        for (label, stopped) in failures
+            .iter()
+            .filter(|(_, own)| !(own.is_unknown && interrupt::is_requested()))
+        {
             let why = stopped.why.trim_end().replace('\n', "\n  ");
             eprint(&format!("{ERROR}failed:{ERROR:#} {label}\n  {why}\n"));
             eprint(&self.advisor.for_output(&why));
@@ -155,14 +164,38 @@ impl<'a> Shell<'a> {
         )))
     }
 
-    /// Runs the lines of a step, which is at this place in its stage.
+    /// Does one step whose output is meant for the operator, and returns that.
+    pub(crate) fn hear(
+        &self,
+        start: Instant,
+        number: &str,
+        step: &Step,
+    ) -> Result<String, Stopped> {
+        let progress = Progress::new(start, number);
+        progress.begin(0, step);
+        let result = self.run(0, step, Secrets::default(), &progress, usize::MAX);
+        progress.end(0, step, result.is_ok());
+        result.map_err(|stopped| {
+            let mut lines = step.lines.iter();
+            let said = lines.find_map(|line| stopped.why.strip_prefix(&format!("$ {line}\n")));
+            let why = said
+                .filter(|said| !said.trim().is_empty())
+                .unwrap_or(&stopped.why)
+                .to_owned();
+            Stopped { why, ..stopped }
+        })
+    }
+
+    /// Runs the lines of a step, which is at this place in its stage, and returns what they have printed.
     fn run(
         &self,
         place: usize,
         step: &Step,
         secrets: Secrets<'_>,
         progress: &Progress<'_>,
-    ) -> Result<(), Stopped> {
+        quoted_lines: usize,
+    ) -> Result<String, Stopped> {
+        let mut said = String::new();
         let (start, mut told) = (Instant::now(), Instant::now());
         for (at, line) in (1..).zip(&step.lines) {
             if interrupt::is_requested() {
@@ -199,8 +232,13 @@ impl<'a> Shell<'a> {
             })?;
             let code = status.and_then(|status| status.code());
             let ending = match code {
-                Some(0) => continue,
-                _ if interrupt::is_requested() => "interrupted".to_owned(),
+                Some(0) => {
+                    said += &(last(usize::MAX)? + "\n");
+                    continue;
+                }
+                _ if interrupt::is_requested() => {
+                    "interrupted; what it started on a host may still run".to_owned()
+                }
                 None if status.is_none() => format!(
                     "it did not end within {} s; what it started on a host may still run",
                     step.deadline.as_secs()
@@ -209,11 +247,11 @@ impl<'a> Shell<'a> {
                 Some(_) | None => String::new(),
             };
             return Err(Stopped {
-                why: format!("$ {line}\n{}\n{ending}", last(20)?),
+                why: format!("$ {line}\n{}\n{ending}", last(quoted_lines)?),
                 is_unknown: is_unknown(code),
             });
         }
-        Ok(())
+        Ok(said)
     }
 }
 

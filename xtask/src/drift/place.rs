@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use camino::Utf8PathBuf;
 use lurus_spec::file_tree::File;
 use lurus_spec::ir::Plan;
-use lurus_spec::plan::Act;
+use lurus_spec::plan::{self, Act};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::compose::{
     ComposeFile, Container, ObservedContainer, answers, digests, shortfalls,
@@ -164,7 +164,19 @@ impl Place<'_> {
         let mut findings = Vec::new();
         for name in &stopped {
             let says = format!("{name}{on}: {}", short[name]);
-            findings.push(finding(Kind::NotReady, says, start.clone()));
+            // `stop` has also drained it, which Compose would not undo.
+            let service = plan.members().find(|(group, one)| {
+                one.name.as_str() == *name
+                    && group.connections.is_some()
+                    && group.kind == plan::Kind::Service
+            });
+            let types = match service.filter(|_| self.host.is_some() && files == Files::Current) {
+                Some((group, _)) => {
+                    vec![format!("cargo xtask start {} {}", plan.folder, group.name)]
+                }
+                None => start.clone(),
+            };
+            findings.push(finding(Kind::NotReady, says, types));
         }
         for (name, how) in at_work {
             let types = match how {
@@ -241,11 +253,10 @@ impl Place<'_> {
         if files != Files::Current {
             return rollout(plan);
         }
-        let up = match members {
+        vec![match members {
             [] => Hosts::rest(plan, host),
             _ => Hosts::exchange(plan, host, &members.join(" ")),
-        };
-        vec![up, Hosts::ready(plan, host)]
+        }]
     }
 
     /// What shows the end of a member's log.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use camino::{Utf8Path, Utf8PathBuf};
 
-use super::ask;
+use crate::remote::ask;
 
 /// Docker answers only to root.
 const TOOLS: &str = r#"

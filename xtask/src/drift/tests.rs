@@ -492,3 +492,8 @@ fn hosts_and_products_are_asked() {
         "{findings:?}"
     );
 }
+
+fn compare(plan: &Plan, on: On, places: &[Place<'_>], ask: &Ask<'_>) -> Vec<Finding> {
+    let drift = of_engines(plan, places, ask);
+    with_products(plan, on, drift.findings, &drift.running, ask)
+}

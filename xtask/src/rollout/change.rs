@@ -244,12 +244,6 @@ impl Rollout<'_> {
         all.retain(|stage| !stage.steps.is_empty());
         all.extend(stages(self.plan, &concerned, &actions, &known));
         all.extend(put_back);
-        if let Some(first) = all.first_mut() {
-            let names = BTreeSet::from_iter(new_secrets.values().flatten()).into_iter();
-            first
-                .notes
-                .extend(names.map(|name| format!("deploys the new value of {name}")));
-        }
         Ok(all)
     }
 

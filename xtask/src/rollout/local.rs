@@ -15,6 +15,7 @@ use lurus_spec::targets::compose::{ComposeFile, Container, shortfalls};
 use lurus_spec::targets::local::Local;
 
 use crate::deploy::advice::{Advisor, oom_line};
+use crate::deploy::journal;
 use crate::deploy::runner::Shell;
 use crate::deploy::session::listing;
 use crate::deploy::{drain, image_check};
@@ -86,6 +87,13 @@ pub(crate) fn up(
         values.extend(kept.values);
     }
     let plan = description.compiled[0].plans.get(Local.name());
+    if let Some(plan) = plan {
+        journal::must_be_finished(
+            plan,
+            On::Local,
+            &Shell::new(workspace.above_generated(), plan),
+        )?;
+    }
     let passes = plan.map(|plan| states::passes(workspace, &project, plan));
     let mut passes = passes.transpose()?.unwrap_or_default();
     if !passes.is_empty() {
@@ -230,6 +238,10 @@ pub(crate) fn down(
     }
     if !status.success() {
         return Err(project.failed(workspace, "down"));
+    }
+    let journal = journal::local_folder(workspace.above_generated(), cluster).join(journal::FILE);
+    if volumes && journal.exists() {
+        fs_err::remove_file(journal)?;
     }
     print(&format!("{GOOD}down:{GOOD:#} {cluster}\n"))?;
     Ok(Verdict::Fine)

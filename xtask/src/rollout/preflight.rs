@@ -9,16 +9,31 @@ use lurus_spec::targets::compose::ComposeFile;
 
 use super::facts::HostFacts;
 use super::problems::{self, problems};
-use super::{Options, Rollout, certificates, refuse};
+use super::{Extent, Options, Rollout, certificates, refuse};
 use crate::commit::uncommitted;
 use crate::deploy::history::missing_commits;
-use crate::deploy::lock;
+use crate::deploy::{journal, lock};
 use crate::images::SavedImages;
 use crate::outcome::Failure;
 use crate::terminal::{WARNING, eprint};
 use crate::workspace::Workspace;
 
 impl Rollout<'_> {
+    /// Refuses to start the members that an unfinished restore has stopped.
+    pub(super) fn check_procedures(
+        &self,
+        options: &Options,
+        hosts: &BTreeMap<String, HostFacts>,
+    ) -> Result<(), Failure> {
+        let has_journal = hosts
+            .values()
+            .any(|facts| facts.marks.contains(journal::FILE));
+        if has_journal && options.extent == Extent::Whole {
+            journal::must_be_finished(self.plan, options.on, self.shell)?;
+        }
+        Ok(())
+    }
+
     /// Refuses a checkout that would undo what the hosts run, unless the operator means to.
     pub(super) fn check_commits(
         &self,

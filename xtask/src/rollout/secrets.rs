@@ -73,6 +73,11 @@ impl Rollout<'_> {
         if !missing.is_empty() {
             print(&format!("the rollout generates {}\n", few(&missing)))?;
         }
+        // A script cannot store them, and a host that is left out would keep its old ones.
+        if options.on == On::Hosts && options.consent.script().is_none() && self.without.is_empty()
+        {
+            secrets::tls::renew_if_due(workspace, plan, !guard::is_ci())?;
+        }
         let kept = secrets::keep(workspace, compiled, Scope::Deployed, Absent::Named)?;
         if let Some(missing) = kept.missing(workspace) {
             return Err(Failure::Machine(missing));
@@ -217,7 +222,7 @@ fn must_be_provided(
     let missing = all.filter_map(|provided| {
         let (folder, files) = (store.join(provided.name.as_str()), provided.content.files());
         let is_there = files.iter().all(|file| folder.join(file).is_file());
-        (!is_there).then(|| {
+        (!is_there && !plan.details.is_issued(provided.name.as_str())).then(|| {
             format!(
                 "put {} into {}",
                 files.join(" and "),

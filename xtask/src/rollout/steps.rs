@@ -4,6 +4,7 @@
 
 mod first_start;
 mod images;
+mod issued;
 mod migrations;
 #[cfg(test)]
 mod tests;
@@ -130,6 +131,7 @@ pub(super) fn stages(
         builder.runtime = builder.runtime.without(&all);
     }
     let is_joint = |action: &Action<'_>| is_first_start && matches!(action, Action::Start(..));
+    let mut begun = BTreeSet::new();
     for group in actions.chunk_by(|one, next| is_joint(one) && is_joint(next)) {
         let action = &group[0];
         if let Some(first) = first.take_if(|_| action.component().is_some()) {
@@ -151,6 +153,9 @@ pub(super) fn stages(
         }
         if let Action::Start(component, ..) | Action::Exchange(component, ..) = action {
             builder.migrate(component);
+        }
+        if let Some(component) = action.component().filter(|own| begun.insert(*own)) {
+            builder.seed_certificates(component);
         }
         builder.action(action);
     }
@@ -461,6 +466,7 @@ impl<'p> Builder<'p, '_> {
                 | Action::CloseFirewall(_) => None,
             })
             .collect();
+        self.order_certificates(|component| started.contains(component));
         for component in std::mem::take(&mut self.unsettled) {
             self.check(&component, false);
         }

@@ -8,6 +8,7 @@ use lurus_spec::record::{NAME, Record, Subject};
 
 use super::facts::HostFacts;
 use super::{Options, Rollout};
+use crate::outcome::Failure;
 use crate::target::On;
 
 /// Longer lists and lines are cut; `diff` has them in full.
@@ -19,8 +20,16 @@ impl Rollout<'_> {
         &self,
         options: &Options,
         hosts: &BTreeMap<String, HostFacts>,
-    ) -> Vec<String> {
+    ) -> Result<Vec<String>, Failure> {
         let mut lines = self.new_images(hosts);
+        if options.on == On::Hosts {
+            let by_name = hosts.iter().map(|(host, facts)| (host.as_str(), facts));
+            let secrets = self
+                .with_new_secrets(&by_name.collect())?
+                .into_values()
+                .flatten();
+            lines.extend(secrets.map(|name| format!("a new value of {name}")));
+        }
         // Hosts may be at different commits.
         let settings: BTreeSet<String> = match options.on {
             On::K3s => {
@@ -45,7 +54,7 @@ impl Rollout<'_> {
             }));
         }
         lines.extend(self.new_certificates(hosts));
-        shortened(lines)
+        Ok(shortened(lines))
     }
 
     /// The containers tell what the files cannot: after half a release, the way back changes no setting.

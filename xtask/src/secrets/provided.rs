@@ -44,10 +44,23 @@ pub(crate) fn provide(
     for (name, (content, mut places)) in wanted(compiled) {
         places.retain(|place| is_wanted(place));
         let store = folder.join(FOLDER).join(name);
-        let given = given(&store, content);
+        let mut given = given(&store, content);
+        let is_issued = is_issued(compiled, name);
         if given && !is_fit(workspace, &store, content)? {
-            is_refused = true;
-            continue;
+            if !is_issued {
+                is_refused = true;
+                continue;
+            }
+            given = false;
+            eprint(&format!(
+                "{} is ignored, and can be deleted: the hosts order this certificate\n",
+                workspace.shown(&store)
+            ));
+        }
+        // The hosts' containers mount the folder, even while it is empty.
+        for place in places.iter().filter(|_| is_issued) {
+            let private = folder.join(place).join(FOLDER);
+            make_private(&private, &private.join(name))?;
         }
         for place in places
             .iter()
@@ -65,7 +78,7 @@ pub(crate) fn provide(
             }
         }
         let on_hosts = places.iter().any(|place| place != Local.name());
-        if on_hosts && !given {
+        if on_hosts && !given && !is_issued {
             eprint(&format!(
                 "{WARNING}warning:{WARNING:#} there is no certificate `{}` for the hosts: put {} into {}, and run the command again; if the hosts have it already, run `{}`\n",
                 name,
@@ -79,6 +92,14 @@ pub(crate) fn provide(
         return Err(Failure::Refused);
     }
     Ok(written)
+}
+
+/// Whether hosts order the certificate with this name themselves.
+pub(super) fn is_issued(compiled: &Compiled, name: &str) -> bool {
+    compiled
+        .plans
+        .values()
+        .any(|plan| plan.details.is_issued(name))
 }
 
 /// Updates the hosts' copies without checking the certificates: an expired one must not stop `status`.

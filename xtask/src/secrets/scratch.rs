@@ -28,7 +28,7 @@ impl Scratch {
         let workspace = Workspace {
             generated: root.join("generated"),
             root,
-            is_scratch: true,
+            copy_of: Some(original.generated.clone()),
             ..original.clone()
         };
         let mut clusters = vec![compiled.name.as_str(), compiled.known_as()];

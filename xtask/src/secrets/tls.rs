@@ -174,6 +174,18 @@ pub(crate) fn ending(
         .map(|(why, what)| (why, store.rotate(what))))
 }
 
+/// Issues new certificates for the members on hosts if theirs end within the month, or says who can.
+pub(crate) fn renew_if_due(
+    workspace: &Workspace,
+    plan: &Plan,
+    can_store: bool,
+) -> Result<(), Failure> {
+    if let Some(message) = Store::of(workspace, &Hosts, plan).renew_if_due(now(), can_store)? {
+        eprint(&format!("{message}\n"));
+    }
+    Ok(())
+}
+
 /// Fills an empty folder with files as a member has them, of an authority that is only for this.
 pub(crate) fn make(folder: &Utf8Path) -> Result<(), Failure> {
     let (own, now) = (folder.with_extension("authority"), now());

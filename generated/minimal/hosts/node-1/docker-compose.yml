@@ -28,9 +28,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.11:9093/-/healthy"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "30s"
     restart: unless-stopped
     read_only: true
@@ -222,9 +222,9 @@ services:
         - "--command-timeout=4s"
         - endpoint
         - health
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "30s"
     restart: unless-stopped
     read_only: true
@@ -354,6 +354,7 @@ services:
       - /etc/haproxy/haproxy.cfg
     environment:
       HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run cargo xtask secrets minimal}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/haproxy-1/haproxy:/etc/haproxy:ro"
     network_mode: host
@@ -367,9 +368,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.1.11:8404/healthz"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true
@@ -467,9 +468,9 @@ services:
         - "-T"
         - "3"
         - "http://10.0.1.11:8222/healthz?js-server-only=true"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "60s"
     restart: unless-stopped
     read_only: true
@@ -716,9 +717,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.11:9100/"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true
@@ -762,6 +763,7 @@ services:
       ROLE_APP_PASSWORD: "${PG_APP_PASSWORD:?run cargo xtask secrets minimal}"
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run cargo xtask secrets minimal}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run cargo xtask secrets minimal}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/pg-1/patroni:/etc/patroni:ro"
       - "./config/pg-1/pgbackrest:/etc/pgbackrest:ro"
@@ -777,9 +779,9 @@ services:
         - "--max-time"
         - "4"
         - "http://10.0.1.11:8008/liveness"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "60s"
     restart: unless-stopped
     init: true
@@ -804,7 +806,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "8f3df2f60d2e85d0"
+      lurus.config: "dfe6fc909d5a2764"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
@@ -827,9 +829,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.1.11:9187/"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true
@@ -859,6 +861,7 @@ services:
       AUTH_FILE: /tmp/userlist.txt
       LOOKUP_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run cargo xtask secrets minimal}"
       STATS_PASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run cargo xtask secrets minimal}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/pgbouncer-1/pgbouncer:/etc/pgbouncer:ro"
     network_mode: host
@@ -872,9 +875,9 @@ services:
         - "--port=6432"
         - "--username=pgbouncer"
         - "--dbname=lurus_billing"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true
@@ -897,7 +900,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: node-1
-      lurus.config: "ed8a0d83abe0642c"
+      lurus.config: "dfac076c7c4968e3"
   pgbouncer-exporter-1:
     image: "quay.io/prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:
@@ -950,9 +953,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.11:9090/-/healthy"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "120s"
     restart: unless-stopped
     read_only: true
@@ -1040,9 +1043,9 @@ services:
         - "-p"
         - "7001"
         - ping
-      interval: "10s"
+      interval: "45s"
       timeout: "3s"
-      retries: 3
+      retries: 1
       start_period: "60s"
     restart: unless-stopped
     read_only: true
@@ -1084,9 +1087,9 @@ services:
         - "-p"
         - "7005"
         - ping
-      interval: "10s"
+      interval: "45s"
       timeout: "3s"
-      retries: 3
+      retries: 1
       start_period: "60s"
     restart: unless-stopped
     read_only: true

@@ -28,9 +28,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.12:9093/-/healthy"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "30s"
     restart: unless-stopped
     read_only: true
@@ -78,9 +78,9 @@ services:
         - "--max-time"
         - "4"
         - "http://10.0.1.12:9854/metrics"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "60s"
     restart: unless-stopped
     init: true
@@ -103,7 +103,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: node-2
-      lurus.config: "52f215e3a6c91d64"
+      lurus.config: "154312b33cd7c85b"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
@@ -528,9 +528,9 @@ services:
         - "--command-timeout=4s"
         - endpoint
         - health
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "30s"
     restart: unless-stopped
     read_only: true
@@ -660,6 +660,7 @@ services:
       - /etc/haproxy/haproxy.cfg
     environment:
       HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run cargo xtask secrets minimal}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/haproxy-2/haproxy:/etc/haproxy:ro"
     network_mode: host
@@ -673,9 +674,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.1.12:8404/healthz"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true
@@ -773,9 +774,9 @@ services:
         - "-T"
         - "3"
         - "http://10.0.1.12:8222/healthz?js-server-only=true"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "60s"
     restart: unless-stopped
     read_only: true
@@ -984,9 +985,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.12:9100/"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true
@@ -1030,6 +1031,7 @@ services:
       ROLE_APP_PASSWORD: "${PG_APP_PASSWORD:?run cargo xtask secrets minimal}"
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run cargo xtask secrets minimal}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run cargo xtask secrets minimal}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/pg-2/patroni:/etc/patroni:ro"
       - "./config/pg-2/pgbackrest:/etc/pgbackrest:ro"
@@ -1045,9 +1047,9 @@ services:
         - "--max-time"
         - "4"
         - "http://10.0.1.12:8008/liveness"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "60s"
     restart: unless-stopped
     init: true
@@ -1072,7 +1074,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "d0825e7eaf023788"
+      lurus.config: "094b7a89c23554ba"
   pg-exporter-2:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
@@ -1095,9 +1097,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.1.12:9187/"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true
@@ -1127,6 +1129,7 @@ services:
       AUTH_FILE: /tmp/userlist.txt
       LOOKUP_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run cargo xtask secrets minimal}"
       STATS_PASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run cargo xtask secrets minimal}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/pgbouncer-2/pgbouncer:/etc/pgbouncer:ro"
     network_mode: host
@@ -1140,9 +1143,9 @@ services:
         - "--port=6432"
         - "--username=pgbouncer"
         - "--dbname=lurus_billing"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true
@@ -1165,7 +1168,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: node-2
-      lurus.config: "ed8a0d83abe0642c"
+      lurus.config: "2bc5aa53f0a57010"
   pgbouncer-exporter-2:
     image: "quay.io/prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:
@@ -1218,9 +1221,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.12:9090/-/healthy"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "120s"
     restart: unless-stopped
     read_only: true
@@ -1308,9 +1311,9 @@ services:
         - "-p"
         - "7002"
         - ping
-      interval: "10s"
+      interval: "45s"
       timeout: "3s"
-      retries: 3
+      retries: 1
       start_period: "60s"
     restart: unless-stopped
     read_only: true
@@ -1352,9 +1355,9 @@ services:
         - "-p"
         - "7006"
         - ping
-      interval: "10s"
+      interval: "45s"
       timeout: "3s"
-      retries: 3
+      retries: 1
       start_period: "60s"
     restart: unless-stopped
     read_only: true

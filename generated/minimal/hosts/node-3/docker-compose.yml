@@ -28,9 +28,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.13:9093/-/healthy"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "30s"
     restart: unless-stopped
     read_only: true
@@ -309,9 +309,9 @@ services:
         - "--command-timeout=4s"
         - endpoint
         - health
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "30s"
     restart: unless-stopped
     read_only: true
@@ -357,9 +357,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.13:9091/-/healthy"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "120s"
     restart: unless-stopped
     read_only: true
@@ -549,6 +549,7 @@ services:
       - /etc/haproxy/haproxy.cfg
     environment:
       HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run cargo xtask secrets minimal}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/haproxy-3/haproxy:/etc/haproxy:ro"
     network_mode: host
@@ -562,9 +563,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.1.13:8404/healthz"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true
@@ -662,9 +663,9 @@ services:
         - "-T"
         - "3"
         - "http://10.0.1.13:8222/healthz?js-server-only=true"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "60s"
     restart: unless-stopped
     read_only: true
@@ -873,9 +874,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.13:9100/"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true
@@ -919,6 +920,7 @@ services:
       ROLE_APP_PASSWORD: "${PG_APP_PASSWORD:?run cargo xtask secrets minimal}"
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run cargo xtask secrets minimal}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run cargo xtask secrets minimal}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/pg-3/patroni:/etc/patroni:ro"
       - "./config/pg-3/pgbackrest:/etc/pgbackrest:ro"
@@ -934,9 +936,9 @@ services:
         - "--max-time"
         - "4"
         - "http://10.0.1.13:8008/liveness"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "60s"
     restart: unless-stopped
     init: true
@@ -961,7 +963,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "d9241d6a77d8808c"
+      lurus.config: "ff703104b771e357"
   pg-exporter-3:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
@@ -984,9 +986,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.1.13:9187/"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true
@@ -1016,6 +1018,7 @@ services:
       AUTH_FILE: /tmp/userlist.txt
       LOOKUP_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run cargo xtask secrets minimal}"
       STATS_PASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run cargo xtask secrets minimal}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/pgbouncer-3/pgbouncer:/etc/pgbouncer:ro"
     network_mode: host
@@ -1029,9 +1032,9 @@ services:
         - "--port=6432"
         - "--username=pgbouncer"
         - "--dbname=lurus_billing"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true
@@ -1054,7 +1057,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: node-3
-      lurus.config: "ed8a0d83abe0642c"
+      lurus.config: "6f30631a46fdbe48"
   pgbouncer-exporter-3:
     image: "quay.io/prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:
@@ -1149,9 +1152,9 @@ services:
         - "-p"
         - "7003"
         - ping
-      interval: "10s"
+      interval: "45s"
       timeout: "3s"
-      retries: 3
+      retries: 1
       start_period: "60s"
     restart: unless-stopped
     read_only: true
@@ -1193,9 +1196,9 @@ services:
         - "-p"
         - "7004"
         - ping
-      interval: "10s"
+      interval: "45s"
       timeout: "3s"
-      retries: 3
+      retries: 1
       start_period: "60s"
     restart: unless-stopped
     read_only: true

@@ -253,6 +253,7 @@ services:
       - /etc/haproxy/haproxy.cfg
     environment:
       HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run cargo xtask secrets recommended}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets recommended}"
     volumes:
       - "./config/haproxy-3/haproxy:/etc/haproxy:ro"
     network_mode: host
@@ -266,9 +267,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.1.43:8404/healthz"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true
@@ -493,9 +494,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.43:9100/"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true
@@ -524,6 +525,7 @@ services:
       AUTH_FILE: /tmp/userlist.txt
       LOOKUP_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run cargo xtask secrets recommended}"
       STATS_PASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run cargo xtask secrets recommended}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets recommended}"
     volumes:
       - "./config/pgbouncer-3/pgbouncer:/etc/pgbouncer:ro"
     network_mode: host
@@ -537,9 +539,9 @@ services:
         - "--port=6432"
         - "--username=pgbouncer"
         - "--dbname=lurus_billing"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true
@@ -562,7 +564,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: app-3
-      lurus.config: "579d0111f461d43d"
+      lurus.config: "604eb8ac53621ea4"
   pgbouncer-exporter-3:
     image: "quay.io/prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:

@@ -27,9 +27,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.51:9093/-/healthy"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "30s"
     restart: unless-stopped
     read_only: true
@@ -77,9 +77,9 @@ services:
         - "--max-time"
         - "4"
         - "http://10.0.1.51:9854/metrics"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "60s"
     restart: unless-stopped
     init: true
@@ -102,7 +102,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: mon-1
-      lurus.config: "18b159d7f4bc6160"
+      lurus.config: "91bcc2b7feba17a0"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     build:
@@ -426,9 +426,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.51:9100/"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true
@@ -474,9 +474,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.51:9090/-/healthy"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "120s"
     restart: unless-stopped
     read_only: true

@@ -27,9 +27,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.52:9093/-/healthy"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "30s"
     restart: unless-stopped
     read_only: true
@@ -210,9 +210,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.52:9091/-/healthy"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "120s"
     restart: unless-stopped
     read_only: true
@@ -315,9 +315,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.52:9100/"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true
@@ -363,9 +363,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.52:9090/-/healthy"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "120s"
     restart: unless-stopped
     read_only: true

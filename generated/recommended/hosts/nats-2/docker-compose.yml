@@ -77,9 +77,9 @@ services:
         - "-T"
         - "3"
         - "http://10.0.1.22:8222/healthz?js-server-only=true"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "60s"
     restart: unless-stopped
     read_only: true
@@ -156,9 +156,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.22:9100/"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true

@@ -12,6 +12,7 @@
 #   images MEMBER…         gets the images of these members
 #   build MEMBER           builds the image of this member, also if there is one already
 #   note-image IMAGE       notes that a rollout has loaded this image, so that it is removed once it is old
+#   healthy MEMBER…        names those that pass a health check now which Docker runs only seldom
 #   wait SECONDS MEMBER…   waits until these members are ready
 #   revert MEMBER          starts this member from the older files again
 #   done                   deletes the older files and old images, and starts the timers that a rollout has added or changed
@@ -664,13 +665,39 @@ remove_old_images() {
     done
 }
 
+# shellcheck shell=sh
+# Docker runs some health checks only every 45 s, and before Docker 27 not sooner after a start.
+
+# health_check CONTAINER [SECONDS]: runs its health check now. Fails if Docker runs it oftener than every so many seconds.
+health_check() (
+    # Each word of the command in single quotes.
+    words='{{range slice .Test 1}} {{"\x27"}}{{join (split . "\x27") "\x27\\\x27\x27"}}{{"\x27"}}{{end}}'
+    found=$(docker inspect --format "{{with .Config.Healthcheck}}{{printf \"%d\" .Interval}}$words{{end}}" "$1") || exit
+    [ "${found%% *}" -ge "${2:-0}000000000" ] || exit
+    eval "timeout 10 docker exec \"\$1\" ${found#* }" </dev/null
+)
+
+# with_current_health COMMAND…: its list of containers, in which those are healthy that pass such a check now.
+with_current_health() {
+    listed=$("$@") || return
+    printf '%s\n' "$listed" | while IFS= read -r line; do
+        case $line in *'(health: starting)'* | *'(unhealthy)'*)
+            if health_check "${line%%[!0-9a-f]*}" 45 >/dev/null 2>&1; then line="${line%%\(*}(healthy)${line#*\)}"; fi ;;
+        esac
+        printf '%s\n' "$line"
+    done
+}
+
+# Whether all members of these lines of states pass their health checks now.
+are_healthy() { for line in $1; do health_check "lurus-recommended-${line%%:*}-1" 45 > /dev/null 2>&1 || return; done; }
+
 ready() {
     end=$(($(date +%s) + $1))
     shift
     while true; do
         states=$(compose ps --all --format '{{.Service}}:{{.State}}:{{.Health}}:{{.ExitCode}}' "$@")
         late=$(printf '%s\n' "$states" | grep -vxE '[^:]+:(running::0|running:healthy:0|exited::0)' || true)
-        [ -n "$late" ] || return 0
+        if are_healthy "$late"; then return 0; fi
         if [ "$(date +%s)" -ge "$end" ]; then
             printf 'not ready: %s\n' "$late" >&2
             return 1
@@ -692,6 +719,7 @@ case $word in
     images) images "$@" ;;
     build) build "$@" ;;
     note-image) note_image "$1" ;;
+    healthy) for member; do { are_healthy "$member" && echo "$member"; } & done; wait ;;
     wait) ready "$@" ;;
     revert) revert "$1" ;;
     done) finish ;;

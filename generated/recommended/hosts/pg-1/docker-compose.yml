@@ -79,9 +79,9 @@ services:
         - "--command-timeout=4s"
         - endpoint
         - health
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "30s"
     restart: unless-stopped
     read_only: true
@@ -124,9 +124,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.10:9100/"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true
@@ -170,6 +170,7 @@ services:
       ROLE_APP_PASSWORD: "${PG_APP_PASSWORD:?run cargo xtask secrets recommended}"
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run cargo xtask secrets recommended}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run cargo xtask secrets recommended}"
+      SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets recommended}"
     volumes:
       - "./config/pg-1/patroni:/etc/patroni:ro"
       - "./config/pg-1/pgbackrest:/etc/pgbackrest:ro"
@@ -185,9 +186,9 @@ services:
         - "--max-time"
         - "4"
         - "http://10.0.1.10:8008/liveness"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "60s"
     restart: unless-stopped
     init: true
@@ -212,7 +213,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-1
-      lurus.config: "cc52cfe8b7291e5d"
+      lurus.config: "e2ed450876087b92"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
@@ -235,9 +236,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.1.10:9187/"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true

@@ -72,9 +72,9 @@ services:
         - "-O"
         - /dev/null
         - "http://10.0.2.35:9100/"
-      interval: "10s"
+      interval: "45s"
       timeout: "5s"
-      retries: 3
+      retries: 1
       start_period: "10s"
     restart: unless-stopped
     read_only: true
@@ -115,9 +115,9 @@ services:
         - "-p"
         - "7006"
         - ping
-      interval: "10s"
+      interval: "45s"
       timeout: "3s"
-      retries: 3
+      retries: 1
       start_period: "60s"
     restart: unless-stopped
     read_only: true

@@ -257,6 +257,7 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
         |words| format!(" The output includes {words}:"),
         |words| format!(" The output of each includes {words}:"),
     ],
+    manual_steps: "Or by hand:",
     prints_nothing: " Expect no output:",
     times: |words, number| format!("{words} {number} times"),
     pages_at: |address| format!("Its web interface is at <{address}>."),

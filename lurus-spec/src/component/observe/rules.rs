@@ -85,6 +85,18 @@ impl RuleGroup {
         self
     }
 
+    /// The procedure of an alert. For names that are made at compile time, a key may begin or end with `*`.
+    pub(crate) fn procedure_of(&self, alert: &str) -> Option<&'static str> {
+        let matches = |key: &str| match key.split_once('*') {
+            Some((start, end)) => alert.starts_with(start) && alert.ends_with(end),
+            None => key == alert,
+        };
+        self.procedures
+            .iter()
+            .find(|(key, _)| matches(key))
+            .map(|(_, id)| *id)
+    }
+
     /// An empty group of rules over one job, named after the job.
     ///
     /// In the expressions, series and labels that you add, `$job` stands for `job="<its name>"`, to be written between

@@ -104,6 +104,8 @@ fn leaks(cluster: &Cluster) -> Vec<String> {
     texts
         .filter(|text| {
             let text = text.to_lowercase().replace("ghcr.io/lurus/", "");
+            // A move in progress has this schema, whatever the prefix.
+            let text = text.replace("'lurus_move'", "");
             // Existing `.env` files quote a final backslash with this empty variable.
             text.replace("${lurus_nothing:-}", "").contains("lurus")
         })

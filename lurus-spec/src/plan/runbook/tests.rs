@@ -97,7 +97,7 @@ fn clusters() -> [Cluster; 5] {
         Nginx::new("nginx")
             .on(NODES)
             .network(APP)
-            .certificate(Certificate::new("shop").covers("shop.example.com"))
+            .acme(Certificate::new("shop").covers("shop.example.com"))
             .serves(VirtualHost::new("shop.example.com").route("/", caddy.http())),
     );
     let vip = Vip::new("vip", ip!("10.0.0.100")).on(NODES).network(APP);

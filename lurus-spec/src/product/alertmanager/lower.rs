@@ -11,7 +11,7 @@ use crate::plan::{
 };
 use crate::product::alertmanager::chat::{TEMPLATES, TITLE};
 use crate::product::alertmanager::receiver::{Channel, Receiver, ReceiverSecret};
-use crate::product::alertmanager::{Alertmanager, CLUSTER, MEMORY, NOBODY, WEB};
+use crate::product::alertmanager::{Alertmanager, CLUSTER, HEARTBEAT, MEMORY, NOBODY, WEB};
 use crate::product::probe;
 use crate::words::Words;
 use crate::yaml::{Node, map, seq};
@@ -165,13 +165,21 @@ fn configuration(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -> Node {
     let wait = alertmanager.group_wait_or_default().value;
     let again = alertmanager.repeat_interval_or_default().value;
     let receivers = alertmanager.receivers.iter().map(|set| &set.value);
-    let routes = receivers.clone().flat_map(|receiver| {
-        let severe = Severity::ALL
-            .into_iter()
-            .rev()
-            .filter(|severity| *severity >= receiver.from);
-        severe.map(|severity| route(receiver, severity, wait, again))
-    });
+    let monitors = receivers.clone().filter(|receiver| receiver.is_heartbeat);
+    let monitors = monitors.map(|receiver| receiver.name.as_str());
+    let heartbeats = monitors
+        .chain(alertmanager.has_heartbeat().then_some(NOBODY))
+        .map(heartbeat_route);
+    let routes = receivers
+        .clone()
+        .filter(|receiver| !receiver.is_heartbeat)
+        .flat_map(|receiver| {
+            let severe = Severity::ALL
+                .into_iter()
+                .rev()
+                .filter(|severity| *severity >= receiver.from);
+            severe.map(|severity| route(receiver, severity, wait, again))
+        });
     let route = map([
         ("receiver", Node::str(NOBODY)),
         // One message for each kind of problem, however many instances have it.
@@ -183,22 +191,26 @@ fn configuration(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -> Node {
     let told = receivers.map(|receiver| told(alertmanager, receiver, lowering));
     let nobody = map([("name", NOBODY)]);
     map([
-        ("route", route.with_filled("routes", seq(routes))),
-        ("inhibit_rules", seq([inhibition()])),
+        (
+            "route",
+            route.with_filled("routes", seq(heartbeats.chain(routes))),
+        ),
+        ("inhibit_rules", super::inhibition::rules()),
         ("receivers", seq([nobody].into_iter().chain(told))),
     ])
     .with_some("templates", templates)
 }
 
-/// While an instance has a critical alert, its less severe alerts are not sent.
-fn inhibition() -> Node {
+/// Sends the heartbeat every minute.
+fn heartbeat_route(receiver: &str) -> Node {
     map([
-        (
-            "source_matchers",
-            seq([r#"severity="critical""#, r#"instance!="""#]),
-        ),
-        ("target_matchers", seq([r#"severity=~"warning|info""#])),
-        ("equal", seq(["cluster", "job", "instance"])),
+        ("receiver", Node::str(receiver)),
+        ("matchers", seq([format!("alertname=\"{HEARTBEAT}\"")])),
+        ("group_wait", Node::str("0s")),
+        ("group_interval", Node::str("30s")),
+        ("repeat_interval", Node::str("50s")),
+        // The route to nobody comes last, and keeps it from people.
+        ("continue", Node::Bool(receiver != NOBODY)),
     ])
 }
 
@@ -258,6 +270,9 @@ fn told(alertmanager: &Alertmanager, receiver: &Receiver, lowering: &Lowering<'_
     };
     map([
         ("name", Node::str(receiver.name.as_str())),
-        (kind, seq([how.with("send_resolved", Node::Bool(true))])),
+        (
+            kind,
+            seq([how.with("send_resolved", Node::Bool(!receiver.is_heartbeat))]),
+        ),
     ])
 }

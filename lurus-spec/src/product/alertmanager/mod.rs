@@ -5,6 +5,7 @@
 
 mod chat;
 mod check;
+mod inhibition;
 mod lower;
 mod observe;
 mod operations;
@@ -72,6 +73,15 @@ const MEMORY: Size = Size::mib(128);
 /// The receiver of alerts that no other receiver asks for. It sends nothing.
 const NOBODY: &str = "nobody";
 
+/// The alert that always fires, if a receiver wants it.
+const HEARTBEAT: &str = "Heartbeat";
+
+impl Alertmanager {
+    fn has_heartbeat(&self) -> bool {
+        self.receivers.iter().any(|set| set.value.is_heartbeat)
+    }
+}
+
 #[lurus_macros::manual]
 impl AlertmanagerRef {
     /// Every member. Each alert is sent to all members, and they send one notification.
@@ -121,11 +131,15 @@ impl Component for Alertmanager {
             Some((declared.clone(), (declared.name, secret.from)))
         });
         let (secrets, given) = secrets.unzip();
+        let mut rules = observe::rules(name, members.members.len());
+        if self.has_heartbeat() {
+            rules = rules.alert(observe::heartbeat());
+        }
         Declaration {
             image: Some("alertmanager"),
             endpoints: vec![Endpoint::new(WEB, "http", name.clone(), WEB, Reach::Each)],
             metrics: vec![observe::metrics(name)],
-            rule_groups: vec![observe::rules(name, members.members.len())],
+            rule_groups: vec![rules],
             dashboards: vec![observe::dashboard(name)],
             survival: vec![Survival::any(what, members.member_names())],
             groups: vec![members],

@@ -17,7 +17,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
     let reloaded = "alertmanager_config_last_reload_successful{$job,instance=\"a\"}";
     let seen = "alertmanager_cluster_members{$job,instance=\"a\"}";
     let failed = "alertmanager_notifications_failed_total{$job,instance=\"a\",integration=\"webhook\",reason=\"other\"}";
-    RuleGroup::of(name).procedures(&[("AlertmanagerDown", "member-fails"), ("AlertmanagerClusterSplit", "members")])
+    RuleGroup::of(name).procedures(&[("AlertmanagerNotificationsFailing", "not-sent"), ("AlertmanagerConfigReloadFailed", "rejected"), ("AlertmanagerDown", "member-fails"), ("AlertmanagerClusterSplit", "members")])
         .record(
             "job:alertmanager_notifications:rate5m",
             "sum by (job, integration) (rate(alertmanager_notifications_total{$job}[5m]))",
@@ -71,6 +71,22 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
                 .fires(&[(seen, &alone)], &member)
                 .silent(&[(seen, &all)]),
         )
+}
+
+pub(super) fn heartbeat() -> Alert {
+    let up = "up{$job,instance=\"a\"}";
+    Alert::new(
+        super::HEARTBEAT,
+        Severity::Info,
+        Duration::secs(0),
+        "max by (job) (up{$job}) == 1",
+    )
+    .says(
+        "the monitoring works",
+        "This always fires. An outside monitor raises the alarm when it stops.",
+    )
+    .fires(&[(up, "1x60")], &[("job", "$name")])
+    .silent(&[(up, "0x60")])
 }
 
 pub(super) fn dashboard(name: &Name) -> Dashboard {

@@ -13,7 +13,7 @@ pub(super) fn operations(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -
     };
     let data = json!({
         "first": first,
-        "receivers": !alertmanager.receivers.is_empty(),
+        "receivers": alertmanager.receivers.iter().any(|set| !set.value.is_heartbeat),
     });
     runbook(
         include_str!("runbook.md.hbs"),

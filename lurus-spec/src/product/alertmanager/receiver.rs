@@ -95,6 +95,7 @@ pub struct Receiver {
     pub(super) name: Name,
     pub(super) channel: Channel,
     pub(super) from: Severity,
+    pub(super) is_heartbeat: bool,
     /// The place in the description that creates it.
     pub(super) origin: Origin,
     pub(super) refused: Vec<Refused>,
@@ -238,6 +239,17 @@ impl Receiver {
         Self::new(name.into(), channel, refused, &origin)
     }
 
+    /// Calls the URL of an outside monitor every minute, and sends it no alerts. The monitor notices when the whole cluster is down, or its
+    /// monitoring. `.token()` keeps the end of the URL secret.
+    #[track_caller]
+    #[must_use]
+    pub fn heartbeat(name: impl Into<Input<Name>>, url: impl Into<Input<Url>>) -> Self {
+        Self {
+            is_heartbeat: true,
+            ..Self::webhook(name, url)
+        }
+    }
+
     /// Sends alerts by email. Takes the recipient, the sender, and the name and port of the mail server, which has to support
     /// TLS.
     #[track_caller]
@@ -272,12 +284,13 @@ impl Receiver {
             name,
             channel,
             from: Severity::Warning,
+            is_heartbeat: false,
             origin: origin.clone(),
             refused,
         }
     }
 
-    /// Appends a secret token to the URL of a webhook, unchanged. Has no effect on other receivers.
+    /// Appends a secret token to the URL of a webhook or a heartbeat, unchanged. Has no effect on other receivers.
     #[must_use]
     pub fn token(mut self) -> Self {
         if let Channel::Webhook { token, .. } = &mut self.channel {

@@ -291,3 +291,31 @@ fn members_are_let_out_to_whom_they_tell() {
         ]
     );
 }
+
+#[test]
+fn the_heartbeat_goes_only_to_its_monitor_which_gets_nothing_else() {
+    let team = Receiver::webhook("team", "https://chat.example.com/").from(Severity::Info);
+    let cluster = with([
+        team,
+        Receiver::heartbeat("outside", "https://ping.example.com/1"),
+    ]);
+    let read = crate::yaml::value(&configuration(&cluster, 1)).unwrap();
+    let routes = read["route"]["routes"].as_array().unwrap().iter();
+    let routes = Vec::from_iter(
+        routes.map(|own| (own["receiver"].as_str().unwrap(), own["continue"] == true)),
+    );
+    assert_eq!(
+        routes,
+        [
+            ("outside", true),
+            ("nobody", false),
+            ("team", true),
+            ("team", true),
+            ("team", true)
+        ]
+    );
+    assert_eq!(
+        read["receivers"][2]["webhook_configs"][0]["send_resolved"],
+        false
+    );
+}

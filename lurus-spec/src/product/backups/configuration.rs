@@ -55,9 +55,10 @@ pub(super) struct Server {
 const SITE: &str = "backups.json";
 
 /// The program, its modules, and the scripts that it calls.
-const PROGRAM: [(&str, &str); 13] = [
+const PROGRAM: [(&str, &str); 16] = [
     ("backups.py", include_str!("files/backups.py")),
     ("archive.py", include_str!("files/archive.py")),
+    ("catalog.py", include_str!("files/catalog.py")),
     ("changes.py", include_str!("files/changes.py")),
     ("former.py", include_str!("files/former.py")),
     ("metrics.py", include_str!("files/metrics.py")),
@@ -68,6 +69,8 @@ const PROGRAM: [(&str, &str); 13] = [
     ("s3.py", include_str!("files/s3.py")),
     ("link.sh", archive::LINK),
     ("recover.sh", archive::RECOVER),
+    ("history.py", archive::HISTORY),
+    ("route.py", archive::ROUTE),
     ("corruption.py", archive::CORRUPTION),
 ];
 

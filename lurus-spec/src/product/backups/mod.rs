@@ -29,7 +29,8 @@ use crate::component::{
 use crate::literal::{Duration, LiteralError, Name, Port, Size, literal};
 use crate::model::{ComponentRef, Described as _, HostRef, Meta, Refused, Setting};
 use crate::plan::{
-    Comparison, Details, Procedure, Rotation, Runs, Schedule, Workload, has_token_characters,
+    Comparison, Details, Procedure, Rotation, Runs, Schedule, Symbol, Workload,
+    has_token_characters,
 };
 use crate::product::postgres::{Base, CITUS, Citus, POSTGRES};
 use crate::report::Origin;
@@ -316,6 +317,16 @@ impl Component for Backups {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        operations::automate(self, lowering, details);
+        let page = format!(
+            "http://{}:{}/metrics",
+            Symbol::OwnAddress,
+            Symbol::OwnPort(METRICS.into())
+        );
+        details.workload_mut(&self.meta.name.value).summary = Some(crate::product::inline_script(
+            include_str!("summary.sh"),
+            [page],
+        ));
         for store in self.stores(&lowering.site) {
             let task = details.workload_mut(&self.copies_of(store.name));
             task.before_first_run = Some(format!("{} has no backup yet", store.name));

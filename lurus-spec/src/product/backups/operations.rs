@@ -10,11 +10,13 @@ use serde_json::{Value, json};
 use crate::component::{Archived, Endpoint, EndpointRef, Lowering, Means, Promise};
 use crate::literal::{HostName, Name, Size};
 use crate::markdown::Markdown;
-use crate::plan::{Member, Procedure, RoleHolder, runbook};
+use crate::plan::{Details, Member, Procedure, RoleHolder, runbook};
 use crate::product::backups::lower::PROGRAM_OF_TASKS;
 use crate::product::backups::{Backups, Store, volumes};
 use crate::product::postgres::{PRIMARY, REST, archive};
 use crate::words::Language;
+
+const ENGLISH: &str = include_str!("runbook.md.hbs");
 
 /// A command of the program that keeps the backups.
 pub(super) fn program<'a>(words: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
@@ -23,11 +25,20 @@ pub(super) fn program<'a>(words: impl IntoIterator<Item = &'a str>) -> Vec<&'a s
 }
 
 pub(super) fn operations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Procedure> {
+    let chinese = include_str!("runbook.zh.md.hbs");
+    data(backups, lowering).map_or_else(Vec::new, |data| runbook(ENGLISH, chinese, &data))
+}
+
+pub(super) fn automate(backups: &Backups, lowering: &Lowering<'_>, details: &mut Details) {
+    if let Some(data) = data(backups, lowering) {
+        details.automate(&backups.meta.name.value, ENGLISH, &data);
+    }
+}
+
+fn data(backups: &Backups, lowering: &Lowering<'_>) -> Option<Value> {
     let stores = backups.stores(&lowering.site);
     let keeper = lowering.members(&backups.meta.name.value).first();
-    let Some(keeper) = keeper.filter(|_| !stores.is_empty()) else {
-        return Vec::new();
-    };
+    let keeper = keeper.filter(|_| !stores.is_empty())?;
     let around = Around { backups, lowering };
     let shown: Vec<Value> = stores.iter().map(|store| around.shown(store)).collect();
     let mut archives = shown.iter().filter_map(|store| store["groups"].get(0));
@@ -52,6 +63,8 @@ pub(super) fn operations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Proc
         // The description has a bucket, which this target does not use.
         "bucket_elsewhere": bucket.is_none() && backups.s3.is_some(),
         "target": lowering.target(),
+        // Only there can hosts get their files without starting empty stores.
+        "restores_site": lowering.target() == "hosts",
         "copies": backups.schedule_or_default().value.to_string(),
         "tries": backups.restore_tests_or_default().value.to_string(),
         "keep": backups.keep_or_default().value.to_string(),
@@ -63,11 +76,7 @@ pub(super) fn operations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Proc
         "pass": backups.meta.secret("pass").env_name(),
         "pass_kept": place.unwrap_or_else(|| "?".to_owned()),
     });
-    runbook(
-        include_str!("runbook.md.hbs"),
-        include_str!("runbook.zh.md.hbs"),
-        &data,
-    )
+    Some(data)
 }
 
 /// The components around a store.
@@ -101,6 +110,7 @@ impl<'a> Around<'a> {
             "tasks": self.tasks(store),
             "volume_server": self.volume_server(store),
             "users": self.users(store),
+            "clients": self.lowering.clients(name),
             "needed": self.needed(store),
             "in_front": self.in_front(store),
             "parts": parts(Language::English),

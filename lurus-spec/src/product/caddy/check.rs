@@ -91,8 +91,8 @@ certificate. Caddy instances can coordinate, but only through shared storage, wh
 fail.
 
 So give the component with `.domain(…)` one host. To serve a name from several hosts, put Nginx in front, without
-`.domain(…)` on Caddy: docs/certificates.md says how its certificates are renewed automatically. That is also the way on
-platforms with an edge of their own, which replaces Caddy and uses Nginx's certificates."#,
+`.domain(…)` on Caddy: with `.acme(…)`, Nginx orders certificates on several hosts. A platform with an edge of its own
+replaces both, and uses the certificates that you provide for Nginx."#,
     source: "Caddy, Automatic HTTPS: storage is shared by the instances of a cluster; RFC 8555 section 8.3: the HTTP challenge",
     check: Check::Described(alone),
 };

@@ -2,6 +2,7 @@
 
 use crate::component::{Check, Rule, View};
 use crate::product::caddy::Caddy;
+use crate::product::edge::is_private;
 use crate::report::Report;
 
 pub(super) const PRIVATE_NAME: Rule = Rule {
@@ -16,21 +17,6 @@ to put its files."#,
     check: Check::Described(check),
 };
 
-const PRIVATE: [&str; 12] = [
-    "arpa",
-    "corp",
-    "home",
-    "internal",
-    "intranet",
-    "invalid",
-    "lan",
-    "local",
-    "localdomain",
-    "localhost",
-    "private",
-    "test",
-];
-
 fn check(view: &View<'_>, report: &mut Report) {
     for (caddy, _) in view.all::<Caddy>() {
         let served = caddy.domains.iter().map(|set| (&set.value, &set.origin));
@@ -39,8 +25,7 @@ fn check(view: &View<'_>, report: &mut Report) {
             .iter()
             .map(|set| (&set.value.from, &set.origin));
         for (domain, origin) in served.chain(redirected) {
-            let top_level = domain.as_str().rsplit_once('.');
-            if top_level.is_none_or(|(_, last)| PRIVATE.contains(&last)) {
+            if is_private(domain.as_str()) {
                 report.push(
                     PRIVATE_NAME
                         .warning(format!("Let's Encrypt issues no certificate for `{domain}`"))

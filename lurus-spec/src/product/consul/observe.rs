@@ -35,7 +35,7 @@ pub(super) fn of_servers(job: &Name) -> RuleGroup {
     let healthy = "consul_autopilot_healthy{$job,instance=\"a\"}";
     let candidate = "consul_raft_state_candidate{$job,instance=\"a\"}";
     let last_contact = "consul_raft_leader_lastContact{$job,instance=\"a\",quantile=\"0.9\"}";
-    RuleGroup::of(job).procedures(&[("ConsulServerDown", "server-lost"), ("ConsulUnhealthy", "servers")])
+    RuleGroup::of(job).procedures(&[("ConsulServerDown", "server-lost"), ("ConsulUnhealthy", "server-lost")])
         .record(
             "job:consul_rpc_request:rate5m",
             "sum by (job) (rate(consul_rpc_request{$job}[5m]))",

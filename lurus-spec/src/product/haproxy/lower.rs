@@ -13,7 +13,7 @@ use crate::plan::{
 };
 use crate::product::haproxy::balanced::{Backend, backends};
 use crate::product::haproxy::{HaProxy, MEMORY, READ, STATS, WRITE, redis};
-use crate::product::postgres::PostgresRef;
+use crate::product::postgres::{PostgresRef, proxies};
 use crate::template;
 use crate::words::Words;
 
@@ -27,6 +27,10 @@ pub(super) struct Configuration {
     pub(super) reload_grace: String,
     /// Whether members are addressed by names, which may not resolve yet.
     pub(super) by_name: bool,
+    /// Whether a backend has a primary, for which new connections may have to wait.
+    pub(super) holds: bool,
+    /// Whether PostgreSQL announces its switchovers.
+    pub(super) is_controlled: bool,
     /// The databases, if HAProxy is in front of any.
     pub(super) postgres: Option<Databases>,
     /// The other endpoints that it balances.
@@ -69,6 +73,13 @@ pub(super) fn lower(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Workload>
     let meta = &haproxy.meta;
     let name = &meta.name.value;
     let max_connections = haproxy.max_connections_or_default().value;
+    let password = haproxy
+        .postgres
+        .as_ref()
+        .and_then(|set| proxies::password(&set.value, &lowering.site));
+    let holds = haproxy.postgres.is_some() || !haproxy.redis.is_empty();
+    let hold = Body::Commented("--", include_str!("hold.lua").into());
+    let hold = holds.then(|| ConfigFile::new("hold.lua", hold, Cost::signal("USR2")));
     let config = template::render(
         "haproxy.cfg",
         include_str!("haproxy.cfg.hbs"),
@@ -76,6 +87,8 @@ pub(super) fn lower(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Workload>
             bind: Symbol::OwnBind.token(),
             stats_port: Symbol::OwnPort(STATS.into()).token(),
             max_connections,
+            holds,
+            is_controlled: password.is_some(),
             session_timeout: format!("{}s", haproxy.silence().value.as_secs()),
             reload_grace: format!("{}s", RELOAD_GRACE.as_secs()),
             by_name: lowering.resolver().is_some(),
@@ -107,17 +120,21 @@ pub(super) fn lower(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Workload>
         command: ["haproxy", "-W", "-db", "-f", "/etc/haproxy/haproxy.cfg"]
             .map(Text::from)
             .to_vec(),
-        env: BTreeMap::from([(
-            checked("HAPROXY_STATS_PASSWORD"),
-            Symbol::Secret(meta.secret("stats-password")).into(),
-        )]),
+        env: [("HAPROXY_STATS_PASSWORD", meta.secret("stats-password"))]
+            .into_iter()
+            .chain(password.map(|secret| (proxies::VARIABLE, secret)))
+            .map(|(variable, secret)| (checked(variable), Symbol::Secret(secret).into()))
+            .collect(),
         config: vec![ConfigDir {
             mount: checked("/etc/haproxy"),
-            files: vec![ConfigFile::new(
+            files: [ConfigFile::new(
                 "haproxy.cfg",
                 Body::Lines(config.into()),
                 Cost::signal("USR2"),
-            )],
+            )]
+            .into_iter()
+            .chain(hold)
+            .collect(),
         }],
         tries: Some(
             ["haproxy", "-c", "-f", "/etc/haproxy/haproxy.cfg"]

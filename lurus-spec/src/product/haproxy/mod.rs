@@ -35,9 +35,9 @@ use crate::component::{
     SecretDeclaration, Site, Survival, Value, place,
 };
 use crate::literal::{Duration, Input, Port, Size};
-use crate::model::{ComponentRef, Meta, Setting};
+use crate::model::{ComponentRef, Described as _, Meta, Setting};
 use crate::plan::{Details, PlatformService, Procedure, Workload};
-use crate::product::postgres::{Postgres, PostgresRef, Scheme};
+use crate::product::postgres::{Postgres, PostgresRef, Scheme, proxies};
 use crate::product::probe;
 use crate::product::redis::RedisRef;
 use crate::report::Origin;
@@ -298,7 +298,7 @@ impl Component for HaProxy {
                 port: port.into(),
             })
         });
-        Declaration {
+        let mut declaration = Declaration {
             image: Some("haproxy"),
             needs: needs.chain(balanced).chain(servers).collect(),
             endpoints: endpoints.collect(),
@@ -317,7 +317,18 @@ impl Component for HaProxy {
             dashboards: vec![observe::dashboard(name)],
             survival: vec![survival],
             ..Declaration::default()
+        };
+        if let Some(set) = &self.postgres
+            && proxies::password(&set.value, site).is_some()
+        {
+            proxies::admit(
+                &mut declaration,
+                &set.value,
+                &self.reference(),
+                [proxies::ROUTER, STATS],
+            );
         }
+        declaration
     }
 
     fn platform_service(&self) -> Option<PlatformService> {
@@ -332,6 +343,14 @@ impl Component for HaProxy {
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
         details.workload_mut(&self.meta.name.value).serving = lower::serving(self, lowering);
+        let servers = self
+            .postgres
+            .as_ref()
+            .and_then(|set| lowering.endpoint(&set.value.members())?.group());
+        if let Some((servers, _)) = servers {
+            details.workload_mut(servers).proxy =
+                Some((self.meta.name.value.clone(), WRITE.into()));
+        }
     }
 
     fn operations(&self, lowering: &Lowering<'_>) -> Vec<Procedure> {

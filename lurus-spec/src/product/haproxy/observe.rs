@@ -64,7 +64,7 @@ fn of_members(group: RuleGroup, balanced: &Balanced) -> RuleGroup {
         ("proxy", &proxy),
         ("state", "UP"),
     ];
-    group.alert(
+    group.procedures(&[("HAProxyNobodyServes*", "no-backend")]).alert(
         Alert::new(
             format!("HAProxyNobodyServes{}", capitals(&proxy)),
             Severity::Critical,

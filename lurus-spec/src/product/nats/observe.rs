@@ -40,7 +40,7 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
     let disabled = "jetstream_server_jetstream_disabled{$job,instance=\"a\",cluster=\"c\"}";
     let pending = "jetstream_consumer_num_pending{$job,instance=\"a\",stream_name=\"S\",consumer_name=\"c\",is_consumer_leader=\"true\"}";
     let with_id = [ONE, &[("server_id", "s")]].concat();
-    let group = RuleGroup::of(name).procedures(&[("NatsServerGone", "server-fails"), ("NatsUnhealthy", "server-fails"), ("JetStreamNoMetaLeader", "majority-lost"), ("NATSClusterSizeChanged", "copies")])
+    let group = RuleGroup::of(name).procedures(&[("JetStreamDisabled", "disabled"), ("NatsServerGone", "server-fails"), ("NatsUnhealthy", "server-fails"), ("JetStreamNoMetaLeader", "majority-lost"), ("NATSClusterSizeChanged", "server-fails")])
         .record(
             "job:gnatsd_varz_in_msgs:rate5m",
             "sum by (job) (rate(gnatsd_varz_in_msgs{$job}[5m]))",
@@ -91,14 +91,15 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
                 "NatsSlowConsumers",
                 Severity::Warning,
                 Duration::minutes(1),
-                "increase(gnatsd_varz_slow_consumers{$job}[5m]) > 0",
+                // The total also counts routes to a dead server. Older servers report nothing else.
+                "increase(gnatsd_varz_slow_consumers{$job}[5m]) > 0 unless increase(gnatsd_varz_slow_consumer_stats_clients{$job}[5m]) == 0",
             )
             .says(
                 "NATS {{ $labels.instance }} is disconnecting slow consumers",
                 "These clients lose any messages that are not stored in a stream. The server's log names the clients.",
             )
             .fires(&[(&slow, "0+1x60")], &with_id)
-            .silent(&[(&slow, "4x60")]),
+            .silent(&[(&slow, "0+1x60"), (&server("gnatsd_varz_slow_consumer_stats_clients"), "4x60")]),
         )
         .alert(
             Alert::new(

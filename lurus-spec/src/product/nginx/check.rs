@@ -23,6 +23,7 @@ pub const RULES: &[Rule] = &[
     PROXIES,
     REDIRECTS,
     STICKY,
+    super::acme::ISSUABLE,
 ];
 
 const HTTP: Rule = Rule {
@@ -275,7 +276,7 @@ fn once(view: &View<'_>, report: &mut Report) {
 fn covered(view: &View<'_>, report: &mut Report) {
     for (nginx, _) in view.all::<Nginx>() {
         let hosts = nginx.virtual_hosts.iter().map(|set| &set.value.refused);
-        let certificates = nginx.certificates.iter().map(|set| &set.value.refused);
+        let certificates = nginx.all_certificates().map(|set| &set.value.refused);
         // Another rule reports a refused name, and nobody knows what covers it.
         if hosts.chain(certificates).any(|refused| !refused.is_empty()) {
             continue;
@@ -288,7 +289,7 @@ fn covered(view: &View<'_>, report: &mut Report) {
                 continue;
             }
             // Another rule reports Nginx without any certificate.
-            let Some(first) = nginx.certificates.first() else {
+            let Some(first) = nginx.all_certificates().next() else {
                 continue;
             };
             let names = host.value.names();
@@ -296,14 +297,14 @@ fn covered(view: &View<'_>, report: &mut Report) {
             let mut finding = COVERED
                 .error(format!("no certificate covers {all}"))
                 .primary(host.origin.clone(), format!("`{name}` needs a certificate"));
-            for certificate in &nginx.certificates {
+            for certificate in nginx.all_certificates() {
                 finding = finding.secondary(
                     certificate.origin.clone(),
                     format!("{} does not cover it", certificate.value),
                 );
             }
             let (_, parent) = name.as_str().split_once('.').unwrap_or_default();
-            let covered = nginx.certificates.iter().flat_map(|set| &set.value.names);
+            let covered = nginx.all_certificates().flat_map(|set| &set.value.names);
             let mut stars = covered.filter_map(|name| name.value.as_str().strip_prefix("*."));
             if stars.any(|star| name.as_str() == star || parent.ends_with(&format!(".{star}"))) {
                 finding = finding.note("`*` matches exactly one label of a name");
@@ -322,7 +323,7 @@ fn covered(view: &View<'_>, report: &mut Report) {
                 first.value.name
             )));
         }
-        for certificate in &nginx.certificates {
+        for certificate in nginx.all_certificates() {
             let is_used = used.contains(&&certificate.value.name);
             if !is_used && !nginx.virtual_hosts.is_empty() {
                 report.push(
@@ -344,7 +345,7 @@ fn certificate(view: &View<'_>, report: &mut Report) {
         let Some(first) = nginx.virtual_hosts.first() else {
             continue;
         };
-        if nginx.certificates.is_empty() {
+        if nginx.all_certificates().next().is_none() {
             let name = &nginx.meta.name;
             report.push(
                 CERTIFICATE

@@ -41,6 +41,45 @@ pub(super) fn draining(nginx: &Nginx, lowering: &Lowering<'_>) -> Option<Drainin
     })
 }
 
+/// The input of `eject.sh`; empty if no server with a readiness check has another one to take its requests.
+pub(super) fn checks(nginx: &Nginx, lowering: &Lowering<'_>) -> String {
+    let endpoints = destinations(nginx.routes()).into_keys();
+    let groups = endpoints.filter_map(|endpoint| lowering.entry(endpoint));
+    let mut lines = BTreeSet::new();
+    for (group, port) in groups.filter(|(group, _)| lowering.members(group).len() > 1) {
+        for server in lowering.members(group) {
+            let words = request(lowering, group, port, &server.name);
+            lines.extend(words.map(|words| format!("{}\t{}\n", server.name, words.join("\t"))));
+        }
+    }
+    lines.into_iter().collect()
+}
+
+/// The address, the path and the headers of a server's readiness check.
+fn request(
+    lowering: &Lowering<'_>,
+    group: &Name,
+    port: &PortName,
+    server: &Name,
+) -> Option<Vec<String>> {
+    let path = lowering.readiness(group, port)?.to_owned();
+    let address = Symbol::Lasting(server.clone(), port.clone()).token();
+    let mut headers = lowering.probe_headers(group);
+    headers
+        .entry("Host".to_owned())
+        .or_insert_with(|| address.clone());
+    let headers = headers
+        .iter()
+        .map(|(name, value)| format!("{name}: {value}"));
+    Some([address, path].into_iter().chain(headers).collect())
+}
+
+/// The command that names the servers that an instance has ejected.
+pub(super) fn summary() -> Vec<Text> {
+    let line = format!("[ ! -e /tmp/eject.sh ] || sh {SCRIPT} ejected | xargs -r echo ejected");
+    ["sh", "-c", &line].map(Text::literal).into()
+}
+
 /// The command with which Nginx runs the HTTP readiness check of a server; `None` if it has none.
 pub(super) fn check(
     lowering: &Lowering<'_>,
@@ -50,21 +89,14 @@ pub(super) fn check(
 ) -> Option<Vec<Text>> {
     const CONNECT: &str =
         r#"at=$1 probe=$2; shift 2; exec nc -w 4 "${at%:*}" "${at##*:}" -e sh -c "$probe" sh "$@""#;
-    let path = lowering.readiness(group, port)?;
-    let address = Symbol::Lasting(server.clone(), port.clone()).token();
-    let mut headers = lowering.probe_headers(group);
-    headers
-        .entry("Host".to_owned())
-        .or_insert_with(|| address.clone());
+    let mut words = request(lowering, group, port, server)?;
     let probe = include_str!("probe.sh")
         .lines()
         .filter(|line| !line.starts_with('#'));
     let probe = probe.collect::<Vec<_>>().join("; ");
-    let words = ["sh", "-c", CONNECT, "sh", &address, &probe, path].map(str::to_owned);
-    let headers = headers
-        .iter()
-        .map(|(name, value)| format!("{name}: {value}"));
-    Some(words.into_iter().chain(headers).map(Text::from).collect())
+    words.insert(1, probe);
+    let shell = ["sh", "-c", CONNECT, "sh"].map(str::to_owned);
+    Some(shell.into_iter().chain(words).map(Text::from).collect())
 }
 
 /// The groups to which a member of this one sends HTTP requests on its own host only, directly or through others.

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::component::{EndpointRef, Lowering, is_since};
 use crate::literal::{AbsPath, Cidr, Duration, Size};
-use crate::model::Certificate;
+use crate::model::{Certificate, Setting};
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Content, Cost, DeniedPath, Health, KernelSetting,
     Provided, Resources, Stop, Symbol, Text, Workload, checked,
@@ -14,7 +14,7 @@ use crate::plan::{
 use crate::product::balancer::{HEALTHY, destinations, low_ports, time};
 use crate::product::nginx::access::Proxies;
 use crate::product::nginx::{
-    EXPORTER_MEMORY, HTTP, HTTPS, METRICS, Nginx, Route, STATUS, VirtualHost,
+    EXPORTER_MEMORY, HTTP, HTTPS, METRICS, Nginx, Route, STATUS, VirtualHost, acme,
 };
 use crate::template;
 use crate::words::Words;
@@ -31,6 +31,8 @@ pub(super) struct Configuration {
     /// The certificate and key of the first name, for proxies that ask for no name.
     pub(super) default_certificate: String,
     pub(super) default_key: String,
+    /// `address:port` of each ACME client; empty without ACME.
+    pub(super) acme: Vec<String>,
     pub(super) underscores: bool,
     /// The headers that tell services about the client, each as its name and value.
     pub(super) forwarded: Vec<String>,
@@ -130,7 +132,7 @@ pub(super) struct Location {
 const RELOAD_CONFIGURATION: &str = "sh /etc/nginx/nginx.sh reload";
 /// The command that loads changed certificates.
 const RELOAD: &str = "nginx -s reload";
-/// The first release with `keepalive_min_timeout`.
+/// The first release with `keepalive_min_timeout` and `ssl_certificate_cache`.
 const KEEPS_CONNECTIONS: [u64; 3] = [1, 27, 4];
 /// The user of the program in the image, which is not root.
 const USER: &str = "101:101";
@@ -145,18 +147,27 @@ pub(super) fn lower(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Workload> {
         include_str!("nginx.conf.hbs"),
         &configuration(nginx, lowering),
     );
-    let provided = nginx.certificates.iter().map(|set| {
-        let names = set.value.names.iter().map(|name| name.value.clone());
-        Provided {
-            name: set.value.name.clone(),
-            mount: folder(&set.value),
-            content: Content::Certificate {
-                names: names.collect(),
-            },
-            cost: Cost::Reload(RELOAD.to_owned()),
-            origin: set.origin.clone(),
-        }
+    let mut files = vec![
+        ("nginx.conf", config),
+        ("nginx.sh", include_str!("nginx.sh").to_owned()),
+    ];
+    let checks = super::draining::checks(nginx, lowering);
+    if !checks.is_empty() {
+        files.extend([
+            ("eject.sh", include_str!("eject.sh").to_owned()),
+            ("checks.tsv", checks),
+        ]);
+    }
+    let files = files.into_iter().map(|(name, text)| {
+        ConfigFile::new(
+            name,
+            Body::Lines(text.into()),
+            Cost::Reload(RELOAD_CONFIGURATION.to_owned()),
+        )
     });
+    let provided = nginx
+        .all_certificates()
+        .map(|set| provided(set, Cost::Reload(RELOAD.to_owned())));
     let drain = nginx.drain_or_default().value;
     let mut workloads = vec![Workload {
         user: Some(USER.to_owned()),
@@ -165,18 +176,7 @@ pub(super) fn lower(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Workload> {
             .to_vec(),
         config: vec![ConfigDir {
             mount: checked("/etc/nginx"),
-            files: vec![
-                ConfigFile::new(
-                    "nginx.conf",
-                    Body::Lines(config.into()),
-                    Cost::Reload(RELOAD_CONFIGURATION.to_owned()),
-                ),
-                ConfigFile::new(
-                    "nginx.sh",
-                    Body::Lines(include_str!("nginx.sh").into()),
-                    Cost::Restart,
-                ),
-            ],
+            files: files.collect(),
         }],
         provided: provided.collect(),
         tries: Some(["nginx", "-t"].map(str::to_owned).to_vec()),
@@ -209,7 +209,25 @@ pub(super) fn lower(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Workload> {
     if lowering.site.monitored {
         workloads.push(exporter(nginx, lowering));
     }
+    workloads.extend(acme::workload(nginx, lowering));
     workloads
+}
+
+pub(super) fn provided(certificate: &Setting<Certificate>, cost: Cost) -> Provided {
+    let names = certificate
+        .value
+        .names
+        .iter()
+        .map(|name| name.value.clone());
+    Provided {
+        name: certificate.value.name.clone(),
+        mount: folder(&certificate.value),
+        content: Content::Certificate {
+            names: names.collect(),
+        },
+        cost,
+        origin: certificate.origin.clone(),
+    }
 }
 
 fn exporter(nginx: &Nginx, lowering: &Lowering<'_>) -> Workload {
@@ -259,7 +277,7 @@ pub(super) fn client_access(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Clien
     if routes.is_empty() || Proxies::of(nginx, lowering).protocol {
         return Vec::new();
     }
-    let certificates = nginx.certificates.iter().map(|set| set.value.name.as_str());
+    let certificates = nginx.all_certificates().map(|set| set.value.name.as_str());
     let mut contract =
         lowering.client_access(&nginx.meta, "https", &nginx.meta.name.value, &HTTPS.into());
     contract.entry = contract
@@ -326,6 +344,7 @@ fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
         proxies,
         default_certificate: first.certificate.clone(),
         default_key: first.key.clone(),
+        acme: acme::addresses(nginx, lowering),
         underscores: nginx.underscores_in_headers.is_some(),
         addresses: std::iter::once(bind.clone())
             .chain(floating.iter().map(ToString::to_string))
@@ -475,6 +494,13 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, lowering: &Lowering<'_>) -> H
         .certificate_for(host)
         .expect("a checked name has a certificate");
     let folder = folder(certificate);
+    let [chain, key] = match acme::issued(nginx, &lowering.site)
+        .iter()
+        .any(|set| set.value.name == certificate.name)
+    {
+        true => ["$served"; 2],
+        false => [Content::CHAIN, Content::KEY],
+    };
     let location = |route: &Route| Location {
         path: route.path.to_string(),
         upstream: match choice(&route.to, lowering) {
@@ -504,8 +530,8 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, lowering: &Lowering<'_>) -> H
             .map(ToString::to_string)
             .collect::<Vec<_>>()
             .join(" "),
-        certificate: format!("{folder}/{}", Content::CHAIN),
-        key: format!("{folder}/{}", Content::KEY),
+        certificate: format!("{folder}/{chain}"),
+        key: format!("{folder}/{key}"),
         routes: host.routes.iter().map(location).collect(),
     }
 }

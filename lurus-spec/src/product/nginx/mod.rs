@@ -5,6 +5,7 @@
 //! are exactly the members of the route's endpoint.
 
 mod access;
+mod acme;
 mod check;
 mod draining;
 mod lower;
@@ -19,7 +20,7 @@ use crate::component::{
     self, Component, Declaration, Edge, EdgeOptions, Endpoint, EndpointRef, Group, Http, Lowering,
     Need, Reach, ServedName, Survival, place, place_beside,
 };
-use crate::literal::{Cidr, DomainName, Duration, Port, Size};
+use crate::literal::{Cidr, DomainName, Duration, Port, Size, Url};
 use crate::model::{Certificate, Described, Meta, Refused, Setting};
 use crate::plan::{
     ClientAccess, Comparison, Details, Ingress, PlatformService, Procedure, Workload,
@@ -31,6 +32,7 @@ use crate::report::Origin;
 use crate::words::Words;
 
 pub use crate::product::route::{Route, RoutePath, VirtualHost};
+pub use acme::RootCertificate;
 pub use check::RULES;
 
 /// Nginx, an HTTP load balancer that terminates TLS. It redirects plain HTTP to HTTPS, does not
@@ -60,6 +62,41 @@ pub struct Nginx {
         values(Certificate)
     )]
     certificates: Vec<Setting<Certificate>>,
+    /// A certificate that each instance on `hosts` orders and renews by ACME, from Let's Encrypt by default. With this you agree to the
+    /// CA's terms of service. Until the first order has succeeded, it serves the provided certificate of that name, or a self-signed one.
+    #[option(
+        each = "acme",
+        cost = "recreate",
+        plain,
+        entrusted,
+        call = r#".acme(Certificate::new("shop").covers("shop.example.com"))"#,
+        values(Certificate)
+    )]
+    acme: Vec<Setting<Certificate>>,
+    /// The directory URL of another ACME CA, or of Let's Encrypt's staging environment.
+    #[option(
+        default = "Let's Encrypt",
+        cost = "restart",
+        entrusted,
+        call = r#".acme_directory("https://ca.example.com/directory")"#
+    )]
+    acme_directory: Option<Setting<Url>>,
+    /// The root certificate with which the HTTPS of a private ACME CA is verified, in PEM format.
+    #[option(
+        default = "the public CAs",
+        cost = "restart",
+        entrusted,
+        call = r#".acme_root("-----BEGIN CERTIFICATE-----…")"#
+    )]
+    acme_root: Option<Setting<RootCertificate>>,
+    /// Port on which the ACME clients answer the challenges that the instances pass on.
+    #[option(
+        default = "8082",
+        cost = "recreate",
+        entrusted,
+        call = ".acme_port(8083)"
+    )]
+    acme_port: Option<Setting<Port>>,
     /// Port for HTTP, which redirects every request to HTTPS.
     #[option(default_value = "80", cost = "recreate", entrusted)]
     http_port: Option<Setting<Port>>,
@@ -220,6 +257,19 @@ impl Nginx {
         matching.max_by_key(|host| host.name.as_str().len())
     }
 
+    /// The provided and the ordered ones, as they were written: a change of their order would recreate the instances.
+    fn all_certificates(&self) -> impl Iterator<Item = &Setting<Certificate>> {
+        let (mut provided, mut ordered) = (
+            self.certificates.iter().peekable(),
+            self.acme.iter().peekable(),
+        );
+        std::iter::from_fn(move || match (provided.peek(), ordered.peek()) {
+            (Some(one), Some(other)) if one.origin <= other.origin => provided.next(),
+            (_, Some(_)) => ordered.next(),
+            (_, None) => provided.next(),
+        })
+    }
+
     /// The certificate for all names of a virtual host.
     fn certificate_for(&self, host: &VirtualHost) -> Option<&Certificate> {
         let name = &host.name;
@@ -234,8 +284,7 @@ impl Nginx {
             })
         };
         let certificates = || {
-            self.certificates
-                .iter()
+            self.all_certificates()
                 .map(|set| &set.value)
                 .filter(has_all)
         };
@@ -377,15 +426,20 @@ impl Component for Nginx {
                 origin: origin.clone(),
             });
             declaration.metrics = vec![observe::metrics(name, &exporter)];
-            declaration.rule_groups = vec![observe::rules(name)];
+            declaration.rule_groups = vec![observe::rules(name, site.hosts_told)];
             declaration.dashboards = vec![observe::dashboard(name)];
         }
+        acme::declare(self, site, &mut declaration);
         declaration
+    }
+
+    fn differs_in_development(&self) -> bool {
+        !self.acme.is_empty()
     }
 
     fn refused(&self) -> Vec<&Refused> {
         let of_hosts = self.virtual_hosts.iter().flat_map(|set| &set.value.refused);
-        let of_certificates = self.certificates.iter().flat_map(|set| &set.value.refused);
+        let of_certificates = self.all_certificates().flat_map(|set| &set.value.refused);
         let refused = self.meta.refused.iter();
         refused.chain(of_hosts).chain(of_certificates).collect()
     }
@@ -408,6 +462,8 @@ impl Component for Nginx {
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
         serving::describe(self, lowering, details.workload_mut(&self.meta.name.value));
+        details.probes.extend(serving::probes(self, lowering));
+        acme::describe(self, lowering, details);
     }
 
     fn operations(&self, lowering: &Lowering<'_>) -> Vec<Procedure> {

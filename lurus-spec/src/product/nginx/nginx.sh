@@ -5,23 +5,40 @@
 #   reload                       loads a changed nginx.conf; drained servers stay out
 #   drain SECONDS SERVER…        sends these servers no new requests, and waits for the running ones: each may take so long
 #   enable SECONDS [SERVER…]     after so long, sends requests to these servers again; without names, to all
-#   drained                      names the servers that are out
+#   drained                      names the servers that are drained
+#   ejected                      names those that are out because they fail their readiness check
+#   apply                        reloads if eject.sh has changed who is out
 #
 # Nginx has no API for this, so it runs on a copy of nginx.conf in which drained servers are `down`.
 set -eu
-marks=/tmp/drained lock=/tmp/reloading live=/tmp/nginx.conf
+marks=/tmp/drained failing=/tmp/failing lock=/tmp/reloading live=/tmp/nginx.conf
 # nginx.conf as of the last start or reload. A rollout installs the new file long before that may be loaded.
 loaded=/tmp/loaded.conf
 
-# The last server of an upstream stays in: one that may still answer is better than none.
+# The last servers of an upstream stay in: one that may still answer is better than none. The place of `down` tells why a server is out.
 render() {
-    awk -v marks="$(ls $marks)" '
-        BEGIN { split(marks, names); for (at in names) drained[names[at]] }
+    awk -v marks="$(ls $marks)" -v failures="$(ls $failing 2> /dev/null)" '
+        BEGIN {
+            split(marks, names); for (at in names) drained[names[at]]
+            split(failures, names); for (at in names) fails[names[at]]
+        }
         $1 == "upstream" { upstream = $2 }
         { is_server = $1 == "server" && $2 != "{" }
-        NR == FNR { if (is_server && !($NF in drained)) has_others[upstream]; next }
+        NR == FNR {
+            if (is_server && !($NF in drained)) { has_others[upstream]; if (!($NF in fails)) has_ready[upstream] }
+            next
+        }
         is_server && ($NF in drained) && (upstream in has_others) { sub(/;/, " down;") }
-        { print }' "$1" "$1" > $live.new
+        is_server && !($NF in drained) && ($NF in fails) && (upstream in has_ready) { sub(/ max_fails/, " down max_fails") }
+        { print }' "$1" "$1"
+}
+
+# The mounted directory may be replaced while Nginx runs. The copy of this script also shows that the instance can drain.
+install_scripts() {
+    for file in nginx.sh eject.sh checks.tsv; do
+        if [ -e /etc/nginx/$file ]; then cat /etc/nginx/$file > /tmp/$file.new && mv /tmp/$file.new /tmp/$file; else rm -f /tmp/$file; fi
+    done
+    if [ -e /tmp/eject.sh ]; then sh /tmp/eject.sh < /dev/null > /dev/null 2>&1 & else rm -rf $failing; fi
 }
 
 drained() { { ls $marks && awk '$1 == "server" && / down;/ { print $NF }' $live; } | sort -u; }
@@ -36,7 +53,7 @@ load() {
     tries=0
     until mkdir $lock 2> /dev/null || [ $((tries += 1)) -gt 150 ]; do sleep 0.2; done
     trap 'rmdir $lock' EXIT
-    render "$1"
+    render "$1" > $live.new
     nginx -q -t -c $live.new
     mv $live.new $live
     [ "$1" = $loaded ] || cat "$1" > $loaded
@@ -101,7 +118,7 @@ put_back() {
         # Nothing is out without its mark either, as it would be after a reload that failed.
         return
     fi
-    for mark in $out; do rm -f "$mark"; done
+    for mark in $out; do rm -f "$failing/${mark##*/}" "$mark"; done
     load $loaded
 }
 
@@ -112,11 +129,15 @@ case $verb in
         mkdir -p $marks
         cat /etc/nginx/nginx.conf > $loaded
         cat $loaded > $live
-        # The mounted directory may be replaced while Nginx runs. The copy also shows that this instance can drain.
-        cat "$0" > /tmp/nginx.sh
+        install_scripts
         exec nginx -c $live -g 'daemon off;'
         ;;
-    reload) load /etc/nginx/nginx.conf ;;
+    reload)
+        install_scripts
+        load /etc/nginx/nginx.conf
+        ;;
+    apply) render $loaded | cmp -s - $live || load $loaded ;;
+    ejected) awk '$1 == "server" && / down max_fails/ { print $NF }' $live | sort -u ;;
     drain) drain "$@" ;;
     enable) put_back "$@" ;;
     drained) drained ;;

@@ -18,11 +18,19 @@ pub(super) fn metrics(job: &Name, exporter: &Name) -> Metrics {
     }
 }
 
-pub(super) fn rules(job: &Name) -> RuleGroup {
+pub(super) fn rules(job: &Name, is_probed: bool) -> RuleGroup {
     const ACCEPTED: &str = "nginx_connections_accepted{$job,instance=\"x\"}";
     const HANDLED: &str = "nginx_connections_handled{$job,instance=\"x\"}";
     let labels = [("job", "$name"), ("instance", "x")];
-    RuleGroup::of(job).procedures(&[("NginxDown", "instance-fails")])
+    let mut group = RuleGroup::of(job).procedures(&[("NginxDown", "instance-fails")]);
+    if is_probed {
+        let action = "Users get an error or no answer. `cargo xtask status` names the instances that are not ready.";
+        let alert = crate::product::probes::failing("EdgeRequestsFail", action);
+        group = group
+            .procedures(&[("EdgeRequestsFail", "bad-gateway")])
+            .alert(alert);
+    }
+    group
         .record(
             "job:nginx_http_requests:rate5m",
             "sum by (job) (rate(nginx_http_requests_total{$job}[5m]))",

@@ -29,10 +29,11 @@ pub(super) fn operations(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Procedur
         let fronts = fronts.iter();
         fronts.map(move |front| json!({"name": host.name, "path": path, "front": front}))
     });
-    let certificates = nginx.certificates.iter().map(|set| &set.value.name);
+    let certificates = nginx.all_certificates().map(|set| &set.value.name);
     let data = json!({
         "instances": instances,
         "first": first,
+        "acme": lowering.members(&nginx.meta.derive("acme")).iter().map(|member| &member.name).collect::<Vec<_>>(),
         "proxy_protocol": Proxies::of(nginx, lowering).protocol,
         "floating": !floating.is_empty(),
         "fronts": fronts,

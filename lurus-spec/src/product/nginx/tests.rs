@@ -27,6 +27,7 @@ fn the_template_reads_what_it_is_given() {
     let example = Configuration {
         addresses: vec![String::new()],
         scrapers: vec![String::new()],
+        acme: vec![String::new()],
         forwarded: vec![String::new()],
         proxies: Proxies {
             networks: vec![String::new()],
@@ -465,4 +466,45 @@ fn an_instance_behind_a_proxy_is_drained_through_the_proxy_of_its_host() {
     }
     // No other instance would take its requests.
     assert!(of("only-1").is_empty());
+}
+
+#[test]
+fn ordering_a_provided_certificate_keeps_the_container() {
+    let described = |add: fn(Nginx, Certificate) -> Nginx| {
+        edge(|api, _| {
+            let first = add(
+                Nginx::new("nginx").on(NODES).network(APP),
+                Certificate::new("shop").covers("shop.lurus.cn"),
+            );
+            first.serves(VirtualHost::new("shop.lurus.cn").route("/", api.http()))
+        })
+    };
+    let (provided, ordered) = (described(Nginx::certificate), described(Nginx::acme));
+    let container = |cluster| crate::fixture::container(cluster, "node-1", "nginx-1");
+    assert_eq!(container(&provided), container(&ordered));
+    let clients = |on| {
+        plan(&ordered, on)
+            .workload(&checked("nginx-acme"))
+            .map(|own| own.members.len())
+    };
+    assert_eq!([clients("hosts"), clients("local")], [Some(3), None]);
+}
+
+#[test]
+fn more_edges_than_the_ca_serves_in_a_week_are_refused() {
+    let found = |edges: usize| {
+        let mut cluster = crate::fixture::cluster_of_six();
+        let hosts = ["node-1", "node-2", "node-3", "node-4", "node-5", "node-6"]
+            .map(crate::model::HostRef::new);
+        let nginx = Nginx::new("nginx")
+            .on(hosts[..edges].to_vec())
+            .acme(Certificate::new("shop").covers("lurus.cn"));
+        cluster.add(nginx.serves(VirtualHost::new("lurus.cn").redirects_to("shop.example.com")));
+        [codes(&cluster), crate::fixture::errors(&cluster)]
+            .map(|all| all.concat().contains("L1256"))
+    };
+    assert_eq!(
+        [3, 4, 6].map(found),
+        [[false, false], [true, false], [true, true]]
+    );
 }

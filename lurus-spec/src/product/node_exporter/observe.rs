@@ -40,7 +40,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
         format!("node_textfile_mtime_seconds{{$job,instance=\"a\",host=\"h\",file=\"{file}\"}}");
     let expiry = Content::EXPIRY;
     let expires = format!("{expiry}{{$job,instance=\"a\",host=\"h\",certificate=\"web\"}}");
-    let group = RuleGroup::of(name).procedures(&[("HostDown", "exporter-fails"), ("HostDiffers", "differences"), ("HostNotCompared", "differences"), ("CertificateExpires", "certificate")])
+    let group = RuleGroup::of(name).procedures(&[("HostDown", "host-down"), ("HostDiskFull", "disk-full"), ("HostDiskExhausted", "disk-full"), ("HostDiskFillsInADay", "disk-full"), ("HostDiskReadonly", "disk-readonly"), ("ServiceUnavailable", "not-ready"), ("ServiceInstanceNotReady", "not-ready"), ("HostDiffers", "differences"), ("HostNotCompared", "differences"), ("CertificateExpires", "certificate")])
         .record(
             "job:node_cpu_busy:ratio5m",
             "1 - avg by (job) (rate(node_cpu_seconds_total{$job,mode=\"idle\"}[5m]))",
@@ -49,14 +49,34 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
             "job:node_memory_available:ratio",
             "sum by (job) (node_memory_MemAvailable_bytes{$job}) / sum by (job) (node_memory_MemTotal_bytes{$job})",
         )
-        .alert(Alert::down(
-            "HostDown",
-            Severity::Critical,
-            "host {{ $labels.host }} is not reporting metrics",
-            "Its node exporter is not responding. If other alerts fire for {{ $labels.host }} \
-             too, the host is down: follow the runbook for each of its members. If not, check the \
-             exporter's log.",
-        ))
+        // These two fire before the alerts that they inhibit, which wait a minute or more.
+        .alert(Alert {
+            hold: Duration::secs(0),
+            // As a hold time, it would be too short for a scrape interval of 30 s.
+            expression: "up{$job} == 0 and up{$job} offset 15s == 0 and up{$job} offset 30s == 0".to_owned(),
+            ..Alert::down(
+                "HostDown",
+                Severity::Critical,
+                "host {{ $labels.host }} is not reporting metrics",
+                "The host is down or cut off, or its node exporter has failed. Other alerts about it are not sent meanwhile. \
+                 `cargo xtask status` shows what still serves.",
+            )
+        })
+        .alert(
+            Alert::new(
+                "HostDiskExhausted",
+                Severity::Critical,
+                Duration::secs(0),
+                "node_filesystem_avail_bytes{$job} < 536870912 and node_filesystem_avail_bytes{$job} \
+                 / node_filesystem_size_bytes{$job} < 0.03 and node_filesystem_readonly{$job} == 0",
+            )
+            .says(
+                "{{ $labels.mountpoint }} on {{ $labels.host }} is full",
+                "Stores there refuse writes or stop. Other alerts about this host are not sent meanwhile.",
+            )
+            .fires(&[(&free, "1x60"), (&size, "100x60"), (&readonly, "0x60")], &on_disk)
+            .silent(&[(&free, "5x60"), (&size, "100x60"), (&readonly, "0x60")]),
+        )
         .alert(
             Alert::new(
                 "HostDiskFull",
@@ -329,7 +349,7 @@ fn with_readiness(group: RuleGroup) -> RuleGroup {
             )
             .says(
                 "{{ $labels.member }} on {{ $labels.host }} fails its readiness check",
-                "If it accepts connections, the edge may still send it requests. Read its log, then restart or stop it.",
+                "The other instances get its requests. Read its log, and check the proxies on its host.",
             )
             .fires(
                 &[(&one, "0x60"), (&other, "1x60")],

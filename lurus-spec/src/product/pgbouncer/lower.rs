@@ -13,7 +13,7 @@ use crate::plan::{
 };
 use crate::product::pgbouncer::pools::{Pools, Server};
 use crate::product::pgbouncer::{LOOKUP_ROLE, METRICS, PgBouncer, READ_SUFFIX, SQL, STATS_USER};
-use crate::product::postgres::{ssl_parameters, variables_of};
+use crate::product::postgres::{proxies, ssl_parameters, variables_of};
 use crate::template;
 use crate::words::Words;
 use crate::yaml::Node;
@@ -32,6 +32,8 @@ pub(super) struct Configuration {
     /// Where passwords are looked up, unless each database has connections of its own for that.
     pub(super) lookup_database: Option<String>,
     pub(super) stats_user: Option<&'static str>,
+    /// Whether PostgreSQL pauses it for a switchover.
+    pub(super) is_controlled: bool,
     pub(super) session_mode: bool,
     /// The most connections for a user, to all databases together.
     pub(super) max_user_connections: Option<u32>,
@@ -76,6 +78,8 @@ pub(super) struct Database {
 pub(super) struct Start {
     pub(super) users: Vec<User>,
     pub(super) file: &'static str,
+    /// Its own `address:port`, if it may be paused.
+    pub(super) console: Option<String>,
 }
 
 /// A user that PgBouncer knows without asking the server.
@@ -160,12 +164,14 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
         Encryption::Required => Some("require"),
     };
     let max_clients = pgbouncer.max_clients_or_default().value;
+    let is_controlled = pgbouncer.switchover_password(&lowering.site).is_some();
     let configuration = template::render(
         "pgbouncer.ini",
         include_str!("pgbouncer.ini.hbs"),
         &Configuration {
             databases: databases.collect(),
             unlisted,
+            is_controlled,
             bind: Symbol::OwnBind.token(),
             port: Symbol::OwnPort(SQL.into()).token(),
             users: USERS,
@@ -204,6 +210,8 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
                 })
                 .collect(),
             file: USERS,
+            console: is_controlled
+                .then(|| format!("{}:{}", Symbol::OwnAddress, Symbol::OwnPort(SQL.into()))),
         },
     );
     // A user that PgBouncer knows without asking the server, so that the health check works without it.
@@ -439,9 +447,19 @@ fn users(
     });
     let is_asked = pgbouncer.has_statistics(&lowering.site);
     let statistics = is_asked.then(|| own(STATS_USER, "STATS_PASSWORD", "stats-password"));
+    // No role of the server can begin with `pg_`.
+    let switchover = pgbouncer.switchover_password(&lowering.site);
+    let switchover = switchover.map(|secret| {
+        (
+            "pg_switchover".to_owned(),
+            proxies::VARIABLE.to_owned(),
+            Symbol::Secret(secret).into(),
+        )
+    });
     lookups
         .into_iter()
         .chain(logins)
         .chain(statistics)
+        .chain(switchover)
         .collect()
 }

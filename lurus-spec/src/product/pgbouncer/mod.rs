@@ -18,10 +18,12 @@ use crate::component::{
     Account, Component, Declaration, Endpoint, EndpointRef, Group, Login, Lowering, Need, Reach,
     Right, SecretDeclaration, Site, Speaks, Survival, Transport, place, place_beside,
 };
-use crate::literal::{Duration, Name, Port, Size};
+use crate::literal::{Duration, Name, Port, SecretName, Size};
 use crate::model::{ComponentRef as _, Described as _, Meta, Setting};
 use crate::plan::{Ask, ClientAccess, Encrypted, Probe, Procedure, Rotation, Workload};
-use crate::product::postgres::{PRIMARY, Postgres, PostgresRef, REPLICA, SQL, Scheme, SqlEndpoint};
+use crate::product::postgres::{
+    PRIMARY, Postgres, PostgresRef, REPLICA, SQL, Scheme, SqlEndpoint, proxies,
+};
 use crate::report::Origin;
 use crate::words::Words;
 
@@ -163,6 +165,15 @@ impl PgBouncer {
         })
     }
 
+    /// The password with which its server pauses it. In session mode, a pause would wait for every client to disconnect.
+    fn switchover_password(&self, site: &Site<'_>) -> Option<SecretName> {
+        let postgres = self
+            .postgres
+            .as_ref()
+            .filter(|_| !self.session_mode_or_default().value)?;
+        proxies::password(&postgres.value, site)
+    }
+
     fn exporter(&self) -> Name {
         self.meta.derive("exporter")
     }
@@ -236,6 +247,14 @@ impl Component for PgBouncer {
                 ),
             ));
             declaration.in_data.insert(meta.secret("lookup-password"));
+        }
+        if let Some(set) = postgres.filter(|_| self.switchover_password(site).is_some()) {
+            proxies::admit(
+                &mut declaration,
+                &set.value,
+                &self.reference(),
+                [proxies::POOL, SQL],
+            );
         }
         if self.has_statistics(site) {
             declaration.secrets.push(SecretDeclaration::new(

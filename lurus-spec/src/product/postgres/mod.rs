@@ -37,6 +37,7 @@ pub(super) use common::tests;
 pub(super) use common::{
     Limits, PRIMARY, REPLICA, REST, SQL, archive, observe, rotation, variables_of,
 };
+pub(super) use patroni::proxies;
 
 /// The servers of a component, for the password of somebody else who logs in there; `None` if they run outside of the cluster.
 pub(super) fn rotated(pg: &PostgresRef, lowering: &Lowering<'_>) -> Option<rotation::Servers> {

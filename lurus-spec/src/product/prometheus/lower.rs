@@ -114,6 +114,17 @@ pub(super) fn lower(prometheus: &Prometheus, lowering: &Lowering<'_>) -> Vec<Wor
     }]
 }
 
+pub(super) fn firing() -> Vec<Text> {
+    let page = format!(
+        "http://{}:{}/api/v1/alerts",
+        Symbol::OwnAddress,
+        Symbol::OwnPort(WEB.into())
+    );
+    ["wget", "-q", "-T", "8", "-O", "-", &page]
+        .map(Text::from)
+        .into()
+}
+
 fn configuration(prometheus: &Prometheus, lowering: &Lowering<'_>, rule_files: Node) -> Node {
     let alerting = prometheus.alertmanager.as_ref().map(|alertmanager| {
         let addresses = lowering

@@ -24,7 +24,7 @@ use crate::component::{
 };
 use crate::literal::{Duration, Port, Size, Url};
 use crate::model::{Meta, RuleFile, Setting, Upgrade};
-use crate::plan::{ClientAccess, Procedure, Workload};
+use crate::plan::{ClientAccess, Details, Procedure, Workload};
 use crate::product::alertmanager::AlertmanagerRef;
 use crate::product::{never_back, probe};
 use crate::report::Origin;
@@ -80,7 +80,10 @@ pub struct Prometheus {
     /// URL of the runbook. Each alert links to an anchor with its name, such as
     /// `https://wiki.example.com/runbook#redisdown`. The generated runbook's front page,
     /// `book/hosts/README.md`, has these anchors.
-    #[option(default = "alerts carry no link", cost = "reload")]
+    #[option(
+        default = "critical alerts carry the path of that page in the cluster's generated folder",
+        cost = "reload"
+    )]
     runbooks: Option<Setting<Url>>,
     /// Port for the web interface, queries and its own metrics.
     #[option(default_value = "9090", cost = "recreate")]
@@ -209,6 +212,10 @@ impl Component for Prometheus {
     fn client_access(&self, lowering: &Lowering<'_>) -> Vec<ClientAccess> {
         let group = &self.meta.name.value;
         vec![lowering.client_access(&self.meta, "prometheus", group, &WEB.into())]
+    }
+
+    fn lower_details(&self, _lowering: &Lowering<'_>, details: &mut Details) {
+        details.workload_mut(&self.meta.name.value).firing = Some(lower::firing());
     }
 
     fn operations(&self, lowering: &Lowering<'_>) -> Vec<Procedure> {

@@ -20,7 +20,12 @@ fn series(metric: &str) -> String {
 /// Rules for the servers. `collects` is false if they only take the aggregates of others; `sends` says whether they
 /// have an Alertmanager.
 pub(super) fn rules(name: &Name, collects: bool, sends: bool) -> RuleGroup {
-    let mut group = RuleGroup::of(name).procedures(&[("PrometheusDown", "server-fails")]);
+    let mut group = RuleGroup::of(name).procedures(&[
+        ("PrometheusRuleFailures", "no-alerts"),
+        ("PrometheusNoAlertmanager", "no-alerts"),
+        ("PrometheusConfigReloadFailed", "rejected"),
+        ("PrometheusDown", "server-fails"),
+    ]);
     if collects {
         group = group.record("job:up:ratio", "avg by (job) (up)");
     }
@@ -152,14 +157,16 @@ fn delivery(group: RuleGroup) -> RuleGroup {
 pub(super) fn federation(name: &Name) -> RuleGroup {
     RuleGroup {
         name: name.clone(),
-        ..RuleGroup::of(&crate::plan::checked(jobs::FEDERATION)).alert(Alert::down(
-            "FederationSourceDown",
-            Severity::Critical,
-            "federation from {{ $labels.instance }} is failing",
-            "The Prometheus server {{ $labels.instance }}{{ with $labels.host }} on {{ . }}{{ \
+        ..RuleGroup::of(&crate::plan::checked(jobs::FEDERATION))
+            .procedures(&[("FederationSourceDown", "server-fails")])
+            .alert(Alert::down(
+                "FederationSourceDown",
+                Severity::Critical,
+                "federation from {{ $labels.instance }} is failing",
+                "The Prometheus server {{ $labels.instance }}{{ with $labels.host }} on {{ . }}{{ \
                  end }} is not responding. If no other server of that Prometheus is left, no \
                  alerts are sent.",
-        ))
+            ))
     }
 }
 

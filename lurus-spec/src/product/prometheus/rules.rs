@@ -8,8 +8,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::component::Lowering;
-use crate::component::observe::{Alert, Proof, RuleGroup};
-use crate::literal::Url;
+use crate::component::observe::{Alert, Proof, RuleGroup, Severity};
 use crate::plan::Body;
 use crate::product::prometheus::{Prometheus, observe};
 use crate::yaml::{Node, map, seq};
@@ -20,9 +19,24 @@ pub(super) const TESTS: &str = "promtool.tests.yml";
 /// Groups of rules by the file that holds them.
 type Declared<'a> = BTreeMap<String, Cow<'a, [RuleGroup]>>;
 
+/// The page to which alerts link, from this severity on.
+struct Runbook {
+    page: String,
+    from: Severity,
+}
+
 /// All rule files, and the file of tests.
 pub(super) fn files(prometheus: &Prometheus, lowering: &Lowering<'_>) -> BTreeMap<String, Body> {
-    let runbooks = prometheus.runbooks.as_ref().map(|set| &set.value);
+    let runbooks = &match &prometheus.runbooks {
+        Some(url) => Runbook {
+            page: url.value.to_string(),
+            from: Severity::Info,
+        },
+        None => Runbook {
+            page: format!("book/{}/README.md", lowering.target()),
+            from: Severity::Critical,
+        },
+    };
     let declared = declared(prometheus, lowering);
     let of_components = declared
         .iter()
@@ -61,7 +75,7 @@ fn declared<'a>(prometheus: &Prometheus, lowering: &Lowering<'a>) -> Declared<'a
 }
 
 /// The content of a rule file.
-fn file(groups: &[RuleGroup], runbooks: Option<&Url>) -> Node {
+fn file(groups: &[RuleGroup], runbooks: &Runbook) -> Node {
     let groups = groups.iter().map(|group| {
         let recordings = group.recordings.iter().map(|recording| {
             map([
@@ -85,11 +99,11 @@ fn file(groups: &[RuleGroup], runbooks: Option<&Url>) -> Node {
 
 fn annotations<'a>(
     alert: &'a Alert,
-    runbooks: Option<&Url>,
+    runbooks: &Runbook,
 ) -> impl Iterator<Item = (&'static str, Cow<'a, str>)> {
-    let runbook = runbooks.map(|base| {
+    let runbook = (alert.severity >= runbooks.from).then(|| {
         let anchor = alert.name.to_lowercase();
-        ("runbook_url", format!("{base}#{anchor}").into())
+        ("runbook_url", format!("{}#{anchor}", runbooks.page).into())
     });
     [
         ("summary", alert.summary.as_str().into()),
@@ -103,7 +117,7 @@ fn annotations<'a>(
 fn tests<'a>(
     names: impl Iterator<Item = &'a String>,
     groups: impl Iterator<Item = &'a [RuleGroup]>,
-    runbooks: Option<&Url>,
+    runbooks: &Runbook,
 ) -> Node {
     let proofs = groups.flatten().flat_map(|group| {
         group.alerts.iter().flat_map(move |alert| {
@@ -120,7 +134,7 @@ fn tests<'a>(
     ])
 }
 
-fn test(group: &RuleGroup, alert: &Alert, proof: &Proof, runbooks: Option<&Url>) -> Node {
+fn test(group: &RuleGroup, alert: &Alert, proof: &Proof, runbooks: &Runbook) -> Node {
     let verb = if proof.fires.is_empty() {
         "is silent"
     } else {

@@ -96,7 +96,9 @@ fn alerts_link_to_the_runbook_where_there_is_one() {
     let linked = rules(&with("https://wiki.example.com/runbook"), "hosts");
     assert!(linked.contains("runbook_url: \"https://wiki.example.com/runbook#hostdiskfull\""));
     let without = watched(|prometheus| prometheus);
-    assert!(!rules(&without, "hosts").contains("runbook_url"));
+    assert!(
+        rules(&without, "hosts").contains("runbook_url: \"book/hosts/README.md#hostdiskfull\"")
+    );
     assert_eq!(codes(&with("wiki")), ["error L0102"]);
 }
 

@@ -13,7 +13,7 @@ pub(super) fn rules(name: &Name, instances: usize) -> RuleGroup {
     };
     let one = "up{$job,instance=\"a\"}";
     let other = "up{$job,instance=\"b\"}";
-    RuleGroup::of(name).procedures(&[("ServiceInstanceDown", "instance-lost")])
+    RuleGroup::of(name).procedures(&[("*JobAbsent", "not-scraped"), ("ServiceInstanceDown", "instance-lost")])
         .alert(
             Alert::new(
                 "ServiceInstanceDown",

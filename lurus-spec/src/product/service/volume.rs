@@ -251,7 +251,7 @@ fn without_user(view: &View<'_>, service: &Service) -> Option<Diagnostic> {
         .primary(service.meta.name.origin.clone(), "the backup has to run as the user that owns the files")
         .secondary(origin.clone(), "the volume")
         .help("write the numeric user of the image, such as `.user(1000)` or `.drops_to_user(1000)`")
-})
+    })
 }
 
 /// Names and paths that a service cannot mount.

@@ -5,6 +5,7 @@
 
 mod check;
 mod lower;
+mod observe;
 mod operations;
 
 #[cfg(test)]
@@ -160,6 +161,10 @@ impl Component for Vip {
                     group: edge.value.name().clone(),
                 })
                 .collect(),
+            rule_groups: Vec::from_iter(
+                site.hosts_told
+                    .then(|| observe::rules(name, self.address.value)),
+            ),
             groups: vec![routers],
             survival: vec![survival],
             ..Declaration::default()

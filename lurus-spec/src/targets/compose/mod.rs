@@ -411,6 +411,10 @@ impl Deployed<'_> {
                 tree.put(path, file);
             }
         }
+        for file in &self.plan.details_of(self.workload).former_files {
+            let text = written(&self.plan.cluster, &file.body, Symbol::token);
+            at_start.extend([&*file.name, "\0", &text, "\0"]);
+        }
         (!at_start.is_empty()).then(|| digest(at_start.as_bytes())[..16].to_owned())
     }
 
@@ -483,9 +487,10 @@ impl Deployed<'_> {
         let provided = provided.map(|own| (own.name.to_string(), own.mount.as_str()));
         let tls = workload.tls.iter();
         let tls = tls.map(|_| (format!("{}/{name}", Tls::FOLDER), Tls::MOUNT));
-        let provided = provided
-            .chain(tls)
-            .map(|(folder, mount)| settings::bind(format!("./provided/{folder}"), mount, true));
+        let only_reads = self.plan.details_of(workload).issuer.is_none();
+        let provided = provided.chain(tls).map(|(folder, mount)| {
+            settings::bind(format!("./provided/{folder}"), mount, only_reads)
+        });
         let short = config
             .chain(volumes)
             .chain(shared)

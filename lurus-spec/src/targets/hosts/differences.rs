@@ -220,7 +220,10 @@ printf '%s\n' "$differences"
     printf '%s\n' "$differences" | cut -f 1 | tr -d '\000-\011\013-\037\177' | iconv -c -f UTF-8 -t UTF-8 | sort -u |
         sed -n 's/[\\"]/\\&/g; s/..*/{series}{{what="&"}} 1/p'
     echo '# TYPE {expiry} gauge'
-    for chain in "$(dirname "$file")"/provided/*/{chain}; do
+    for folder in "$(dirname "$file")"/provided/*; do
+        chain=$folder/{issued}
+        # It is left over if the description has returned to a provided certificate.
+        [ -e "$chain" ] && grep -qrs "/${{folder##*/}}/.served;" "$(dirname "$file")/config" || chain=$folder/{chain}
         ends=$(openssl x509 -noout -enddate -in "$chain" 2> /dev/null) || continue
         name=$(basename "$(dirname "$chain")")
         echo "{expiry}{{certificate=\"$name\"}} $(date -d "${{ends#*=}}" +%s)"
@@ -233,6 +236,7 @@ printf '%s\n' "$differences"
 }} > "$told.new" && mv "$told.new" "$told"
 "#,
         tls = Tls::FOLDER,
+        issued = crate::plan::Issuer::FILE,
         unit = unit(plan),
         told = told(plan),
     )

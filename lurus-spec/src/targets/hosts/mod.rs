@@ -15,6 +15,7 @@ mod machine;
 mod migration;
 mod moving;
 mod names;
+mod probes;
 mod readiness;
 mod render;
 mod rollout;
@@ -23,6 +24,7 @@ mod state;
 mod system;
 mod task;
 mod time_servers;
+mod vitals;
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};

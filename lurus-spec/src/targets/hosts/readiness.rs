@@ -77,13 +77,14 @@ pub(super) fn script(plan: &ir::Plan, members: &[(&Workload, &Member)]) -> Optio
 # {header}
 # Runs the readiness check of each instance on this host, counts its restarts, and prints the results as metrics.
 
-# report SERVICE MEMBER SECONDS CHECK…: prints nothing for a container that fails its check within so long of its creation.
+# report SERVICE MEMBER SECONDS CHECK…: prints nothing for a container that fails its check within so long of its creation,
+# unless NO_GRACE is set.
 report() {{
     service=$1 member=$2 starting=$3 ready=1
     shift 3
     if ! "$@" > /dev/null 2>&1; then
         # Asking a Docker that somebody has stopped would start it.
-        systemctl --quiet is-active docker &&
+        [ -z "${{NO_GRACE:-}}" ] && systemctl --quiet is-active docker &&
             created=$(timeout 10 docker inspect --format '{{{{.Created}}}}' "{project}-$member-1" 2> /dev/null) &&
             [ $(($(date +%s) - $(date -d "$created" +%s))) -lt "$starting" ] && return
         ready=0
@@ -207,17 +208,24 @@ fn record(plan: &Plan) -> String {
     let (folder, state) = (told_by_tasks(plan.identity()), Hosts::state_folder(plan));
     format!(
         r#"# Records the results of this host's readiness checks as metrics. Its unit calls this: `systemctl start {unit}`.
-metrics={folder}/{series}.prom
-script={home}/{SCRIPT}
+files={home}
 # A rollout installs its files long before it starts their new instances.
-[ ! -d {state}/before ] || script={state}/before/{SCRIPT}
-if [ -f "$script" ] && [ ! -e {state}/first ]; then
-    mkdir -p {folder}
-    sh "$script" > "$metrics.new" && mv "$metrics.new" "$metrics"
-else
-    rm -f "$metrics"
-fi
+[ ! -d {state}/before ] || files={state}/before
+record() {{
+    script=$files/$1 metrics={folder}/$2.prom
+    if [ -f "$script" ] && [ ! -e {state}/first ]; then
+        mkdir -p {folder}
+        sh "$script" > "$metrics.new" && mv "$metrics.new" "$metrics"
+    else
+        rm -f "$metrics"
+    fi
+}}
+record {probes} {probed} &
+record {SCRIPT} {series}
+wait
 "#,
+        probes = super::probes::SCRIPT,
+        probed = crate::plan::ClientProbe::SERIES,
         unit = unit(plan),
         series = Probe::SERIES,
         home = Hosts::folder(plan),

@@ -11,7 +11,9 @@ use crate::targets::compose::{Delivery, Deployed, Scripts, Services, write};
 use crate::targets::hosts::firewall::Firewall;
 use crate::targets::hosts::machine::machines;
 use crate::targets::hosts::time_servers::TimeServers;
-use crate::targets::hosts::{differences, inside, names, readiness, rollout, ssh_config, system};
+use crate::targets::hosts::{
+    differences, inside, names, probes, readiness, rollout, ssh_config, system,
+};
 use crate::targets::referred::port;
 use crate::yaml::{Node, map, seq};
 
@@ -23,6 +25,7 @@ pub(super) fn render(plan: &Plan) -> FileTree {
     let fill = |member: &Member, symbol: &Symbol| fill(&index, member, symbol);
     let mut services = Services::new();
     let mut scripts = differences::scripts(plan, &index);
+    let mut probes = probes::scripts(plan, &index);
     let names = names::lines(plan, &machines);
     let mut rollouts = rollout::Scripts::new(plan, &names);
     let mut system_of = system::trees(plan, &time_servers, &fill);
@@ -41,6 +44,9 @@ pub(super) fn render(plan: &Plan) -> FileTree {
         }
         if let Some(script) = scripts.remove(host) {
             files.put(differences::SCRIPT, File::text(script));
+        }
+        if let Some(script) = probes.remove(host) {
+            files.put(probes::SCRIPT, script);
         }
         if let Some(script) = readiness::script(plan, members) {
             files.put(readiness::SCRIPT, script);

@@ -72,6 +72,7 @@ struct Common {
     state: String,
     find_folder: String,
     hashes: &'static str,
+    health: &'static str,
     /// The digest of Docker's settings.
     daemon: String,
     firewall_unit: String,
@@ -182,6 +183,7 @@ fn common(plan: &Plan, names: &str) -> Common {
             .flat_map(|line| ["    ", line, "\n"])
             .collect(),
         hashes: state::HASHES,
+        health: super::state::HEALTH,
         daemon: digest(baseline::engine(plan).as_bytes()),
         firewall_unit: packet_filter::unit_path(plan.identity()),
         described,

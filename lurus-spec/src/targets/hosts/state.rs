@@ -20,6 +20,16 @@ secrets() {
 /// Functions that tell whether containers are up to date, whichever version of Compose has made them.
 pub(super) const HASHES: &str = include_str!("hashes.sh");
 
+/// Functions that run the health checks of containers.
+pub(super) const HEALTH: &str = include_str!("health.sh");
+
+fn containers(plan: &Plan) -> String {
+    format!(
+        "with_current_health {}",
+        ObservedContainer::list(plan.identity())
+    )
+}
+
 /// The call of [`HASHES`] that prints the hash of each service in a folder, which is a word of a shell.
 pub(super) fn service_hashes(plan: &Plan, folder: &str) -> String {
     let (project, state) = (plan.identity().project(), Hosts::state_folder(plan));
@@ -73,20 +83,20 @@ impl Hosts {
             ("before", format!("test -e {state}/before")),
         ];
         commands.extend(task::question(plan, host).map(|question| ("tasks", question)));
-        commands.push(("containers", ObservedContainer::list(plan.identity())));
+        commands.push(("containers", containers(plan)));
         commands.push(("restarts", ObservedContainer::restarts(plan.identity())));
         commands.push(("services", service_hashes(plan, r#""$folder""#)));
-        as_root(plan, host, &format!("{READERS}{HASHES}"), &commands)
+        as_root(plan, host, &format!("{READERS}{HASHES}{HEALTH}"), &commands)
     }
 
     /// The same line with only the answers `containers` and `services`.
     #[doc(hidden)]
     pub fn containers(plan: &Plan, host: &str) -> String {
         let commands = [
-            ("containers", ObservedContainer::list(plan.identity())),
+            ("containers", containers(plan)),
             ("services", service_hashes(plan, r#""$folder""#)),
         ];
-        as_root(plan, host, HASHES, &commands)
+        as_root(plan, host, &format!("{HASHES}{HEALTH}"), &commands)
     }
 
     /// The line that prints a host's `.env`, certificates and keys. Its answer `contents` has a line for each file: the bytes in

@@ -1,4 +1,4 @@
-//! The files of a group, in one ConfigMap.
+//! The files of a group, in one ConfigMap, or in one for each directory if they are large.
 //!
 //! In: the directories of a workload. Out: the data of the ConfigMap, and the part of it that each pod sees. If a file differs
 //! between members, each member has its own folder, named after its pod or its host.
@@ -9,6 +9,7 @@ use crate::file_tree::TextImpact;
 use crate::plan::{ConfigDir, ConfigFile, Symbol, Workload};
 use crate::targets::k3s::fill::Filler;
 use crate::targets::k3s::mount::own_folder;
+use crate::targets::k3s::pod::Template;
 use crate::targets::written::written;
 
 /// A directory of files, as the pods of a group mount it.
@@ -40,8 +41,34 @@ impl Directory<'_> {
     }
 }
 
-pub(super) fn config_name(workload: &Workload) -> String {
-    format!("{}-config", workload.name)
+/// `kubectl apply` repeats an object as JSON in an annotation, which holds at most 256 KiB.
+const LARGEST_APPLIED: usize = 220_000;
+
+impl Template<'_> {
+    /// The name of the ConfigMap that has the directory with this number.
+    pub(super) fn config_name(&self, number: usize) -> String {
+        let size: usize = self.data.values().map(String::len).sum();
+        match number > 0 && size > LARGEST_APPLIED {
+            true => format!("{}-config-{number}", self.workload.name),
+            false => format!("{}-config", self.workload.name),
+        }
+    }
+
+    /// The data of each ConfigMap, by its name.
+    pub(super) fn config_maps(&self) -> BTreeMap<String, BTreeMap<&String, &String>> {
+        let mut maps: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
+        for (number, directory) in self.directories.iter().enumerate() {
+            let own = self
+                .data
+                .iter()
+                .filter(|(key, _)| directory.files.contains_key(*key));
+            maps.entry(self.config_name(number))
+                .or_default()
+                .extend(own);
+        }
+        maps.retain(|_, data| !data.is_empty());
+        maps
+    }
 }
 
 /// A key without the characters that paths allow and ConfigMaps do not.

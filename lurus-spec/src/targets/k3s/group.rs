@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::literal::{Cidr, Name};
 use crate::plan::{Kind, Outside, Plan, PortName, Workload};
 use crate::targets::k3s::address::{any, has_fixed, namespace, namespace_of, outside, pod};
-use crate::targets::k3s::config::config_name;
 use crate::targets::k3s::controller::{Part, budget, controller, parts};
 use crate::targets::k3s::fill::Filler;
 use crate::targets::k3s::pod::{MEMBER, Template, sockets};
@@ -36,11 +35,10 @@ pub(super) fn objects(
     let plan = filler.plan;
     let mut objects = vec![account(plan, workload)];
     // All parts of a group have the same files.
-    let data = templates.first().map(|template| &template.data);
-    if let Some(data) = data.filter(|data| !data.is_empty()) {
-        let data = data.iter();
+    for (name, data) in templates.iter().take(1).flat_map(Template::config_maps) {
+        let data = data.into_iter();
         let data = data.map(|(key, text)| (key.clone(), Node::block(text.as_str())));
-        let config = named_of_group("v1", "ConfigMap", plan, workload, &config_name(workload));
+        let config = named_of_group("v1", "ConfigMap", plan, workload, &name);
         objects.push(config.with("data", map(data)));
     }
     if workload.kind == Kind::Service {

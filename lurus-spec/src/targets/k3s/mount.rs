@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 use crate::literal::{AbsPath, Size};
 use crate::plan::{Member, Tls, Workload, checked};
 use crate::targets::k3s::address::pod;
-use crate::targets::k3s::config::config_name;
 use crate::targets::k3s::fill::{OWN_HOST, OWN_NAME};
 use crate::targets::k3s::pod::{HOST_FIELD, Template, bytes, certificate};
 use crate::targets::k3s::tls::secret;
@@ -98,7 +97,7 @@ impl Template<'_> {
             let items = items.map(|(path, key)| map([("key", key), ("path", path)]));
             let name = match self.is_migration {
                 true => super::migration::name(workload),
-                false => config_name(workload),
+                false => self.config_name(number),
             };
             let files = map([("name", name)]).with("items", seq(items));
             volume(format!("config-{number}"), "configMap", files)

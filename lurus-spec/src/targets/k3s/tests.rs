@@ -512,3 +512,28 @@ fn the_pods_of_a_group_share_a_secret_with_the_names_of_all() {
             .any(|step| step.command.contains(create))
     );
 }
+
+#[test]
+fn directories_that_kubectl_cannot_apply_together_get_a_config_map_each() {
+    for (bytes, names) in [(10, "web-config"), (150_000, "web-config web-config-1")] {
+        let directory = |mount: &str| ConfigDir {
+            mount: mount.parse().unwrap(),
+            files: vec![ConfigFile::new(
+                "a",
+                Body::Verbatim("#\n".repeat(bytes / 2)),
+                Cost::Nothing,
+            )],
+        };
+        let plan = changed(|web| web.config = vec![directory("/one"), directory("/two")]);
+        let files = K3s.render(&plan);
+        let group = files.get(&TreePath::new("groups/web.yaml").unwrap());
+        let lines = || group.unwrap().text.lines();
+        let named = |prefix| {
+            let names = lines().filter_map(|line| line.strip_prefix(prefix));
+            BTreeSet::from_iter(names.filter(|name| name.starts_with("web-config")))
+        };
+        let (objects, mounted) = (named("  name: "), named("            name: "));
+        assert_eq!(objects, names.split(' ').collect());
+        assert_eq!(mounted, objects);
+    }
+}

@@ -17,6 +17,7 @@ use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStdin, ChildStdout};
 
 use super::program::Program;
+use super::webhook::{self, Inbox};
 use crate::compose::Inside;
 use crate::contract::{AddressedMember, Clients};
 use crate::drill::read;
@@ -52,6 +53,8 @@ pub enum Ask {
     },
     /// Try to connect to each address. Returns [`Door`]s in the same order.
     Knock(Vec<SocketAddr>),
+    /// Listen for notifications from now on, and return those since the last request.
+    Notifications,
 }
 
 /// The requested value, or the reason why it could not be produced.
@@ -137,6 +140,7 @@ pub(crate) async fn run(options: Options) -> Result<ExitCode> {
         services: service::services(&clients, &secrets, directory, &options.host)?,
         options,
         writers: BTreeMap::new(),
+        inbox: None,
     };
     let mut lines = BufReader::new(tokio::io::stdin()).lines();
     let mut out = tokio::io::stdout();
@@ -158,6 +162,7 @@ struct HostClients {
     services: Vec<Service>,
     options: Options,
     writers: BTreeMap<(usize, String), Writer>,
+    inbox: Option<Inbox>,
 }
 
 /// An agent has no access to containers; it reaches members only over the network.
@@ -221,6 +226,13 @@ impl HostClients {
             Ask::ReadBack { place, key, last } => {
                 json!(self.service(place)?.read_back(&key, last).await?)
             }
+            Ask::Notifications => {
+                if self.inbox.is_none() {
+                    self.inbox =
+                        Some(Inbox::listen((self.options.own[0], webhook::PORT).into()).await?);
+                }
+                json!(self.inbox.as_ref().map(Inbox::take))
+            }
             Ask::Knock(addresses) => {
                 let doors = addresses.into_iter().map(knock);
                 json!(futures_util::future::join_all(doors).await)
@@ -271,6 +283,8 @@ pub struct Agent {
     _child: Child,
     asks: ChildStdin,
     replies: Lines<BufReader<ChildStdout>>,
+    /// Whether a request was given up before its reply came.
+    is_late: bool,
 }
 
 impl Agent {
@@ -291,11 +305,16 @@ impl Agent {
             _child: child,
             asks,
             replies: BufReader::new(replies).lines(),
+            is_late: false,
         })
     }
 
     /// Sends one request. The outer error means that the agent can no longer be used. The inner one is its answer.
     pub async fn ask<T: DeserializeOwned>(&mut self, ask: &Ask) -> Result<Result<T>> {
+        if self.is_late {
+            self.replies.next_line().await?;
+        }
+        self.is_late = true;
         let mut line = serde_json::to_string(ask)?;
         line.push('\n');
         self.asks.write_all(line.as_bytes()).await?;
@@ -304,6 +323,7 @@ impl Agent {
             bail!("the agent did not answer within {} s", REPLY.as_secs());
         };
         let reply = reply?.context("the agent has ended")?;
+        self.is_late = false;
         Ok(match serde_json::from_str(&reply)? {
             Reply::Value(value) => serde_json::from_value(value).map_err(Into::into),
             Reply::Failed(why) => Err(anyhow!(why)),
@@ -335,16 +355,15 @@ impl Remote {
     pub async fn write(&mut self, id: u64) -> Result<Answer> {
         let (place, key) = (self.listed.place, self.listed.key.clone());
         let ask = Ask::Write { place, key, id };
-        let mut agent = match self.agent.take() {
+        // It outlives a write that times out: on a busy machine, a new one would time out while it starts.
+        let agent = match &mut self.agent {
             Some(agent) => agent,
-            None => Agent::start(&self.post)?,
+            none => none.insert(Agent::start(&self.post)?),
         };
         match agent.ask(&ask).await {
-            Ok(answer) => {
-                self.agent = Some(agent);
-                answer
-            }
+            Ok(answer) => answer,
             Err(error) => {
+                self.agent = None;
                 tokio::time::sleep(GONE).await;
                 Err(error)
             }

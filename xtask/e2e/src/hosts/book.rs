@@ -9,7 +9,6 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
-use lurus_commands::tool::ExpectedOutput;
 use tokio::process::Command;
 
 use crate::book::RunbookStep;
@@ -25,32 +24,23 @@ impl RunbookStep {
 
 /// Runs commands of the runbook.
 pub(super) struct SshShell {
-    /// A folder with a replacement for `ssh`, and what compares outputs.
+    /// A folder with a replacement for `ssh`.
     tools: Utf8PathBuf,
-    shown: ExpectedOutput,
 }
-
-/// The file with the functions that compare outputs.
-const SHOWN: &str = "shown.sh";
 
 /// The time limit for a command: the longest stop grace period plus the slowest start.
 const LINE: Duration = Duration::from_secs(300);
 
 impl SshShell {
     /// Reaches hosts through `program`. Fills `tools`, which the hosts have to be able to read.
-    pub(super) async fn new(
-        tools: Utf8PathBuf,
-        program: &Path,
-        shown: ExpectedOutput,
-    ) -> Result<Self> {
+    pub(super) async fn new(tools: Utf8PathBuf, program: &Path) -> Result<Self> {
         fs::create_dir_all(&tools)?;
-        fs::write(tools.join(SHOWN), ExpectedOutput::FUNCTIONS)?;
         let doubles = tools.join("doubles.sh");
         fs::write(&doubles, include_str!("doubles.sh"))?;
         let mut command = Command::new("sh");
         command.args([&doubles, &tools]).arg(program);
         process::run("doubles.sh", command, LINE).await?;
-        Ok(Self { tools, shown })
+        Ok(Self { tools })
     }
 
     /// The folder with the `ssh` that reaches the hosts.
@@ -83,18 +73,11 @@ impl SshShell {
     /// Runs a step, and compares its output with the runbook. If the runbook shows an output, the command may fail: then only the
     /// output counts.
     pub(super) async fn does(&self, step: &RunbookStep) -> Result<()> {
-        let lines: Vec<&str> = step.lines.iter().map(|line| line.types.as_str()).collect();
-        let Some(expect) = &step.expect else {
-            for line in lines {
-                self.types(line).await?;
-            }
-            return Ok(());
-        };
-        // Some programs do not end their last line.
-        let line = self.shown.line("0", &lines.join("; echo; "), expect);
-        let functions = self.tools.join(SHOWN);
-        let line = format!(". {functions} && {line}");
-        self.types(&line).await.map(drop)
+        let followed = step.follow(async |line| match step.expect {
+            Some(_) => Ok(self.output(&format!("exec 2>&1\n{}", line.types)).await?.0),
+            None => self.types(&line.types).await,
+        });
+        followed.await.map(drop)
     }
 }
 
@@ -103,6 +86,7 @@ mod tests {
     use std::fs::Permissions;
     use std::os::unix::fs::PermissionsExt as _;
 
+    use lurus_commands::tool::ExpectedOutput;
     use lurus_spec::name;
 
     use super::*;
@@ -123,9 +107,7 @@ mod tests {
         }
         let shown = ExpectedOutput::of(&compiled.plans["hosts"]);
         let folder = Utf8Path::from_path(tools.path()).unwrap();
-        let shell = SshShell::new(folder.to_owned(), &program, shown)
-            .await
-            .unwrap();
+        let shell = SshShell::new(folder.to_owned(), &program).await.unwrap();
         let line = Line::new(
             &name!("vip-1"),
             "ssh node-1 'sudo ip -brief address'".to_owned(),
@@ -134,6 +116,8 @@ mod tests {
             says: "Look:".to_owned(),
             lines: vec![line.clone()],
             expect: Some(expect.to_owned()),
+            outputs: shown.clone(),
+            ..RunbookStep::default()
         };
         let missing = shell.types("ssh node-1 sudo systemctl start no-such-task");
         let why = missing.await.unwrap_err().to_string();

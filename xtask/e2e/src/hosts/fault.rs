@@ -79,12 +79,12 @@ impl Field {
             ("while it is away", (lost, back)),
             ("when it returns", (back, Instant::now())),
         ];
-        self.judge_pauses(Some(host), &step, &pauses);
+        self.judge_pauses(&[host], &step, &pauses);
         self.read_back(&step).await;
         self.give_back(&step).await
     }
 
-    async fn bring_back(&mut self, host: &str, fault: Fault, step: &str) -> Result<()> {
+    pub(super) async fn bring_back(&mut self, host: &str, fault: Fault, step: &str) -> Result<()> {
         let bound = self.options.bounds.rejoin;
         let back = Instant::now();
         match fault {
@@ -135,7 +135,7 @@ impl Field {
     /// Compares the longest pause of each service with its limit, as seen from hosts other than `away`.
     pub(super) fn judge_pauses(
         &mut self,
-        away: Option<&str>,
+        away: &[&str],
         step: &str,
         pauses: &[(&str, (Instant, Instant))],
     ) {
@@ -152,7 +152,7 @@ impl Field {
             let (component, limit) = (service.component(), show(bound));
             for (what, during) in pauses {
                 let lanes = self.lanes.iter().filter(|lane| lane.service == place);
-                let lanes = lanes.filter(|lane| !away.is_some_and(|host| lane.is_on(host)));
+                let lanes = lanes.filter(|lane| !away.iter().any(|host| lane.is_on(host)));
                 let Some((pause, outcome)) = lane::longest_pause(lanes, *during, bound) else {
                     continue;
                 };

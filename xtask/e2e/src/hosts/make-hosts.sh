@@ -75,6 +75,9 @@ first_process() {
     mount --rbind /tmp "$root/tmp"
     mount --rbind "$share" "$root$share"
     mount --bind "$own/docker" "$root/var/lib/docker"
+    # Volumes have a sparse disk of their own, which a test can fill without filling this machine's.
+    mkdir -p "$root/volumes" "$root/var/lib/docker/volumes"
+    if mount --options loop,nobarrier,noinit_itable "$own/volumes.ext4" "$root/volumes"; then mount --bind "$root/volumes" "$root/var/lib/docker/volumes"; fi
     # The settings of this machine's engine are not those of a host.
     echo '{}' >"$root/etc/docker/daemon.json"
     echo "$name" | tee /proc/sys/kernel/hostname >"$root/etc/hostname"
@@ -165,6 +168,7 @@ up() {
         echo "$share" >"$state/$name/share"
         [ -z "$bare" ] || touch "$state/$name/bare"
         [ -z "$bare" ] || continue
+        mkfs.ext4 -q -m 0 -O ^has_journal -E nodiscard -N 500000 "$state/$name/volumes.ext4" 100G >/dev/null || true
         if share_images "$name" "$images"; then
             # The others get the same, also if this machine builds an image again in the meantime.
             images=$state/$name/docker

@@ -11,6 +11,8 @@
 //! | `kill NAME`, `start NAME` | turns the host off without a shutdown; starts it with the same disk, and returns when its engine answers |
 //! | `down` | removes every host with its disk |
 //!
+//! A full disk is tested only on hosts that have Docker's volumes on a disk of their own, which is also mounted at `/volumes`.
+//!
 //! A host does not need a service manager: `doubles.sh` does its work. The program cannot ask for a password, because it runs in
 //! the background of the terminal.
 

@@ -162,7 +162,7 @@ impl Field {
         lane::recover(&self.lanes, done, bounds.others, &mut self.score, step).await;
         lane::stop(&mut self.lanes).await?;
         let pause = ("during the change", (first, Instant::now()));
-        self.judge_pauses(None, step, &[pause]);
+        self.judge_pauses(&[], step, &[pause]);
         self.read_back(step).await;
         self.give_back(step).await
     }

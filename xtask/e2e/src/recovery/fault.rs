@@ -101,7 +101,7 @@ impl Trial {
         let asked = self.shell.types(&types);
         let asked = self.marks.during(&self.lanes, asked).await;
         let answer = asked.unwrap_or_else(|why| format!("{why:#}"));
-        let outcome = match answer.contains(" none until the next backup") {
+        let outcome = match answer.contains(" is in a gap of the WAL archive") {
             true => Ok(()),
             false => Err(anyhow!("the answer is {answer}")),
         };

@@ -4,7 +4,7 @@
 //! capitals.
 
 use super::archive::{Database, last_drop};
-use crate::book::Line;
+use crate::book::{Line, RunbookStep};
 use crate::shell::filled;
 
 /// Somebody who follows a procedure.
@@ -19,6 +19,20 @@ pub(super) struct Operator<'a> {
 }
 
 impl Operator<'_> {
+    /// The step with the output to expect. After the loss of a host or a site, that depends on which members have returned so far.
+    pub(super) fn prepares(&self, step: &RunbookStep) -> RunbookStep {
+        let expect = step.expect.clone().filter(|_| self.about.is_some());
+        let words = self.words.iter();
+        RunbookStep {
+            expect: expect.map(|text| {
+                words.fold(text, |text, (word, known)| {
+                    text.replace(word, &format!("…{known}"))
+                })
+            }),
+            ..step.clone()
+        }
+    }
+
     /// The command as it is typed.
     pub(super) fn fills(&self, line: &Line) -> String {
         let words = self.words.iter();

@@ -36,7 +36,8 @@ pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Clus
     // PostgreSQL on three hosts, with automatic failover. HAProxy routes clients to the primary.
     let data = || on().take(3);
     let etcd = cluster.add(Etcd::new("etcd").on(data()));
-    let pg = cluster.add(Patroni::new("pg").on(data()).etcd(&etcd).database("app"));
+    let app = SqlDatabase::new("app").extension("pg_stat_statements");
+    let pg = cluster.add(Patroni::new("pg").on(data()).etcd(&etcd).database(app));
     let haproxy = cluster.add(HaProxy::new("haproxy").on(on()).postgres(&pg));
 
     // A cache on one host. The application keeps working without it.
@@ -59,7 +60,8 @@ pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Clus
     let edge = cluster.add(
         Nginx::new("edge")
             .on(on().take(3))
-            .certificate(Certificate::new("web").covers(domain))
+            // From Let's Encrypt, once the domain points to these hosts.
+            .acme(Certificate::new("web").covers(domain))
             .serves(VirtualHost::new(domain).route("/", web.http())),
     );
 

@@ -20,12 +20,14 @@ use crate::commit::Checkout;
 use crate::deploy::runner::{FUNCTIONS, Shell};
 use crate::deploy::session::Consent;
 use crate::description::{self, Warnings};
+use crate::drift::{self, Reach};
 use crate::images::SavedImages;
 use crate::outcome::Failure;
-use crate::rollout::{Options, Pass, Rollout};
+use crate::rollout::{Extent, Options, Pass, Rollout};
 use crate::secrets::{self, Absent, keep, provided};
 use crate::sync::{Mode, Scope, sync};
 use crate::target::On;
+use crate::vitals::Vitals;
 use crate::workspace::Workspace;
 
 /// The clusters of a repository, and a folder for generated files.
@@ -136,8 +138,9 @@ impl Files {
             advisor: Default::default(),
             folder: workspace.generated.parent().unwrap_or(&workspace.root),
             prelude: format!(
-                "export PATH={}:$PATH\n{FUNCTIONS}",
-                quoted(&[tools.as_str()])
+                "export PATH={}:$PATH\n{FUNCTIONS}{}",
+                quoted(&[tools.as_str()]),
+                crate::remote::host_script(&description.compiled[0].plans[On::Hosts.name()])
             ),
         };
         let rollout = Rollout {
@@ -158,8 +161,36 @@ impl Files {
             anyway: false,
             checkout: Checkout::of(workspace, name),
             rolls_back: false,
+            extent: Extent::Whole,
         };
         rollout.run(&options, &plan_of).map_err(Refusal)
+    }
+
+    /// What `status` says first about the hosts of a test: those that are down, and what does not serve.
+    ///
+    /// # Errors
+    /// The cluster does not pass every check.
+    #[doc(hidden)]
+    pub fn causes(&self, cluster: &Cluster, tools: &Utf8Path) -> Result<Vec<String>, Refusal> {
+        let compiled = ir::compile(cluster)
+            .map_err(|_| Refusal::machine("it does not pass the checks".to_owned()))?;
+        let plan = &compiled.plans[On::Hosts.name()];
+        let mut reach = Reach::by(format!("export PATH={}:$PATH\n", quoted(&[tools.as_str()])));
+        let mut causes = reach.find_dead(plan);
+        let vitals = Vitals::ask(plan, &reach);
+        let drift = drift::find(&self.0, &compiled, plan, On::Hosts, &reach).map_err(Refusal)?;
+        causes.extend(vitals.causes(&drift.findings));
+        causes.extend(
+            drift
+                .findings
+                .into_iter()
+                .filter(|one| one.kind == drift::Kind::NotReady),
+        );
+        Ok(causes
+            .into_iter()
+            .map(|one| one.says)
+            .chain(vitals.alerts())
+            .collect())
     }
 
     /// Creates a folder with a self-signed certificate for these names.

@@ -43,7 +43,7 @@ command lists the missing ones and where to get them, and exits with 1. Write ea
 For TLS between members, each target has its own CA in generated/shop/provided/tls.d/. It is valid
 for ten years, and a member's certificate for two. docs/certificates.md says how to use your own CA.
 
-You provide the public certificates: put tls.crt and tls.key into generated/shop/provided/<name>/,
+For certificates without ACME, put tls.crt and tls.key into generated/shop/provided/<name>/,
 and run the command again to copy them to the hosts' folders. Without them, the local Docker gets
 a self-signed certificate, in generated/shop/local/provided/<name>/."
 )]

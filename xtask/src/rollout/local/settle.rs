@@ -111,7 +111,15 @@ fn remaining_drift(
 ) -> Result<Vec<Finding>, Failure> {
     let (start, mut has_run) = (Instant::now(), false);
     loop {
-        let (_, findings) = drift::find(workspace, compiled, plan, On::Local)?;
+        let reach = drift::Reach::of(workspace, plan, On::Local);
+        let found = drift::find(workspace, compiled, plan, On::Local, &reach)?;
+        let findings = drift::with_products(
+            plan,
+            On::Local,
+            found.findings,
+            &found.running,
+            &|line, input| reach.ask(line, input),
+        );
         if findings.iter().any(|one| one.kind == Kind::Unknown) && start.elapsed() < limit {
             eprint("waiting until every component answers `status`\n");
             thread::sleep(Duration::from_secs(5));

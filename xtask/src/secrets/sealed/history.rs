@@ -213,7 +213,7 @@ impl<'a> History<'a> {
             return Ok(());
         }
         Err(Failure::Machine(format!(
-            "after a merge or a revert, {} does not have the newest secrets:{lines}\na reader runs `{}`, which restores them, and commits the folder",
+            "after a merge or a revert, {} does not have the newest secrets:{lines}\na reader runs `{}`, which brings the newest back, and commits the folder\nto keep an older value on purpose, add `--take NAME@COMMIT`",
             self.folder.shown(),
             self.folder.command("seal")
         )))

@@ -197,7 +197,7 @@ impl Keyring {
             }
         }
         Err(Failure::Machine(format!(
-            "nothing was changed, because your key would not open the secrets: let one of the readers ({}) run the command\nif you have the key of one, {CHOOSE}",
+            "nothing was changed, because this would lock you out: let one of the remaining readers ({}) run the command\nif you have the key of one, {CHOOSE}",
             readers::names(&key.readers)
         )))
     }

@@ -144,7 +144,7 @@ fn not_provided(folder: &Folder<'_>, files: &Items) -> BTreeSet<String> {
     let problems = workloads.flat_map(|workload| &workload.provided).filter_map(|provided| {
         let (name, needed) = (&provided.name, provided.content.files());
         let is_there = needed.iter().all(|file| files.contains_key(&format!("{FOLDER}/{name}/{file}")));
-        (!is_there).then(|| {
+        (!is_there && !crate::secrets::provided::is_issued(folder.compiled, name.as_str())).then(|| {
             format!(
                 "{} lacks the certificate `{name}`: a reader puts {} into generated/{cluster}/{FOLDER}/{name}, runs `cargo xtask secrets {cluster}`, and commits the folder",
                 folder.shown(),

@@ -146,7 +146,7 @@ impl Outcome<'_> {
         }
         if !back.is_empty() {
             why += &format!(
-                "{shown} lacks this clone's version of {back}, as after a reset, a rebase or a switch of branches\n"
+                "{shown} lacks this clone's version of {back}, as after a reset, a rebase or a switch of branches\nif this checkout is behind, return to the newest commit; to undo a release, `git revert` it there\n"
             );
         }
         match why.is_empty() {
@@ -165,7 +165,7 @@ impl Outcome<'_> {
         removed.retain(|name| self.kept.keys().all(|kept| group(kept) != group(name)));
         separate(folder.compiled, &folder.working())?;
         let backup = working::write(folder, ours, &written, &removed)?;
-        if folder.workspace.is_scratch {
+        if folder.workspace.is_scratch() {
             return Ok(());
         }
         let shown = folder.shown();

@@ -122,8 +122,12 @@ pub(super) fn items(
             inherit(folder.compiled, name, &own, loser)
         });
         resolved.drafts.insert(name.to_owned(), (content, label));
+        let way_back = match chosen.contains_key(name) {
+            true => String::new(),
+            false => format!(", its newest value; for an older one, add `--take {what}@COMMIT`"),
+        };
         resolved.notes.insert(format!(
-            "{GOOD}{verb}:{GOOD:#} {what} ({})\n",
+            "{GOOD}{verb}:{GOOD:#} {what} ({}){way_back}\n",
             history.origin(revision)?
         ));
     }

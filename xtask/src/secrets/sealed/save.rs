@@ -21,7 +21,7 @@ use crate::workspace::Workspace;
 /// Seals what has changed in the working copy since it was merged.
 pub(crate) fn save(workspace: &Workspace, compiled: &Compiled, _: &Lock) -> Result<(), Failure> {
     let folder = Folder::of(workspace, compiled);
-    if !folder.exists() || workspace.is_scratch {
+    if !folder.exists() || workspace.is_scratch() {
         return Ok(());
     }
     let (mut index, mut items) = (Index::read(&folder)?, working::read(&folder)?);

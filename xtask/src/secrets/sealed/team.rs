@@ -90,7 +90,7 @@ pub(crate) fn seal(
     save(workspace, compiled, &lock)?;
     let mut said = format!(
         "{GOOD}sealed:{GOOD:#} {} in {}, for {}\n",
-        count(folder.read()?.len(), "file"),
+        count(folder.read()?.len(), "secret"),
         folder.shown(),
         readers::names(&folder.readers()?)
     );

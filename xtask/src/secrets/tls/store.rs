@@ -351,6 +351,35 @@ impl<'a> Store<'a> {
         }))
     }
 
+    /// Returns what the operator should know. Expired certificates are left to a rotation, which does not wait for healthy members.
+    pub(super) fn renew_if_due(
+        &self,
+        now: i64,
+        can_store: bool,
+    ) -> Result<Option<String>, Failure> {
+        let due = self
+            .first_end(now)?
+            .filter(|(what, ends)| *what == CERTIFICATES && (now..now + SOON * DAY).contains(ends));
+        let Some((_, ends)) = due else {
+            return Ok(None);
+        };
+        let (authority, cluster) = (self.authority(CURRENT, false, now)?, &self.plan.folder);
+        let outcome = if !can_store {
+            format!(
+                "CI cannot store new ones, so somebody with the CA key has to run `cargo xtask rollout {cluster}` on a workstation"
+            )
+        } else if !authority.signs {
+            "this clone lacks the CA key, so whoever has it has to renew them".to_owned()
+        } else {
+            self.complete(&authority, true, now)?;
+            "this rollout renews all of them".to_owned()
+        };
+        Ok(Some(format!(
+            "a member's certificate {}: {outcome}",
+            end(ends, now)
+        )))
+    }
+
     /// What has to be replaced next, and when it ends; `None` if nothing can be read.
     pub(crate) fn first_end(&self, now: i64) -> Result<Option<(&'static str, i64)>, Failure> {
         let folder = self.folder.join(CURRENT);

@@ -314,3 +314,26 @@ fn an_address_is_a_dns_name_too_unless_the_ca_has_name_constraints() {
         assert!(store.provide(now()).unwrap().is_empty());
     }
 }
+
+#[test]
+fn a_rollout_renews_what_is_due_where_it_can_sign_and_store() {
+    let place = Place::new();
+    let store = place.store(&Hosts);
+    store.provide(now()).unwrap();
+    let ends = || store.first_end(now()).unwrap().unwrap().1;
+    let first = ends();
+    let said = |days: i64, can_store| {
+        store
+            .renew_if_due(first - days * DAY, can_store)
+            .unwrap()
+            .unwrap_or_default()
+    };
+    assert_eq!([said(40, true), said(-1, true)], ["", ""]);
+    assert!(said(20, false).contains("on a workstation"));
+    place.sh("provided/tls.d/hosts", "mv current/ca.key .");
+    assert!(said(20, true).contains("lacks the CA key"));
+    assert_eq!(ends(), first);
+    place.sh("provided/tls.d/hosts", "mv ca.key current");
+    assert!(said(20, true).contains("renews"));
+    assert!(ends() > first);
+}

@@ -3,6 +3,9 @@
   serve                          receives WAL from PostgreSQL, and serves the backup metrics
   copy STORE                     makes a backup now
   try STORE                      runs a restore test: restores the newest backup beside the live store, reads it, and deletes it
+  list [STORE]                   lists the backups with their sizes, the recoverable range and the last restore test
+  can-restore STORE TIME         checks that a restore would work, and says what it would lose; an empty TIME is the newest backup
+          … --only               only finds the backup, for a restore that erases nothing
   moments [STORE]                lists the points in time that can be restored
   restore STORE [TIME] [--yes]   restores the newest backup, or the last one before TIME, into a running, empty store
           … --only PATTERN       restores only what matches and is missing; the store may be in use
@@ -23,17 +26,17 @@ import subprocess
 import sys
 import threading
 import time
-from datetime import datetime, timezone
 
 sys.dont_write_bytecode = True
 
 import archive
+import catalog
 import changes
 import metrics
 import owner
 import programs
 from former import Former
-from programs import shown
+from history import Refusal, shown
 from repository import HERE, VOLUME, Problem, alone, write_whole
 from restic import Restic
 
@@ -57,6 +60,11 @@ def main(words):
         case ["moments", *names] if len(names) < 2:
             for name in names or site["stores"]:
                 moments(keepers, name, store_of(site, name))
+        case ["list", *names] if len(names) < 2:
+            for name in names or site["stores"]:
+                catalog.show(keepers, name, store_of(site, name))
+        case ["can-restore", name, moment, *only] if only in ([], ["--only"]):
+            catalog.can_restore(keepers, name, store_of(site, name), moment, erases=not only)
         case ["copy" | "try" as word, name]:
             recorded(site, keepers, word, name)
         case ["adopt", stanza, system]:
@@ -200,13 +208,7 @@ def moments(keepers, name, store):
 def restore(site, keepers, name, store, moment, only, sure):
     if "archives" in store:
         raise Problem(f"{name} is restored on its own members: sh /etc/pgbackrest/restore.sh, or one-table.sh for a table")
-    at = None
-    if moment:
-        try:
-            at = datetime.fromisoformat(moment[0])
-        except ValueError:
-            raise Problem(f"{moment[0]!r} is not a time: write it as {shown(time.time())!r}")
-        at = at.replace(tzinfo=at.tzinfo or timezone.utc).timestamp()
+    at = programs.parsed("".join(moment))
     with alone(name) as side:
         chosen = programs.fetch(keepers, name, at, side)
         goes = f"It will be restored into {name}, which must be empty."
@@ -229,5 +231,5 @@ def restore(site, keepers, name, store, moment, only, sure):
 if __name__ == "__main__":
     try:
         sys.exit(main(sys.argv[1:]))
-    except (Problem, OSError, subprocess.CalledProcessError) as problem:
+    except (Problem, Refusal, OSError, subprocess.CalledProcessError) as problem:
         sys.exit(f"backups.py: {problem}")

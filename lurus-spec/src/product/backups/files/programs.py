@@ -1,5 +1,6 @@
 """Stores with a program of their own, which backs up the data, tests a backup and restores it."""
 
+import contextlib
 import os
 import shutil
 import subprocess
@@ -7,11 +8,19 @@ import time
 from datetime import datetime, timezone
 
 import metrics
-from repository import HERE, Problem
+from history import shown
+from repository import HERE, VOLUME, Problem, write_whole
 
 
-def shown(moment):
-    return datetime.fromtimestamp(moment, timezone.utc).strftime("%Y-%m-%d %H:%M:%S+00")
+def parsed(moment):
+    """The seconds of a time, which is in UTC unless it has a zone; None for an empty one."""
+    if not moment:
+        return None
+    try:
+        at = datetime.fromisoformat(moment)
+    except ValueError:
+        raise Problem(f"{moment!r} is not a time: write it as {shown(time.time())!r}")
+    return at.replace(tzinfo=at.tzinfo or timezone.utc).timestamp()
 
 
 def copies(keepers, name):
@@ -43,6 +52,11 @@ def run(store, word, folder, *more):
     return int(things), said
 
 
+def hold(name, chosen):
+    """Keeps a backup for a day. A restore first backs up the live data, which could expire the one that it is about to load."""
+    write_whole(f"{VOLUME}/lock/{name}.held", f"{chosen.time} {time.time() + 86400}".encode())
+
+
 def tidy(keepers, name, keep):
     """Deletes expired backups. Returns the time of the oldest that is left."""
     known = copies(keepers, name)
@@ -54,6 +68,9 @@ def tidy(keepers, name, keep):
         # A store may copy its own damage into every later backup, so the last one that passed a restore test stays.
         proven = [copy for copy in known if copy.time <= passed and not copy.given_up][-1:]
         old = [copy for copy in old if copy not in proven]
+    with contextlib.suppress(FileNotFoundError), open(f"{VOLUME}/lock/{name}.held") as file:
+        held, until = map(float, file.read().split())
+        old = [copy for copy in old if copy.time != held or until < time.time()]
     for keeper in keepers:
         keeper.remove([copy for copy in old if copy.keeper is keeper])
     return oldest
@@ -75,8 +92,8 @@ def copy(keepers, name, store, keep, side, doubtful):
     }
 
 
-def fetch(keepers, name, moment, side):
-    """Puts the last backup before a point in time into a folder, or the newest one that is not superseded."""
+def choose(keepers, name, moment):
+    """The last backup before a point in time, or the newest one that is not superseded."""
     known = copies(keepers, name)
     if not known:
         raise Problem(f"there is no backup of {name} yet")
@@ -87,7 +104,12 @@ def fetch(keepers, name, moment, side):
     if not fitting:
         times = (shown(copy.time) for copy in known)
         raise Problem("\n  ".join([f"there is no backup of {name} from that time. There are these:", *times]))
-    chosen = fitting[-1]
+    return fitting[-1]
+
+
+def fetch(keepers, name, moment, side):
+    """Puts that backup into a folder."""
+    chosen = choose(keepers, name, moment)
     need, free = chosen.size, shutil.disk_usage(side).free
     if free < need:
         raise Problem(f"the backup of {name} needs {need >> 20} MiB, and the backup disk has only {free >> 20} MiB free")
@@ -102,13 +124,19 @@ def restored(keepers, name, chosen):
     keepers[0].give_up([copy for copy in restic if copy.time == chosen.time and copy.given_up], "--remove")
 
 
-def restore_test(keepers, name, store, side):
-    """Starts a server on the newest backup. What was written since that backup would have been lost."""
-    began = time.time()
-    chosen = fetch(keepers, name, None, side)
+def tested(keepers, name, store, moment, side):
+    """Starts a server on a backup. Returns the backup, and what the server has."""
+    chosen = fetch(keepers, name, moment, side)
     things, said = run(store, "try", side)
     if things < chosen.things:
         raise Problem(f"the backup of {name} has {chosen.things} things, and only {things} were restored")
+    return chosen, said
+
+
+def restore_test(keepers, name, store, side):
+    """What was written since the newest backup would have been lost."""
+    began = time.time()
+    chosen, said = tested(keepers, name, store, None, side)
     print(f"the backup of {name} from {shown(chosen.time)} passed its restore test: {said}", flush=True)
     took = time.time() - began
     keepers[0].examine(side)

@@ -296,6 +296,10 @@ impl Component for Citus {
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
         for group in self.numbers().map(|number| self.group(number)) {
+            super::common::activity::describe(
+                details.workload_mut(&group),
+                &self.patroni().contents(),
+            );
             details.workload_mut(&group).serving =
                 patroni::lower::serving(&self.meta.name.value, &group, lowering);
         }

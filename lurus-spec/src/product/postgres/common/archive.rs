@@ -30,8 +30,31 @@ pub(in crate::product) const LINK: &str = include_str!("archive/link.sh");
 /// The script that brings a server to a moment of the past, in a folder of its own.
 pub(in crate::product) const RECOVER: &str = include_str!("archive/recover.sh");
 
-/// The program with which that script avoids backups with corrupt pages.
+/// What the backups and the WAL can restore.
+pub(in crate::product) const HISTORY: &str = include_str!("archive/history.py");
+
+/// The program with which [`RECOVER`] chooses a backup and a timeline.
+pub(in crate::product) const ROUTE: &str = include_str!("archive/route.py");
+
+/// The program with which it names the tables that have corrupt pages.
 pub(in crate::product) const CORRUPTION: &str = include_str!("archive/corruption.py");
+
+/// The scripts that each run reads again, so that a change restarts nothing.
+const ON_DEMAND: [(&str, &str); 13] = [
+    ("push.sh", include_str!("archive/push.sh")),
+    ("recover.sh", RECOVER),
+    ("history.py", HISTORY),
+    ("route.py", ROUTE),
+    ("corruption.py", CORRUPTION),
+    ("dropped.sh", include_str!("archive/dropped.sh")),
+    ("one-table.sh", include_str!("archive/one-table.sh")),
+    ("one-database.sh", include_str!("archive/one-database.sh")),
+    ("databases.sh", include_str!("files/databases.sh")),
+    ("restore.sh", include_str!("archive/restore.sh")),
+    ("restore.py", include_str!("archive/restore.py")),
+    ("server.py", include_str!("archive/server.py")),
+    ("tables.py", include_str!("archive/tables.py")),
+];
 
 /// The size of a member's volume.
 pub(in crate::product) const VOLUME: Size = Size::gib(20);
@@ -221,35 +244,13 @@ fn files(group: &Name, keeper: &Name, lowering: &Lowering<'_>) -> Vec<ConfigFile
     let file = |name: &'static str, text: &str, cost| {
         ConfigFile::new(name, Body::Lines(text.into()), cost)
     };
-    // Each run reads the others again.
-    vec![
+    let mut files = vec![
         file("pgbackrest.conf", &configuration, Cost::Restart),
         file("start.sh", include_str!("archive/start.sh"), Cost::Restart),
         file("link.sh", LINK, Cost::Restart),
-        file("push.sh", include_str!("archive/push.sh"), Cost::Nothing),
-        file("recover.sh", RECOVER, Cost::Nothing),
-        file("corruption.py", CORRUPTION, Cost::Nothing),
-        file(
-            "dropped.sh",
-            include_str!("archive/dropped.sh"),
-            Cost::Nothing,
-        ),
-        file(
-            "one-table.sh",
-            include_str!("archive/one-table.sh"),
-            Cost::Nothing,
-        ),
-        file(
-            "one-database.sh",
-            include_str!("archive/one-database.sh"),
-            Cost::Nothing,
-        ),
-        file(
-            "restore.sh",
-            include_str!("archive/restore.sh"),
-            Cost::Nothing,
-        ),
-    ]
+    ];
+    files.extend(ON_DEMAND.map(|(name, text)| file(name, text, Cost::Nothing)));
+    files
 }
 
 /// The volume of a member.

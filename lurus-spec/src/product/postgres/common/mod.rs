@@ -4,8 +4,10 @@
 //! schemes, so changing the scheme means changing only the constructor. Each scheme has its own folder in the code and
 //! its own data volumes. Data does not move from one scheme to another: it must be dumped and restored.
 
+pub(super) mod activity;
 pub(in crate::product) mod archive;
 mod console;
+pub(in crate::product) mod copy;
 pub(in crate::product) mod database;
 pub(in crate::product) mod extensions;
 pub(in crate::product) mod image;

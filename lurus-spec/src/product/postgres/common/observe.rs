@@ -159,7 +159,7 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
     let read_only = one("pg_settings_default_transaction_read_only", ",server=\"x\"");
     let differs = "described_differences{$job,instance=\"a\",server=\"x\",what=\"w\"}";
     let database = [ONE, &[("datname", "d")]].concat();
-    RuleGroup::of(job).procedures(&[("PostgresReplicationLag", "data-lost"), ("PostgresDiskFull", "disk-full"), ("PostgresCorrupt", "corrupt")])
+    RuleGroup::of(job).procedures(&[("PostgresDown", "no-connections"), ("PostgresSlotRetainsWal", "slot"), ("PostgresReplicationLag", "data-lost"), ("PostgresDiskFull", "disk-full"), ("PostgresCorrupt", "corrupt")])
         .alert(corrupt())
         .record(
             "job:pg_stat_activity_count:sum",

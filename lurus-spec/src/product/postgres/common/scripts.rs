@@ -105,6 +105,7 @@ pub(in crate::product) fn files(
     };
     let member = template::render("member.sh", include_str!("files/member.sh.hbs"), &member);
     let settings = particulars.settings.is_some();
+    let is_copied = matches!(particulars.databases, Databases::Own);
     let described = described(contents, particulars, lowering);
     let sh = |name: &'static str, text: &str, cost| {
         ConfigFile::new(name, Body::Lines(text.into()), cost)
@@ -142,7 +143,13 @@ pub(in crate::product) fn files(
         sh("own.sh", include_str!("files/own.sh"), Cost::Nothing),
         sh("tell.sh", include_str!("files/tell.sh"), Cost::Nothing),
     ];
-    files.into_iter().chain(settings).collect()
+    let copy = [
+        ("copy.sh", include_str!("files/copy.sh")),
+        ("databases.sh", include_str!("files/databases.sh")),
+    ];
+    let copy = copy.into_iter().filter(|_| is_copied);
+    let copy = copy.map(|(name, text)| sh(name, text, Cost::Nothing));
+    files.into_iter().chain(settings).chain(copy).collect()
 }
 
 /// What the server should have, as the queries read it.

@@ -29,7 +29,7 @@ pub(in crate::product) fn servers(groups: &[Name], lowering: &Lowering<'_>) -> S
         members: members.map(|member| member.name.clone()).collect(),
         mount: MOUNT,
         pause: Words::new(
-            "When the primary is recreated, another member takes over: its connections are dropped, and writes fail for 3 to 10 seconds.",
+            "When the primary is recreated, another member takes over: direct connections to it are dropped, and writes pause for 3 to 10 seconds.",
             "重建主库时由其他成员接管：到主库的连接会断开，写入中断 3 到 10 秒。",
         ),
     }

@@ -28,6 +28,15 @@ pub(in crate::product) fn keeps_slots(version: &[u64]) -> bool {
     version >= &[4][..]
 }
 
+/// How many standbys confirm each commit under quorum commit; `None` if one chosen standby does. With the primary they are a majority, so a
+/// failover survives as many lost members as an election.
+pub(super) fn quorum(servers: &Servers<'_>, site: &Site<'_>) -> Option<usize> {
+    let (patroni, members) = (servers.patroni, servers.patroni.meta.hosts().len());
+    let is_known = installed(&patroni.meta, servers.base, site)[..] >= [4][..];
+    (patroni.is_synchronous() && is_known && members > 2 && servers.share.is_none())
+        .then_some(members / 2)
+}
+
 /// How long the slot of an absent member is kept. A host is usually repaired within a day, and `max_slot_wal_keep_size`
 /// limits the disk space until then.
 const SLOTS_KEPT: Duration = Duration::secs(24 * 60 * 60);
@@ -240,15 +249,19 @@ pub(super) fn bootstrap(servers: &Servers<'_>, site: &Site<'_>) -> Node {
         ("track_commit_timestamp", Node::str("off")),
     ]);
     let parameters = settings::chosen(parameters, &patroni.parameters, true);
+    let quorum = quorum(servers, site);
+    let mode = quorum.map_or(Node::Bool(patroni.is_synchronous()), |_| {
+        Node::str("quorum")
+    });
     let dcs = map([
         ("ttl", secs(patroni.ttl_or_default())),
         ("loop_wait", secs(patroni.loop_wait_or_default())),
         ("retry_timeout", secs(patroni.retry_timeout_or_default())),
         ("maximum_lag_on_failover", Node::Int(1_048_576)),
         ("primary_start_timeout", int(PRIMARY_START.as_secs())),
-        ("synchronous_mode", Node::Bool(patroni.is_synchronous())),
+        ("synchronous_mode", mode),
         ("synchronous_mode_strict", Node::Bool(strict)),
-        ("synchronous_node_count", Node::Int(1)),
+        ("synchronous_node_count", int(quorum.unwrap_or(1) as u64)),
         // The primary stays primary without the store, as long as all members reach each other.
         ("failsafe_mode", Node::Bool(true)),
         (
@@ -315,6 +328,20 @@ fn parameters(servers: &Servers<'_>, site: &Site<'_>) -> Node {
         ("unix_socket_directories", Node::str("/var/run/postgresql")),
     ])
     .with_some("citus.node_conninfo", between);
+    // Commits wait this long for a standby that hangs. Logical replication may be silent for longer.
+    let is_logical = servers.share.is_some()
+        || !patroni.logical_slots.is_empty()
+        || patroni
+            .databases
+            .iter()
+            .any(|set| set.value.source.is_some());
+    let waits_for_one = patroni.is_synchronous()
+        && patroni.meta.hosts().len() > 1
+        && quorum(servers, site).is_none();
+    let parameters = parameters.with_some(
+        "wal_sender_timeout",
+        (waits_for_one && !is_logical).then_some("15s"),
+    );
     let needed = settings::for_extensions(&patroni.databases, &patroni.parameters).into_iter();
     let parameters = needed.fold(parameters, |parameters, (name, value)| {
         parameters.with(name, value)

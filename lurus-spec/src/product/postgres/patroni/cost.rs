@@ -98,6 +98,8 @@ pub(super) fn of_keys(
     keys.extend(settings.iter().map(|(name, value)| {
         let cost = match TIMES.contains(name) {
             true => told.at_once(&times),
+            // Patroni 3 reads this value as "off", and members may run it until their restart.
+            false if value.contains("quorum") => told.at_end(&format!(" -s {name}={value}")),
             false => told.at_once(&format!(" -s {name}={value}")),
         };
         key(format!("bootstrap.dcs.{name}"), cost)
@@ -222,6 +224,20 @@ impl Told {
         }
         Cost::Steps(Steps {
             first: Some(edit),
+            renews: false,
+            ..Steps::renewed(says)
+        })
+    }
+
+    /// The same, once every member has its new image.
+    fn at_end(&self, words: &str) -> Cost {
+        let edit = format!("{}{words}", self.edit);
+        let says = Words::new(
+            format!("once all members run Patroni 4, `{edit}` in one member"),
+            format!("所有成员都运行 Patroni 4 之后，在一个成员中执行 `{edit}`"),
+        );
+        Cost::Steps(Steps {
+            last: Some(edit),
             renews: false,
             ..Steps::renewed(says)
         })

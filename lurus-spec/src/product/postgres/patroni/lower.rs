@@ -33,6 +33,7 @@ pub(super) fn lower(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Workload>
     };
     let members = members(&servers, summary, lowering);
     let members = move_in::equipped(members, patroni, lowering);
+    let members = super::proxies::equipped(members, patroni, lowering);
     let exporter = postgres::exporter(meta, group, &patroni.exporter(), lowering);
     [members].into_iter().chain(exporter).collect()
 }
@@ -110,6 +111,13 @@ pub(in crate::product) fn members(
     key_costs.extend(owners::key_costs(&contents, databases(servers)));
     let configuration = configuration(servers, bootstrap, platform, lowering);
     let configuration = ConfigFile::new(FILE, Body::yaml(configuration), Cost::signal("HUP"));
+    let watchdog = servers.share.is_none().then(|| {
+        ConfigFile::new(
+            "watchdog.sh",
+            Body::Lines(include_str!("watchdog.sh").into()),
+            Cost::Restart,
+        )
+    });
     let pause = patroni.loop_wait_or_default().value;
     let state = patroni.encryption(&lowering.site);
     let of_store = patroni.encryption_of_store(&lowering.site);
@@ -128,6 +136,7 @@ pub(in crate::product) fn members(
             files: [configuration]
                 .into_iter()
                 .chain(kept)
+                .chain(watchdog)
                 .chain(major::files(patroni, servers.base, &lowering.site))
                 .collect(),
         }],

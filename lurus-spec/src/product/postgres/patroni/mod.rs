@@ -13,6 +13,7 @@ mod move_in;
 pub(super) mod observe;
 pub(super) mod operations;
 mod options;
+pub(in crate::product) mod proxies;
 mod secrets;
 mod servers;
 pub(super) mod slots;
@@ -250,7 +251,9 @@ impl Patroni {
         if let Some(exporter) = exporter {
             let metrics = postgres::metrics(group, exporter);
             declaration.metrics.push(metrics);
-            declaration.rule_groups.push(postgres::rules(exporter));
+            declaration
+                .rule_groups
+                .push(move_in::watched(self, postgres::rules(exporter)));
             dashboard = dashboard.over(exporter, postgres::panels());
         }
         declaration.dashboards.push(dashboard);
@@ -273,7 +276,7 @@ impl Component for Patroni {
                     ..Endpoint::new(REST, "http", name.clone(), REST, Reach::Each)
                 }])
                 .collect(),
-            secrets: self.secrets().collect(),
+            secrets: self.secrets().chain(proxies::secret(self, site)).collect(),
             in_data: self.secrets_in_data(),
             ..Declaration::default()
         };
@@ -287,6 +290,9 @@ impl Component for Patroni {
             origin: meta.name.origin.clone(),
         }));
         declaration.groups.extend(watched);
+        if site.hosts_told && proxies::pauses_clients(self, site) {
+            observe::add_probe_alert(&mut declaration.rule_groups[0]);
+        }
         move_in::declare(self, &mut declaration);
         declaration
     }
@@ -322,6 +328,9 @@ impl Component for Patroni {
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
         let name = &self.meta.name.value;
         details.workload_mut(name).serving = lower::serving(name, name, lowering);
+        super::common::activity::describe(details.workload_mut(name), &self.contents());
+        details.probes.extend(proxies::probes(self, lowering));
+        operations::automate(self, lowering, details);
     }
 
     fn client_access(&self, lowering: &Lowering<'_>) -> Vec<ClientAccess> {
@@ -343,6 +352,9 @@ impl Component for Patroni {
     }
 
     fn rotations(&self, lowering: &Lowering<'_>) -> Vec<Rotation> {
-        changes::rotations(self, std::slice::from_ref(&self.meta.name.value), lowering)
+        let mut all =
+            changes::rotations(self, std::slice::from_ref(&self.meta.name.value), lowering);
+        all.extend(proxies::rotation(self, lowering));
+        all
     }
 }

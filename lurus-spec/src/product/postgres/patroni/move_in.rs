@@ -3,24 +3,56 @@
 //! In: the databases that have a source. Out: the program that operators run (`move_in/move.py`), its login, its connection to the
 //! source, and its runbook. Members without such a database get nothing of this.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
+use crate::component::observe::{Alert, RuleGroup, Severity};
 use crate::component::{Call, Declaration, EndpointRef, Lowering, SecretDeclaration};
-use crate::literal::{EnvName, Name, SecretName};
+use crate::literal::{Duration, EnvName, Name, SecretName};
+use crate::model::Described as _;
 use crate::plan::{
-    Body, ConfigFile, Cost, MigrationGuard, Procedure, Symbol, Text, Workload, checked, runbook,
+    Body, ConfigFile, Cost, Details, MigrationGuard, PlatformService, Procedure, Spelling, Symbol,
+    Text, Workload, checked, runbook,
 };
-use crate::product::postgres::common::{Source, SqlDatabase, as_part, numbered};
+use crate::product::postgres::common::{Postgres as _, Source, SqlDatabase, as_part, numbered};
 use crate::product::postgres::patroni::Patroni;
 use crate::product::postgres::patroni::configuration::MOUNT;
 use crate::words::Words;
-use crate::yaml::{Node, map};
+use crate::yaml::{Node, map, seq};
 
-const PROGRAM: [(&str, &str); 4] = [
-    ("move.py", include_str!("move_in/move.py")),
-    ("move_back.py", include_str!("move_in/move_back.py")),
-    ("move_check.py", include_str!("move_in/move_check.py")),
-    ("move_database.py", include_str!("move_in/move_database.py")),
+macro_rules! files {
+    ($($name:literal),+) => { &[$(($name, include_str!(concat!("move_in/", $name)))),+] };
+}
+
+const PROGRAM: &[(&str, &str)] = files![
+    "move.py",
+    "move_back.py",
+    "move_check.py",
+    "move_compare.py",
+    "move_database.py",
+    "move_fence.py",
+    "move_findings.py",
+    "move_follow.py",
+    "move_member.py",
+    "move_owners.py",
+    "move_rehearsal.py",
+    "move_restore.py",
+    "move_settings.py",
+    "move_steps.py",
+    "move_upgrade.py"
+];
+
+const RUNBOOK: &str = include_str!("move_in/runbook.md.hbs");
+
+/// The parameters that `check`, `start` and `dump` share, with their types.
+const CHOICES: [(&str, &str); 8] = [
+    ("database", "text"),
+    ("one-way", "flag"),
+    ("other-collation", "flag"),
+    ("other-owner", "flag"),
+    ("ignore", "text"),
+    ("without-schema", "text"),
+    ("without-extension", "text"),
+    ("without-rows", "text"),
 ];
 
 /// A database with its source, and where the password for that is.
@@ -105,12 +137,19 @@ pub(super) fn equipped(
         return members;
     }
     let script = |name, text: &str, cost| ConfigFile::new(name, Body::Lines(text.into()), cost);
-    let sources = moves
-        .iter()
-        .map(|own| (own.database.name.to_string(), described(patroni, own)));
+    let sources = moves.iter().map(|own| {
+        (
+            own.database.name.to_string(),
+            described(patroni, own, lowering),
+        )
+    });
     let sources = Body::json(map([("sources", map(sources))]));
     let files = &mut members.config[0].files;
-    files.extend(PROGRAM.map(|(name, text)| script(name, text, Cost::Nothing)));
+    files.extend(
+        PROGRAM
+            .iter()
+            .map(|&(name, text)| script(name, text, Cost::Nothing)),
+    );
     files.push(script(
         "move.sh",
         include_str!("move_in/move.sh"),
@@ -139,7 +178,7 @@ pub(super) fn equipped(
 }
 
 /// A move as the program reads it.
-fn described(patroni: &Patroni, own: &Move<'_>) -> Node {
+fn described(patroni: &Patroni, own: &Move<'_>, lowering: &Lowering<'_>) -> Node {
     let Move {
         database, source, ..
     } = own;
@@ -161,6 +200,74 @@ fn described(patroni: &Patroni, own: &Move<'_>) -> Node {
     map([("connection", connection)])
         .with("owner", patroni.contents().owner(database).as_str())
         .with("variable", own.variable.as_str())
+        .with(
+            "clients",
+            seq(connection_string(patroni, database, lowering)),
+        )
+}
+
+/// The lines that tell an operator how the old applications reach the database.
+fn connection_string(
+    patroni: &Patroni,
+    database: &SqlDatabase,
+    lowering: &Lowering<'_>,
+) -> Vec<String> {
+    let primary = patroni.reference().postgres().primary();
+    let addresses = match lowering.entry(&primary) {
+        Some((group, port)) => {
+            let members = lowering.members(group).iter();
+            Vec::from_iter(
+                members.map(|member| Symbol::Outside(member.name.clone(), port.clone()).token()),
+            )
+        }
+        None if lowering.site.does(PlatformService::Balancing) => {
+            lowering.addresses(&primary.component, &primary)
+        }
+        None => return Vec::new(),
+    };
+    let addresses = addresses.join(",");
+    let contents = patroni.contents();
+    let (name, owner) = (&database.name, contents.owner(database));
+    let password = Spelling::Plain.variable(&contents.password(owner));
+    let (cluster, target) = (&lowering.site.folder, lowering.target());
+    let is_encrypted = patroni.encryption(&lowering.site).is_used();
+    let tls = if is_encrypted {
+        "?sslmode=verify-ca&sslrootcert=ca.crt"
+    } else {
+        ""
+    };
+    let mut lines = vec![
+        format!("The new connection string: postgresql://{owner}:PASSWORD@{addresses}/{name}{tls}"),
+        format!(
+            "  PASSWORD is {password} in generated/{cluster}/.env (for `local`, in generated/{cluster}/local/secrets/.env)"
+        ),
+    ];
+    lines.extend(
+        is_encrypted
+            .then(|| format!("  ca.crt is generated/{cluster}/provided/tls.d/{target}/ca.crt")),
+    );
+    lines
+}
+
+/// Adds the alert for a move that has stalled, which `own.sh` reports.
+pub(super) fn watched(patroni: &Patroni, rules: RuleGroup) -> RuleGroup {
+    if moves(patroni).is_empty() {
+        return rules;
+    }
+    const STALLED: &str = "the move of d has stalled";
+    let series =
+        |what| format!("described_differences{{$job,instance=\"a\",server=\"x\",what=\"{what}\"}}");
+    let expression = "max by (job, what) (described_differences{$job,what=~\"the move of .* has stalled\"}) == 1";
+    let alert = Alert::new("PostgresMoveStalled", Severity::Critical, Duration::minutes(5), expression)
+        .says(
+            "PostgreSQL: {{ $labels.what }}",
+            "Before the switch, the source's disk fills up with WAL. After it, the way back falls behind. `cargo xtask move CLUSTER status` shows the cause.",
+        )
+        .fires(&[(&series(STALLED), "1x60")], &[("job", "$name"), ("what", STALLED)])
+        .silent(&[(&series("w"), "1x60")]);
+    rules
+        .procedures(&[("PostgresMoveStalled", "move-stuck")])
+        .alert(alert)
 }
 
 /// The components that may use a database: those that connect to its server, unless they name only other databases.
@@ -191,27 +298,34 @@ fn clients(server: &Name, database: &str, lowering: &Lowering<'_>) -> Vec<Name> 
 
 /// The procedures of all moves; none without one.
 pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Procedure> {
+    let chinese = include_str!("move_in/runbook.zh.md.hbs");
+    data(patroni, lowering).map_or_else(Vec::new, |data| runbook(RUNBOOK, chinese, &data))
+}
+
+/// The steps of `cargo xtask move`.
+pub(super) fn automate(patroni: &Patroni, lowering: &Lowering<'_>, details: &mut Details) {
+    if let Some(data) = data(patroni, lowering) {
+        details.automate(&patroni.meta.name.value, RUNBOOK, &data);
+    }
+}
+
+fn data(patroni: &Patroni, lowering: &Lowering<'_>) -> Option<Value> {
     let name = &patroni.meta.name.value;
     let moves = moves(patroni);
-    let (Some(first), Some(member)) = (moves.first(), lowering.members(name).first()) else {
-        return Vec::new();
-    };
+    let (first, member) = (moves.first()?, lowering.members(name).first()?);
     let others: Vec<&str> = moves[1..]
         .iter()
         .map(|own| own.database.name.as_str())
         .collect();
-    let data = json!({
+    Some(json!({
+        "name": name,
         "member": member.name,
-        "exec": format!("cargo xtask exec {} {name} --on {}", lowering.site.folder, lowering.target()),
+        "choices": CHOICES.map(|(name, kind)| format!("{name}:{kind}?")).join(" "),
+        "chosen": CHOICES.map(|(name, _)| format!("{name}=<{name}>")).join(" "),
         "database": first.database.name.as_str(),
         "host": first.source.host.as_str(),
         "user": first.source.user,
         "others": others.join(", "),
         "backed_up": lowering.site.backed_up_by(name).is_some(),
-    });
-    runbook(
-        include_str!("move_in/runbook.md.hbs"),
-        include_str!("move_in/runbook.zh.md.hbs"),
-        &data,
-    )
+    }))
 }

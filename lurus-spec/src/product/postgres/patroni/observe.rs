@@ -40,7 +40,7 @@ pub(in crate::product) fn rules(name: &Name, synchronous: bool, store: &str) -> 
     let streaming = one("patroni_postgres_streaming");
     let written = of("patroni_xlog_location", "b");
     let replayed = one("patroni_xlog_replayed_location");
-    let group = RuleGroup::of(name).procedures(&[("PatroniDown", "replica-fails"), ("PatroniNoLeader", "primary-fails"), ("PatroniTwoLeaders", "primary-fails"), ("PatroniFailover", "primary-fails"), ("PatroniPostgresDown", "replica-fails"), ("PatroniNoSyncStandby", "replica-fails"), ("PatroniReplicaNotStreaming", "data-lost"), ("PatroniReplicaLagBytes", "data-lost"), ("PatroniDcsStale", "store-unreachable"), ("PatroniFailsafeActive", "store-unreachable")])
+    let group = RuleGroup::of(name).procedures(&[("PatroniDown", "member-down"), ("PatroniNoLeader", "primary-fails"), ("PatroniTwoLeaders", "two-primaries"), ("PatroniFailover", "primary-fails"), ("PatroniPostgresDown", "member-down"), ("PatroniNoSyncStandby", "replica-fails"), ("PatroniReplicaNotStreaming", "data-lost"), ("PatroniReplicaLagBytes", "data-lost"), ("PatroniDcsStale", "store-unreachable"), ("PatroniFailsafeActive", "store-unreachable")])
         .record("job:patroni_primary:sum", "sum by (job, scope) (patroni_primary{$job})")
         .record(
             "job:patroni_replay_lag_bytes:max",
@@ -59,13 +59,16 @@ pub(in crate::product) fn rules(name: &Name, synchronous: bool, store: &str) -> 
                 "PatroniNoLeader",
                 Severity::Critical,
                 Duration::minutes(1),
-                "sum by (job, scope) (patroni_primary{$job}) + sum by (job, scope) (patroni_standby_leader{$job}) < 1",
+                "sum by (job, scope) (patroni_primary{$job}) + sum by (job, scope) (patroni_standby_leader{$job}) < 1 \
+                 unless max by (job, scope) (patroni_postgres_streaming{$job}) == 1",
             )
             .says(
                 "PostgreSQL {{ $labels.scope }} has no primary",
                 format!("All writes fail. Check whether {store} has quorum, and run `patronictl list`."),
             )
             .fires(&[(&primary, "0x60"), (&standby, "0x60")], SCOPE)
+            // Only this Prometheus cannot reach the primary.
+            .silent(&[(&primary, "0x60"), (&standby, "0x60"), (&streaming, "1x60")])
             .silent(&[(&primary, "1x60"), (&standby, "0x60")]),
         )
         .alert(
@@ -190,17 +193,18 @@ pub(in crate::product) fn rules(name: &Name, synchronous: bool, store: &str) -> 
         .alert(
             Alert::new(
                 "PatroniFailover",
-                Severity::Info,
+                Severity::Warning,
                 Duration::minutes(1),
-                // While a member starts or copies data, it has no timeline and reports 0.
-                "max by (job, scope) (changes((patroni_postgres_timeline{$job} > 0)[10m:])) > 0",
+                // While a member starts or copies data, it has no timeline and reports 0. With the name, a second failover is a new alert.
+                "max by (job, scope, name) (patroni_primary{$job} + patroni_standby_leader{$job}) > 0 and on (job, scope) \
+                 changes((patroni_postgres_timeline{$job} > 0)[10m:]) > 0",
             )
             .says(
-                "PostgreSQL {{ $labels.scope }} has a new primary",
+                "PostgreSQL {{ $labels.scope }} has a new primary, {{ $labels.name }}",
                 "If this was not a planned switchover, find out why the old primary failed.",
             )
-            .fires(&[(&one("patroni_postgres_timeline"), "1 2x60")], SCOPE)
-            .silent(&[(&one("patroni_postgres_timeline"), "2x60")]),
+            .fires(&[(&one("patroni_postgres_timeline"), "1 2x60"), (&primary, "0 1x60"), (&standby, "0x60")], &[SCOPE, &[("name", "n")]].concat())
+            .silent(&[(&one("patroni_postgres_timeline"), "2x60"), (&primary, "1x60"), (&standby, "0x60")]),
         );
     if !synchronous {
         return group;
@@ -210,15 +214,25 @@ pub(in crate::product) fn rules(name: &Name, synchronous: bool, store: &str) -> 
             "PatroniNoSyncStandby",
             Severity::Warning,
             Duration::minutes(10),
-            "sum by (job, scope) (patroni_sync_standby{$job}) < 1",
+            "sum by (job, scope) (patroni_sync_standby{$job}) < 1 unless sum by (job, scope) (patroni_quorum_standby{$job}) > 0",
         )
         .says(
             "PostgreSQL {{ $labels.scope }} has no synchronous standby",
             "If the primary fails now, the latest commits are lost. Find the replica that is down or lagging.",
         )
         .fires(&[(&one("patroni_sync_standby"), "0x60")], SCOPE)
+        .silent(&[(&one("patroni_sync_standby"), "0x60"), (&one("patroni_quorum_standby"), "1x60")])
         .silent(&[(&one("patroni_sync_standby"), "1x60")]),
     )
+}
+
+pub(super) fn add_probe_alert(group: &mut RuleGroup) {
+    let action = "Applications cannot connect or commit. `cargo xtask status` prints the error that they get.";
+    let alert = crate::product::probes::failing("PostgresWritesFail", action);
+    *group = group
+        .clone()
+        .procedures(&[("PostgresWritesFail", "no-connections")])
+        .alert(alert);
 }
 
 pub(in crate::product) fn panels() -> [Panel; 4] {

@@ -3,10 +3,13 @@
 use serde_json::{Value, json};
 
 use crate::component::Lowering;
-use crate::plan::{Procedure, runbook, runbook_words};
+use crate::plan::{Details, Procedure, runbook, runbook_words};
+use crate::product::postgres::common::copy;
 use crate::product::postgres::common::image::{POSTGRES, installed};
 use crate::product::postgres::patroni::configuration::{self, PRIMARY_START};
 use crate::product::postgres::patroni::{Patroni, REST, major, move_in};
+
+const SCRIPTS: &str = "/etc/patroni";
 
 /// Before this version, Patroni often demotes the primary when members of etcd are lost one after the other (release
 /// notes, #3404).
@@ -22,7 +25,18 @@ pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Proc
     };
     let version = installed(&patroni.meta, &POSTGRES, &lowering.site);
     let is_synchronous = patroni.is_synchronous();
+    let servers = super::Servers {
+        patroni,
+        group: &patroni.meta.name.value,
+        base: &POSTGRES,
+        share: None,
+    };
+    let is_quorum = configuration::quorum(&servers, &lowering.site).is_some();
     let data = json!({
+        "quorum": is_quorum,
+        "confirms": is_synchronous && !others.is_empty(),
+        "has_one_candidate": is_synchronous && !is_quorum,
+        "pauses": super::proxies::pauses_clients(patroni, &lowering.site),
         "members": members,
         "scheme": configuration::scheme(patroni.encryption(&lowering.site)),
         "first": first,
@@ -44,7 +58,23 @@ pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Proc
     let mut all = own(&data);
     all.extend(major::operations(patroni, lowering));
     all.extend(move_in::operations(patroni, lowering));
+    all.extend(copy::operations(
+        &patroni.meta.name.value,
+        SCRIPTS,
+        lowering,
+    ));
     all
+}
+
+pub(super) fn automate(patroni: &Patroni, lowering: &Lowering<'_>, details: &mut Details) {
+    let name = &patroni.meta.name.value;
+    move_in::automate(patroni, lowering, details);
+    copy::automate(name, SCRIPTS, lowering, details);
+    if let [first, _, ..] = lowering.members(name) {
+        let promote = runbook_words(["python3", "-c", include_str!("promote.py")]);
+        let data = json!({"name": name, "first": first.name, "promote": promote});
+        details.automate(name, include_str!("promote.md.hbs"), &data);
+    }
 }
 
 /// Whether somebody has to drop replication slots that are lost.

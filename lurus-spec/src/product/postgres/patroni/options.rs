@@ -32,6 +32,7 @@ macro_rules! with_elections {
                 #[option(default_value = "10s", cost = "procedure")]
                 pub(super) retry_timeout: Option<Setting<Duration>>,
                 /// Synchronous replication: a commit is acknowledged only after a standby has it, so that a failover loses no data.
+                /// With three or more members and Patroni 4, any majority may confirm it (quorum commit); Citus keeps one chosen standby.
                 #[option(default_value = "true", cost = "procedure", plain)]
                 pub(super) synchronous: Option<Setting<bool>>,
                 /// Whether writes block when there is no synchronous standby. Otherwise replication becomes asynchronous.

@@ -10,6 +10,8 @@ for rest; do
 done
 status=$(curl -sS -o /dev/null -w '%{http_code}' --max-time 4 "$rest/leader")
 [ "$status" = 200 ] || exit 0
+# Containers of earlier releases lack this, and if it fails, the plain switchover is left.
+[ -z "${SWITCHOVER_PASSWORD:-}" ] || python3 /etc/patroni/switchover.py "$rest" || true
 
 leader() {
   curl -fsS --max-time 4 "$rest/cluster" | python3 -c 'import json, sys

@@ -515,3 +515,34 @@ fn the_last_member_comes_and_goes() {
     ];
     assert_eq!(typed, expected);
 }
+
+#[test]
+fn quorum_commit_needs_three_members_and_patroni_4_and_comes_after_the_restarts() {
+    for (tag, members, mode, timeout) in [
+        ("4.1.5", 3, "quorum", false),
+        ("4.1.5", 2, "true", true),
+        ("3.2.0", 3, "true", true),
+    ] {
+        let mut site = cluster();
+        site.inventory =
+            inventory_with(&[("patroni", &format!("ghcr.io/lurus/patroni:{tag}-pg16"))]);
+        let cluster = around(site, Etcd::new("etcd").on(NODES), |pg| {
+            pg.on(NODES[..members].to_vec())
+        });
+        let text = file(&cluster, "hosts/node-1/config/pg-1/patroni/patroni.yml");
+        assert!(
+            text.contains(&format!("synchronous_mode: {mode}\n")),
+            "{text}"
+        );
+        assert_eq!(text.contains("wal_sender_timeout"), timeout);
+        let plan = plan(&cluster, "hosts");
+        let mut costs = plan.workload(&checked("pg")).unwrap().key_costs.iter();
+        let cost = &costs
+            .find(|own| own.key.ends_with(".synchronous_mode"))
+            .unwrap()
+            .cost;
+        assert!(
+            matches!(cost, crate::plan::Cost::Steps(steps) if steps.first.is_some() == (mode == "true"))
+        );
+    }
+}

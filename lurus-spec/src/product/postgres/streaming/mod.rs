@@ -20,8 +20,8 @@ use crate::component::{
 use crate::literal::{Input, Name, Port};
 use crate::model::{ChangeCosts, Described as _, HostRef, Meta, Refused, Setting, Upgrade};
 use crate::plan::{
-    Ask, ClientAccess, Comparison, Encrypted, PortName, Probe, Procedure, RoleHolder, Rotation,
-    Workload,
+    Ask, ClientAccess, Comparison, Details, Encrypted, PortName, Probe, Procedure, RoleHolder,
+    Rotation, Workload,
 };
 use crate::product::postgres::common::extensions::{self, Source};
 use crate::product::postgres::common::image::POSTGRES;
@@ -214,6 +214,14 @@ impl Component for Streaming {
         let contents = self.contents();
         let access = contents.client_access(&pg, lowering, Promises::default());
         access.into_iter().collect()
+    }
+
+    fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        super::common::activity::describe(
+            details.workload_mut(&self.meta.name.value),
+            &self.contents(),
+        );
+        operations::automate(self, lowering, details);
     }
 
     fn operations(&self, lowering: &Lowering<'_>) -> Vec<Procedure> {

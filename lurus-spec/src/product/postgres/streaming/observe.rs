@@ -16,7 +16,7 @@ pub(super) fn rules(exporter: &Name) -> RuleGroup {
                   state=\"streaming\",server=\"x\"}";
     let standby = |label, value| [SCOPE, &[("instance", "a"), (label, value)]].concat();
     postgres::rules(exporter)
-        .procedures(&[("PostgresNoPrimary", "primary-lost"), ("PostgresStandbyGone", "data-lost"), ("PostgresStandbyLagBytes", "data-lost")])
+        .procedures(&[("PostgresTwoPrimaries", "two-primaries"), ("PostgresNoPrimary", "primary-lost"), ("PostgresStandbyGone", "data-lost"), ("PostgresStandbyLagBytes", "data-lost")])
         .record(
             "job:pg_primaries:sum",
             "sum by (job) (1 - pg_replication_is_replica{$job})",

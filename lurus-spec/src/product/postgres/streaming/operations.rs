@@ -4,11 +4,27 @@ use serde_json::{Value, json};
 
 use crate::component::{Endpoint, Lowering};
 use crate::model::Described as _;
-use crate::plan::{Member, Procedure, runbook};
-use crate::product::postgres::common::Postgres as _;
+use crate::plan::{Details, Member, Procedure, runbook};
+use crate::product::postgres::common::{Postgres as _, copy};
 use crate::product::postgres::streaming::Streaming;
 
+const SCRIPTS: &str = "/etc/postgresql";
+
+pub(super) fn automate(streaming: &Streaming, lowering: &Lowering<'_>, details: &mut Details) {
+    copy::automate(&streaming.meta.name.value, SCRIPTS, lowering, details);
+}
+
 pub(super) fn operations(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Procedure> {
+    let mut all = own(streaming, lowering);
+    all.extend(copy::operations(
+        &streaming.meta.name.value,
+        SCRIPTS,
+        lowering,
+    ));
+    all
+}
+
+fn own(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Procedure> {
     let primary = lowering
         .endpoint(&streaming.reference().postgres().primary())
         .and_then(Endpoint::holder);

@@ -25,7 +25,9 @@ use crate::component::{
 };
 use crate::literal::{Duration, Name, Port, Size};
 use crate::model::{ChangeCosts, Described, Encryption, HostRef, Meta, Setting, Upgrade};
-use crate::plan::{Ask, ClientAccess, Comparison, Encrypted, Probe, Procedure, Rotation, Workload};
+use crate::plan::{
+    Ask, ClientAccess, Comparison, Details, Encrypted, Probe, Procedure, Rotation, Workload,
+};
 use crate::product::redis::common::{
     AppendSync, BUFFERS, CLIENT, CLIENTS, Eviction, KEPT, changes as shared, copies, server, tls,
 };
@@ -390,6 +392,10 @@ impl Component for RedisCluster {
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
         lower::lower(self, lowering)
+    }
+
+    fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        lower::describe(self, lowering, details);
     }
 
     fn client_access(&self, lowering: &Lowering<'_>) -> Vec<ClientAccess> {

@@ -35,6 +35,14 @@ pub(in crate::product) fn is_master(client: &[&str]) -> Vec<Text> {
     vec!["sh".into(), "-c".into(), line.into()]
 }
 
+/// The command with which a master tells `status` how far behind its slowest replica is.
+pub(in crate::product) fn summary(client: &[&str]) -> Vec<Text> {
+    const READ: &str = r#"NR == 1 { role = $1 } NR == 2 { own = $1 } NR > 2 && NR % 3 == 2 && own - $1 > lag { lag = own - $1 }
+END { if (role == "master") print "master" (NR > 4 ? "; lag: " lag + 0 " bytes" : ""); else if (role != "slave") exit 1 }"#;
+    let line = format!("{} role | awk '{READ}'", client.join(" "));
+    vec!["sh".into(), "-c".into(), line.into()]
+}
+
 /// User and group of the servers: the image's own user, which owns a new volume.
 pub(in crate::product) const USER: &str = "999:999";
 
@@ -248,6 +256,7 @@ pub(in crate::product) fn rules(name: &Name, down: &str, action: &str) -> RuleGr
     let used = "redis_memory_used_bytes{$job,instance=\"a\"}";
     let limit = "redis_memory_max_bytes{$job,instance=\"a\"}";
     RuleGroup::of(name)
+        .procedures(&[("RedisRejectedConnections", "refused")])
         .record("job:redis_up:sum", "sum by (job) (redis_up{$job})")
         .record(
             "job:redis_memory_used_bytes:sum",

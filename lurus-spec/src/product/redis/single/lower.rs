@@ -5,7 +5,9 @@ use serde::Serialize;
 use crate::component::Lowering;
 use crate::literal::Duration;
 use crate::model::{Described as _, Encryption};
-use crate::plan::{ClientAccess, Console, Cost, Health, Member, Stop, Symbol, Workload};
+use crate::plan::{
+    ClientAccess, ClientProbe, Console, Cost, Details, Health, Member, Stop, Symbol, Text, Workload,
+};
 use crate::product::redis::common::{AppendSync, CLIENTS, Eviction, server, tls};
 use crate::product::redis::single::{DATABASES, Redis, replicas};
 use crate::template;
@@ -136,4 +138,51 @@ pub(super) fn client_access(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Clien
     };
     let first = lowering.members(group).first();
     first.map(contract).into_iter().collect()
+}
+
+pub(super) fn describe(redis: &Redis, lowering: &Lowering<'_>, details: &mut Details) {
+    // A write that changes nothing. BusyBox's `timeout` would leave a zombie in each run.
+    const WRITE: &str = r#""$@" -e del client-probe:none & for _ in $(seq 30); do kill -0 $! 2>/dev/null || break; sleep 0.2; done; kill $! 2>/dev/null; wait $!"#;
+    let name = &redis.meta.name.value;
+    let state = lowering.site.encryption(name);
+    let client = tls::client(state);
+    let (address, port) = (
+        Symbol::OwnAddress.token(),
+        Symbol::OwnPort(tls::port(state).into()).token(),
+    );
+    details.workload_mut(name).summary = Some(server::summary(
+        &[&client[..], &["-h", &address, "-p", &port]].concat(),
+    ));
+    let Some((group, port)) = lowering.entry(&redis.reference().address()) else {
+        return;
+    };
+    for member in lowering.members(name) {
+        // The firewall admits no server to the proxy of another host.
+        let Some(entry) = lowering
+            .members(group)
+            .iter()
+            .find(|entry| entry.host == member.host)
+        else {
+            continue;
+        };
+        let peer = lowering.peer(group, entry, port);
+        let port = peer.port.to_string();
+        let words = [
+            &["sh", "-c", WRITE, "sh"],
+            &client[..],
+            &["-h", &peer.address, "-p", &port],
+        ]
+        .concat();
+        details.probes.push(ClientProbe {
+            component: name.clone(),
+            what: if group == name {
+                "a write".to_owned()
+            } else {
+                format!("a write through {group}")
+            },
+            member: member.clone(),
+            is_on_host: false,
+            command: words.into_iter().map(Text::literal).collect(),
+        });
+    }
 }

@@ -23,7 +23,9 @@ use crate::component::{
 };
 use crate::literal::{Port, Size};
 use crate::model::{ChangeCosts, Described as _, Encryption, Meta, Refused, Setting, Upgrade};
-use crate::plan::{Ask, ClientAccess, Comparison, Encrypted, Probe, Procedure, Rotation, Workload};
+use crate::plan::{
+    Ask, ClientAccess, Comparison, Details, Encrypted, Probe, Procedure, Rotation, Workload,
+};
 use crate::product::redis::common::{
     AppendSync, BUFFERS, CLIENT, CLIENTS, Eviction, KEPT, changes, copies, server, tls,
 };
@@ -265,7 +267,7 @@ impl Component for Redis {
                 .collect(),
             rule_groups: watched
                 .iter()
-                .map(|_| observe::rules(name, replicas))
+                .map(|_| observe::rules(name, replicas, site.hosts_told))
                 .collect(),
             dashboards: watched.iter().map(|_| observe::dashboard(name)).collect(),
             endpoints: vec![client, each(SERVERS)],
@@ -299,6 +301,10 @@ impl Component for Redis {
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
         lower::lower(self, lowering)
+    }
+
+    fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        lower::describe(self, lowering, details);
     }
 
     fn client_access(&self, lowering: &Lowering<'_>) -> Vec<ClientAccess> {

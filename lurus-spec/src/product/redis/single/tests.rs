@@ -208,7 +208,9 @@ fn the_runbook_says_whether_a_lost_volume_comes_back() {
         }
         let plan = plan(&cluster, "hosts");
         let mut procedures = plan.operations[&checked::<Name>("cache")].iter();
-        let failure = procedures.rfind(|procedure| procedure.kind == ProcedureKind::Failure);
+        let failure = procedures.find(|procedure| {
+            procedure.kind == ProcedureKind::Failure && procedure.id == "data-lost"
+        });
         let explains = &failure.expect("a volume can be lost").explains;
         explains.of(Language::English).to_owned()
     };

@@ -34,7 +34,7 @@ pub(super) fn leader(cluster: &Cluster) -> Result<&str> {
 pub(super) fn follower(cluster: &Cluster) -> Option<&str> {
     let members = cluster.members.iter();
     let mut followers = members.filter(|member| member.role != "leader");
-    let is_synchronous = |member: &&ClusterMember| member.role == "sync_standby";
+    let is_synchronous = |member: &&ClusterMember| member.role.ends_with("_standby");
     let synchronous = followers.clone().find(is_synchronous);
     let follower = synchronous.or_else(|| followers.next());
     follower.map(|member| member.name.as_str())
@@ -58,7 +58,7 @@ pub(super) fn whole(cluster: &Cluster, names: &[&str], synchronous: bool) -> Res
         );
     }
     let mut members = cluster.members.iter();
-    let is_safe = !synchronous || members.any(|member| member.role == "sync_standby");
+    let is_safe = !synchronous || members.any(|member| member.role.ends_with("_standby"));
     ensure!(is_safe, "no standby is synchronous");
     Ok(())
 }

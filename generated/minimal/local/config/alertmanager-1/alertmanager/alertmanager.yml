@@ -18,5 +18,71 @@ inhibit_rules:
       - cluster
       - job
       - instance
+  - source_matchers:
+      - "alertname=\"ServiceUnavailable\""
+    target_matchers:
+      - "alertname=\"ServiceInstanceNotReady\""
+    equal:
+      - cluster
+      - service
+  - source_matchers:
+      - "alertname=~\"HAProxyDown|PgBouncerDown\""
+    target_matchers:
+      - "alertname=\"ServiceInstanceNotReady\""
+    equal:
+      - cluster
+      - host
+  - source_matchers:
+      - "alertname=\"HostDown\""
+      - "host!=\"\""
+    target_matchers:
+      - "alertname!~\"HostDown\""
+    equal:
+      - cluster
+      - host
+  - source_matchers:
+      - "alertname=\"HostDiskExhausted\""
+      - "host!=\"\""
+    target_matchers:
+      - "alertname!~\"HostDown|HostDiskExhausted\""
+    equal:
+      - cluster
+      - host
+  - source_matchers:
+      - "alertname=~\"HostDown\""
+    target_matchers:
+      - "alertname=~\"AlertmanagerClusterSplit|ConsulUnhealthy|NATSClusterSizeChanged|RedisClusterNodesMissing|RedisMasterWithoutReplica|RedisMastersTogether|RedisReplicaLinkDown|EtcdQuorumAtRisk|NatsSlowConsumers|PrometheusNotificationsDropped\""
+    equal:
+      - cluster
+  - source_matchers:
+      - "alertname=~\"PatroniNoLeader\""
+    target_matchers:
+      - "alertname=~\"HAProxyNoPrimary|PostgresWritesFail|PgBouncerMaxWait\""
+    equal:
+      - cluster
+  - source_matchers:
+      - "alertname=~\"RedisNoMaster\""
+    target_matchers:
+      - "alertname=~\"RedisWritesFail|RedisReplicaLinkDown\""
+    equal:
+      - cluster
+  - source_matchers:
+      - "alertname=~\"EtcdMemberDown\""
+    target_matchers:
+      - "alertname=~\"EtcdQuorumAtRisk\""
+    equal:
+      - cluster
+  - source_matchers:
+      - "alertname=~\"NatsServerGone|NatsUnhealthy\""
+    target_matchers:
+      - "alertname=~\"NATSClusterSizeChanged\""
+    equal:
+      - cluster
+  - source_matchers:
+      - "alertname=~\"ServiceUnavailable|VipNoHolder\""
+    target_matchers:
+      - "alertname=~\"EdgeRequestsFail\""
+    equal:
+      - cluster
 receivers:
   - name: nobody

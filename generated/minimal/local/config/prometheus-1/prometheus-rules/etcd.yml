@@ -14,6 +14,7 @@ groups:
         annotations:
           summary: "etcd {{ $labels.instance }} is down"
           description: "etcd works while the other members have quorum; one more failure may stop it. Check its log on {{ $labels.host }}. If the member has lost its volume, replace it: see the runbook."
+          runbook_url: "book/local/README.md#etcdmemberdown"
       - alert: EtcdQuorumLost
         expr: "sum by (job) (up{job=\"etcd\"}) < 2"
         for: "1m"
@@ -22,6 +23,7 @@ groups:
         annotations:
           summary: "etcd has lost quorum"
           description: "No leader can be elected. The PostgreSQL primary usually keeps running while it reaches its replicas, but there is no failover. Restart the etcd members, first those that still have their volumes."
+          runbook_url: "book/local/README.md#etcdquorumlost"
       - alert: EtcdNoLeader
         expr: "etcd_server_has_leader{job=\"etcd\"} == 0"
         for: "1m"
@@ -30,6 +32,7 @@ groups:
         annotations:
           summary: "etcd {{ $labels.instance }} has no leader"
           description: "It serves neither reads nor writes. If no member has a leader, quorum is lost. If only this one has none, it is cut off from the others."
+          runbook_url: "book/local/README.md#etcdnoleader"
       - alert: EtcdLeaderChanges
         expr: "increase(etcd_server_leader_changes_seen_total{job=\"etcd\"}[15m]) > 3"
         for: "5m"
@@ -54,6 +57,7 @@ groups:
         annotations:
           summary: "etcd {{ $labels.instance }} has used 80% of its quota"
           description: "Above the quota, all writes are rejected. Compact and defragment (`etcdctl compaction`, `etcdctl defrag`, one member at a time) as the runbook says, or raise `.quota(…)`."
+          runbook_url: "book/local/README.md#etcddatabasenearquota"
       - alert: EtcdProposalsFailing
         expr: "increase(etcd_server_proposals_failed_total{job=\"etcd\"}[15m]) > 5"
         for: "5m"

@@ -22,6 +22,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} failed to reload its configuration"
           description: "It rejected the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
+          runbook_url: "book/local/README.md#prometheusconfigreloadfailed"
       - alert: PrometheusRuleFailures
         expr: "sum by (job, instance) (increase(prometheus_rule_evaluation_failures_total{job=\"federation\"}[5m])) > 0"
         for: "5m"
@@ -30,6 +31,7 @@ groups:
         annotations:
           summary: "rule evaluations are failing on {{ $labels.instance }}"
           description: "Their alerts cannot fire. The Rules page shows the error; most often two series match where one is expected."
+          runbook_url: "book/local/README.md#prometheusrulefailures"
       - alert: PrometheusCompactionsFailing
         expr: "increase(prometheus_tsdb_compactions_failed_total{job=\"federation\"}[3h]) > 0"
         for: "1m"

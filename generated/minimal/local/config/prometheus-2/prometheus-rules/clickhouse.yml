@@ -12,6 +12,7 @@ groups:
         annotations:
           summary: "ClickHouse {{ $labels.instance }} is down"
           description: "No logs are stored while it is down. Check its server log: a full volume or the memory limit stops it."
+          runbook_url: "book/local/README.md#clickhousedown"
       - alert: ClickHouseInsertsDelayed
         expr: "ClickHouseMetrics_DelayedInserts{job=\"clickhouse\"} > 0"
         for: "5m"
@@ -28,6 +29,7 @@ groups:
         annotations:
           summary: "ClickHouse is rejecting inserts"
           description: "There are far too many small parts: the writer must insert larger batches. Rows that it cannot buffer are lost."
+          runbook_url: "book/local/README.md#clickhouseinsertsrejected"
       - alert: ClickHouseQueriesFailing
         expr: "rate(ClickHouseProfileEvents_FailedQuery{job=\"clickhouse\"}[5m]) / (rate(ClickHouseProfileEvents_Query{job=\"clickhouse\"}[5m]) > 0) > 0.1"
         for: "5m"

@@ -12,6 +12,7 @@ groups:
         annotations:
           summary: "Consul {{ $labels.instance }} is down"
           description: "The catalogue still works while the servers have quorum. Instances on this server's host are missing from the catalogue until it is back. Check its log and its host."
+          runbook_url: "book/local/README.md#consulserverdown"
       - alert: ConsulUnhealthy
         expr: "min by (job) (consul_autopilot_healthy{job=\"consul\"}) == 0"
         for: "1m"
@@ -20,6 +21,7 @@ groups:
         annotations:
           summary: "a Consul server is missing or lagging"
           description: "`consul operator raft list-peers` shows which server is missing. Without quorum, the catalogue cannot be updated."
+          runbook_url: "book/local/README.md#consulunhealthy"
       - alert: ConsulElections
         expr: "increase(consul_raft_state_candidate{job=\"consul\"}[10m]) > 2"
         for: "0ms"

@@ -4,6 +4,15 @@ groups:
     rules:
       - record: "job:nginx_http_requests:rate5m"
         expr: "sum by (job) (rate(nginx_http_requests_total{job=\"nginx\"}[5m]))"
+      - alert: EdgeRequestsFail
+        expr: "max by (component, probe) (client_probe_success{component=\"nginx\"}) == 0"
+        for: "150s"
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.component }}: {{ $labels.probe }} fails"
+          description: "Users get an error or no answer. `cargo xtask status` names the instances that are not ready."
+          runbook_url: "book/local/README.md#edgerequestsfail"
       - alert: NginxDown
         expr: "nginx_up{job=\"nginx\"} == 0"
         for: "1m"
@@ -12,6 +21,7 @@ groups:
         annotations:
           summary: "Nginx {{ $labels.instance }} is down"
           description: "Its exporter and its host are still up. Check its log, for example for a certificate that Nginx cannot read."
+          runbook_url: "book/local/README.md#nginxdown"
       - alert: NginxConnectionsDropped
         expr: "rate(nginx_connections_accepted{job=\"nginx\"}[5m]) - rate(nginx_connections_handled{job=\"nginx\"}[5m]) > 0"
         for: "5m"

@@ -10,8 +10,8 @@ export PGPORT
 data=$(sed -n 's/^pg1-path=//p' /etc/pgbackrest/pgbackrest.conf)
 side=${data%/*}/side
 restored=${database}_restored before=${database}_before
-sql() { psql -qAtXd postgres -v ON_ERROR_STOP=1 -v old="$database" -v new="$restored" -v before="$before" "$@"; }
-known() { [ -n "$(echo "SELECT 1 FROM pg_database WHERE datname = :'$1'" | sql)" ]; }
+. /etc/pgbackrest/databases.sh
+sql() { within postgres -v old="$database" -v new="$restored" -v incoming="$incoming" "$@"; }
 # The same lock as that of one-table.sh, which uses the same folder.
 exec 9>/tmp/one-table.lock
 flock -n 9 || { echo "Another restore runs on this member: wait until it has ended." >&2; exit 1; }
@@ -19,24 +19,15 @@ replica=$(sql -c 'SELECT pg_is_in_recovery()')
 [ "$replica" = f ] || { echo "This member is a replica: run one-database.sh on the primary." >&2; exit 1; }
 
 if [ "$2" = --use ]; then
-  known new || { echo "There is no database $restored: bring it back first." >&2; exit 1; }
-  if known old; then
-    ! known before || { echo "There is a database $before already: rename or drop it first." >&2; exit 1; }
-    # Otherwise clients would be back before it has its new name.
-    sql <<'SQL'
-ALTER DATABASE :"old" ALLOW_CONNECTIONS false;
-SELECT count(pg_terminate_backend(pid, 10000)) AS ended FROM pg_stat_activity WHERE datname = :'old' \gset
-ALTER DATABASE :"old" RENAME TO :"before";
-SQL
-  fi
-  # Whoever looks at it, or a worker of TimescaleDB, would keep it from its new name.
-  sql <<'SQL'
-ALTER DATABASE :"new" ALLOW_CONNECTIONS false;
-SELECT count(pg_terminate_backend(pid, 10000)) AS ended FROM pg_stat_activity WHERE datname = :'new' \gset
-ALTER DATABASE :"new" RENAME TO :"old";
-ALTER DATABASE :"old" ALLOW_CONNECTIONS true;
-SQL
-  psql -qXd "$database" -v ON_ERROR_STOP=1 <<'SQL' || echo "The jobs of pg_cron are not back: they are in the table jobs_of_pg_cron." >&2
+  has_database "$restored" || { echo "There is no database $restored: bring it back first." >&2; exit 1; }
+  number=1
+  while has_database "$before"; do
+    number=$((number + 1))
+    before=${database}_before_$number
+  done
+  swap_database "$database" "$restored" "$before"
+  echo 'ALTER DATABASE :"old" RESET restore.target' | sql
+  within "$database" <<'SQL' || echo "The jobs of pg_cron are not back: they are in the table jobs_of_pg_cron." >&2
 SELECT to_regclass('public.jobs_of_pg_cron') IS NOT NULL AS wait \gset
 \if :wait
 CREATE EXTENSION IF NOT EXISTS pg_cron;
@@ -46,22 +37,25 @@ SELECT DISTINCT format('GRANT USAGE ON SCHEMA cron TO %I', username) FROM cron.j
 DROP TABLE public.jobs_of_pg_cron;
 \endif
 SQL
-  missing=$(psql -qAtXd "$database" -c "SELECT string_agg(quote_ident(subname), ', ') FROM pg_subscription
+  missing=$(within "$database" -c "SELECT string_agg(quote_ident(subname), ', ') FROM pg_subscription
     JOIN pg_database ON pg_database.oid = subdbid WHERE datname = current_database() AND NOT subenabled")
   [ -z "$missing" ] || echo "These subscriptions of it are off, because they lack what came since then: $missing. Drop them and create them again."
-  echo "Clients get the restored $database from now on. $before has what they had, and lets nobody in."
+  slots=$(echo "SELECT string_agg(slot_name, ', ') FROM pg_replication_slots WHERE database = :'before'" | sql -v before="$before")
+  [ -z "$slots" ] || echo "These replication slots stay with $before: $slots. Drop them, and let their readers take a new snapshot."
+  kept=
+  ! has_database "$before" || kept=" $before has what they had, and lets nobody in."
+  echo "Clients get the restored $database from now on.$kept"
   exit
 fi
 
-! known new || { echo "There is a database $restored already: rename or drop it first." >&2; exit 1; }
-unfinished=
+! has_database "$restored" || { echo "There is a database $restored already: rename or drop it first." >&2; exit 1; }
 clean() {
-  [ -z "$unfinished" ] || echo 'DROP DATABASE IF EXISTS :"new" WITH (FORCE)' | sql || true
+  drop_database "$incoming" || true
   pg_ctl -D "$side/data" -s -m immediate stop 2>/dev/null || true
   rm -rf "$side"
 }
 trap clean EXIT
-trap 'exit 1' HUP INT TERM
+trap 'exit 1' HUP INT TERM PIPE
 PATH=/usr/lib/postgresql/$(cat "$data/PG_VERSION")/bin:$PATH
 clean
 # A full disk would stop the real server. All databases come back, and then this one is there once more.
@@ -79,24 +73,19 @@ copy() { sql -h "$side/run" -p 5432; }
 was=$(echo "SELECT 1 FROM pg_database WHERE datname = :'old'" | copy)
 [ -n "$was" ] || { echo "There was no database $database then." >&2; exit 1; }
 # Its owner, rights, settings and sort order belong to it too, and come only with its name.
-echo 'ALTER DATABASE :"old" RENAME TO :"new"' | copy
+echo 'DROP DATABASE IF EXISTS :"incoming"; ALTER DATABASE :"old" RENAME TO :"incoming"' | copy
 # The server lets only the database of the old name have pg_cron. Until this one has it, a table keeps the jobs.
-psql -h "$side/run" -p 5432 -qXd "$restored" -v ON_ERROR_STOP=1 <<'SQL'
+psql -h "$side/run" -p 5432 -qXd "$incoming" -v ON_ERROR_STOP=1 <<'SQL'
 SELECT count(*) > 0 AS plans FROM pg_extension WHERE extname = 'pg_cron' \gset
 \if :plans
 CREATE TABLE public.jobs_of_pg_cron AS TABLE cron.job;
 DROP EXTENSION pg_cron;
 \endif
 SQL
-pg_dump -h "$side/run" -p 5432 --create -d "$restored" >"$side/database.sql"
-# Hypertables refuse their own keys and rows, unless TimescaleDB knows that they are being restored.
-for turn in pre post; do
-  psql -h "$side/run" -p 5432 -qAtXd "$restored" -v turn="$turn" -f - >"$side/$turn.sql" <<'SQL'
-SELECT format('SELECT %s.timescaledb_%s_restore();', extnamespace::regnamespace, :'turn') FROM pg_extension WHERE extname = 'timescaledb';
+(export PGHOST="$side/run" PGPORT=5432 && dump_database "$incoming" --create) | load_database postgres
+within "$incoming" -c ANALYZE
+sql -v target="${2:-the end of the archive}" <<'SQL'
+ALTER DATABASE :"incoming" SET restore.target = :'target';
 SQL
-done
-unfinished=yes
-sed -e "0,/^CREATE EXTENSION IF NOT EXISTS timescaledb /{//r $side/pre.sql" -e '}' -e "\$r $side/post.sql" "$side/database.sql" |
-  psql -qXd postgres -v ON_ERROR_STOP=1 >/dev/null
-unfinished=
-echo "$database is back under the name $restored. Look at it, and then run: one-database.sh $database --use"
+swap_database "$restored" "$incoming" ''
+echo "$database is back under the name $restored."

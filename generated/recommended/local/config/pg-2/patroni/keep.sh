@@ -25,8 +25,13 @@ prove() {
 
 # Until the primary has the passwords of this container too, those that it had before let this member follow.
 follow() {
+  # Only tell.sh changes the passwords of a running container.
+  set -- "$volume"/told/*
+  [ -z "$is_proven" ] || [ -e "$1" ] || [ $((tick % 12)) = 0 ] || return 0
+  is_proven=
   members >/tmp/members
   if same /tmp/members "$volume/members" && same /tmp/members /tmp/pgpass; then
+    is_proven=yes
     return
   fi
   if [ "$(sql --command="SELECT count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming'" 2>/dev/null)" = 1 ]; then
@@ -62,9 +67,9 @@ leads() {
   [ -z "$rest" ] || curl -fsS -o /dev/null --max-time 4 "$rest/primary" 2>/dev/null
 }
 
-at='' tick=0
+at='' tick=0 is_proven=''
 # The time of the file shows that this still runs.
-while touch /tmp/kept; sleep 5; do
+while true >/tmp/kept; sleep 5; do
   tick=$((tick + 1))
   room
   # Metrics tell it.
@@ -74,7 +79,7 @@ while touch /tmp/kept; sleep 5; do
   if [ -z "$now" ] || [ -e "$data/standby.signal" ]; then
     at=''
     # Only the primary tells what differs.
-    rm -f /tmp/differences
+    [ ! -e /tmp/differences ] || rm -f /tmp/differences
     follow
     continue
   fi

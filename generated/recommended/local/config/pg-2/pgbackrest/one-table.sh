@@ -5,10 +5,10 @@ set -eu
 [ $# = 3 ] || { echo "usage: one-table.sh DATABASE TABLE MOMENT" >&2; exit 2; }
 database=$1 table=$2 moment=$3
 PGPORT=$(sed -n 's/^pg1-port=//p' /etc/pgbackrest/pgbackrest.conf)
-export PGPORT
+export PGPORT PGDATABASE="$database"
 data=$(sed -n 's/^pg1-path=//p' /etc/pgbackrest/pgbackrest.conf)
 side=${data%/*}/side
-sql() { psql -qAtX -v ON_ERROR_STOP=1 -v table="$table" -d "$database" "$@"; }
+sql() { psql -qAtX -v ON_ERROR_STOP=1 -v table="$table" "$@"; }
 # Runs the statements of its input. There, `:family` begins a query about the table and all that belongs to it.
 about() {
   {
@@ -55,7 +55,7 @@ copy >"$side/names" <<'SQL'
 :family SELECT format('%I.%I', nspname, relname) FROM family JOIN pg_class USING (oid) JOIN pg_namespace AS space ON space.oid = relnamespace
 ORDER BY pg_class.oid <> :root;
 SQL
-[ -s "$side/names" ] || { echo "$database had no table $table then." >&2; exit 1; }
+[ -s "$side/names" ] || { echo "$database had no table $table then. Nothing was changed." >&2; exit 1; }
 # Its rows are in tables that only TimescaleDB can make.
 hypertable=$(copy <<'SQL'
 SELECT to_regclass('_timescaledb_catalog.hypertable') IS NOT NULL AS known \gset
@@ -71,7 +71,7 @@ fi
 rows=$(echo "SELECT format('SELECT count(*) FROM %s', oid::regclass) FROM pg_class WHERE oid = :root AND relkind IN ('r', 'p') \\gexec" | copy)
 set --
 while IFS= read -r name; do set -- "$@" -t "$name"; done <"$side/names"
-pg_dump -h "$side/run" -p 5432 -d "$database" -Fc -f "$side/table" "$@"
+pg_dump -h "$side/run" -p 5432 -Fc -f "$side/table" "$@"
 name=$2
 pg_restore -l "$side/table" >"$side/list"
 key='^[0-9]+; [0-9]+ [0-9]+ FK CONSTRAINT '

@@ -41,15 +41,18 @@ if [ -n "$need" ] && [ "$room" -lt $((need / 1024 + 65536)) ]; then
   exit 1
 fi
 
-corruption=$(dirname "$0")/corruption.py
-python3 "$corruption" choose "$moment" "$@" >"$side/choice" || echo "Cannot tell whether the backup has corrupt pages." >&2
-read -r corrupt clean <"$side/choice" || true
-if [ -n "$clean" ]; then
-  if sh "$0" "$data" "$side" "$moment" "$@" --set="$clean"; then exit 0; fi
+here=$(dirname "$0")
+python3 "$here/route.py" "$moment" "$@" >"$side/route"
+IFS='|' read -r backup timeline corrupt to_end <"$side/route" || true
+[ -z "$to_end" ] || moment=
+[ -z "$timeline" ] || set -- "$@" --target-timeline="$timeline"
+if [ -n "$backup" ] && [ "${corrupt:-$backup}" != "$backup" ]; then
+  if sh "$0" "$data" "$side" "$moment" "$@" --set="$backup"; then exit 0; fi
   is_unreadable "$side/server.log" || exit 1
   echo "Restoring $corrupt instead, with its corrupt pages." >&2
   exec env PGBACKREST_DELTA=y sh "$0" "$data" "$side" "$moment" "$@" --set="$corrupt"
 fi
+[ -z "$backup" ] || set -- "$@" --set="$backup"
 # From 2.60 on, pgBackRest would refuse the whole backup for one page. Earlier releases do not have the option.
 if pgbackrest help restore checksum-page-error >/dev/null 2>&1; then set -- "$@" --no-checksum-page-error; fi
 case $moment in
@@ -95,7 +98,7 @@ said=
 while pg_ctl -D "$data" status >/dev/null; do
   # A connection that is refused would be among the reasons.
   if [ "$(sed -n '8s/ *$//p' "$data/postmaster.pid")" = ready ]; then
-    [ -z "$corrupt" ] || python3 "$corruption" tables "$corrupt" "$data" "$side" >&2 ||
+    [ -z "$corrupt" ] || python3 "$here/corruption.py" "$corrupt" "$data" "$side" >&2 ||
       echo "List the corrupt files with: pgbackrest info --set=$corrupt" >&2
     exit 0
   fi

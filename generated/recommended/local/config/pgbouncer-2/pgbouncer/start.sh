@@ -6,5 +6,17 @@ umask 077
 {
   printf '"%s" "%s"\n' 'pgbouncer' "$LOOKUP_PASSWORD"
   printf '"%s" "%s"\n' 'stats' "$STATS_PASSWORD"
+  printf '"%s" "%s"\n' 'pg_switchover' "$SWITCHOVER_PASSWORD"
 } >/tmp/userlist.txt
+
+# A pause outlives whoever began it. This ends one that has lasted 20 s, before clients give up.
+console() { PGPASSWORD=$SWITCHOVER_PASSWORD psql -XAtw 'postgres://pg_switchover@pgbouncer-2:6432/pgbouncer?connect_timeout=4' -c "$1"; }
+is_paused() { console 'SHOW STATE' 2>/dev/null | grep -qx 'paused|yes'; }
+while sleep 15; do
+  seconds=0
+  while is_paused; do
+    if [ $((seconds += 1)) -gt 20 ]; then console RESUME || true; fi
+    sleep 1
+  done
+done &
 exec pgbouncer /etc/pgbouncer/pgbouncer.ini

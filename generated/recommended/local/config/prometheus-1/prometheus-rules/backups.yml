@@ -26,6 +26,7 @@ groups:
         annotations:
           summary: "the repository cannot take backups"
           description: "The passphrase, the bucket or its key is wrong, the bucket belongs to another target, or the disk is full. The logs of {{ $labels.instance }} say which, and what to do. Then follow \"A backup failed or is missing\" in the runbook."
+          runbook_url: "book/local/README.md#backupsrefused"
       - alert: BackupsDiskFull
         expr: "backup_repository_free_bytes{job=\"backups\"} < on (job, instance) 3 * sum by (job, instance) (backup_size_bytes{job=\"backups\"})"
         for: "10m"
@@ -74,6 +75,7 @@ groups:
         annotations:
           summary: "the newest backup of {{ $labels.store }} has corrupt pages"
           description: "They were read from the primary's disk, so the live data is damaged too. Follow \"A backup has corrupt pages\" in the runbook."
+          runbook_url: "book/local/README.md#backupcorrupt"
       - alert: RestoreLosesCopies
         expr: "backup_restore_lost_seconds{job=\"backups\",store=~\"redis|nats\"} > 28860"
         for: "1m"
@@ -98,6 +100,7 @@ groups:
         annotations:
           summary: "WAL archiving of {{ $labels.store }} has stalled"
           description: "Its servers write a little all the time, and should archive WAL at least every 1m. If their data is lost now, everything since the last archived segment is lost. Follow \"WAL archiving is failing\" in the runbook."
+          runbook_url: "book/local/README.md#archivestands"
       - alert: ArchiveHole
         expr: "backup_archive_missing_segments{job=\"backups\",store=~\"pg\"} > 0"
         for: "15m"

@@ -22,6 +22,7 @@ groups:
         annotations:
           summary: "NATS {{ $labels.instance }} is down"
           description: "Clients have moved to the other servers. Streams work while a majority of their replicas is online. Check its log{{ with $labels.host }} on {{ . }}{{ end }}."
+          runbook_url: "book/local/README.md#natsservergone"
       - alert: NatsUnhealthy
         expr: "max by (job, instance) (gnatsd_healthz_status{job=\"nats\"}) == 1"
         for: "1m"
@@ -30,8 +31,9 @@ groups:
         annotations:
           summary: "NATS {{ $labels.instance }} is unhealthy"
           description: "`/healthz` on its monitoring port shows why. Usually JetStream has no leader yet, or a stream is not current. Do not restart other servers until it is healthy."
+          runbook_url: "book/local/README.md#natsunhealthy"
       - alert: NatsSlowConsumers
-        expr: "increase(gnatsd_varz_slow_consumers{job=\"nats\"}[5m]) > 0"
+        expr: "increase(gnatsd_varz_slow_consumers{job=\"nats\"}[5m]) > 0 unless increase(gnatsd_varz_slow_consumer_stats_clients{job=\"nats\"}[5m]) == 0"
         for: "1m"
         labels:
           severity: warning
@@ -46,6 +48,7 @@ groups:
         annotations:
           summary: "NATS {{ $labels.instance }} has disabled JetStream"
           description: "Its store is corrupt or its disk is full; check its log. If you empty its store, the server resynchronizes its replicas from the others."
+          runbook_url: "book/local/README.md#jetstreamdisabled"
       - alert: JetStreamNoMetaLeader
         expr: "count by (job, cluster) (jetstream_server_total_streams{job=\"nats\"}) unless on (job, cluster) count by (job, cluster) (jetstream_server_total_streams{job=\"nats\",is_meta_leader=\"true\"})"
         for: "2m"
@@ -54,6 +57,7 @@ groups:
         annotations:
           summary: "NATS cluster {{ $labels.cluster }} has no JetStream meta leader"
           description: "Streams cannot be created or moved, and a stream that loses its leader gets no new one. A majority of the servers is down, or the servers cannot reach each other."
+          runbook_url: "book/local/README.md#jetstreamnometaleader"
       - alert: JetStreamStorageFull
         expr: "gnatsd_varz_jetstream_stats_storage{job=\"nats\"} / (gnatsd_varz_jetstream_config_max_storage{job=\"nats\"} > 0) > 0.85"
         for: "5m"
@@ -78,3 +82,4 @@ groups:
         annotations:
           summary: "NATS {{ $labels.instance }} is not connected to all other servers"
           description: "A server is down, or there is a network partition. Streams work while a majority is connected. Check which server is missing from the routes of the others."
+          runbook_url: "book/local/README.md#natsclustersizechanged"

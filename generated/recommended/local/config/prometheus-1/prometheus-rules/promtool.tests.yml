@@ -41,6 +41,7 @@ tests:
             exp_annotations:
               summary: "Alertmanager a is down"
               description: "The other members still send notifications; without any member, none are sent. Check its log on h: it does not start with an invalid configuration."
+              runbook_url: "book/local/README.md#alertmanagerdown"
   - name: "alertmanager: AlertmanagerDown is silent"
     interval: "1m"
     input_series:
@@ -66,6 +67,7 @@ tests:
             exp_annotations:
               summary: "a still uses its old configuration"
               description: "It rejected the new configuration file, so new receivers get no notifications. Its log names the line."
+              runbook_url: "book/local/README.md#alertmanagerconfigreloadfailed"
   - name: "alertmanager: AlertmanagerConfigReloadFailed is silent"
     interval: "1m"
     input_series:
@@ -91,6 +93,7 @@ tests:
             exp_annotations:
               summary: "notifications through webhook fail"
               description: "A receiver rejects notifications, or is unreachable. The log of each member says why: most often an expired token or password. Until this is fixed, watch the alerts in the Alertmanager web UI."
+              runbook_url: "book/local/README.md#alertmanagernotificationsfailing"
   - name: "alertmanager: AlertmanagerNotificationsFailing is silent"
     interval: "1m"
     input_series:
@@ -200,6 +203,7 @@ tests:
             exp_annotations:
               summary: "the repository cannot take backups"
               description: "The passphrase, the bucket or its key is wrong, the bucket belongs to another target, or the disk is full. The logs of a say which, and what to do. Then follow \"A backup failed or is missing\" in the runbook."
+              runbook_url: "book/local/README.md#backupsrefused"
   - name: "backups: BackupsRefused is silent"
     interval: "1m"
     input_series:
@@ -371,6 +375,7 @@ tests:
             exp_annotations:
               summary: "the newest backup of pg has corrupt pages"
               description: "They were read from the primary's disk, so the live data is damaged too. Follow \"A backup has corrupt pages\" in the runbook."
+              runbook_url: "book/local/README.md#backupcorrupt"
   - name: "backups: BackupCorrupt is silent"
     interval: "1m"
     input_series:
@@ -449,6 +454,7 @@ tests:
             exp_annotations:
               summary: "WAL archiving of pg has stalled"
               description: "Its servers write a little all the time, and should archive WAL at least every 1m. If their data is lost now, everything since the last archived segment is lost. Follow \"WAL archiving is failing\" in the runbook."
+              runbook_url: "book/local/README.md#archivestands"
   - name: "backups: ArchiveStands is silent"
     interval: "1m"
     input_series:
@@ -531,6 +537,7 @@ tests:
             exp_annotations:
               summary: "Service instance a is down"
               description: "The other instances of billing keep serving. Check the instance's logs. It restarts automatically if its process exits."
+              runbook_url: "book/local/README.md#serviceinstancedown"
   - name: "billing: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -557,6 +564,7 @@ tests:
             exp_annotations:
               summary: "Metrics for billing are not being scraped"
               description: "Until this is fixed, no other alert about billing can fire. Compare the running scrape jobs with the generated configuration."
+              runbook_url: "book/local/README.md#billingjobabsent"
   - name: "billing: BillingJobAbsent is silent"
     interval: "1m"
     input_series:
@@ -583,6 +591,7 @@ tests:
             exp_annotations:
               summary: "Caddy a is down"
               description: "Meanwhile the edge sends requests to the Caddy of another host. Check the end of its log: it shows the line of a configuration error."
+              runbook_url: "book/local/README.md#caddydown"
   - name: "caddy: CaddyDown is silent"
     interval: "1m"
     input_series:
@@ -638,6 +647,7 @@ tests:
             exp_annotations:
               summary: "more than 5 % of requests through Caddy a fail"
               description: "Its log shows the upstream and the cause of each failed request. If a service returns the errors itself, check that service's log."
+              runbook_url: "book/local/README.md#caddyerrors5xx"
   - name: "caddy: CaddyErrors5xx is silent"
     interval: "1m"
     input_series:
@@ -698,6 +708,7 @@ tests:
             exp_annotations:
               summary: "ClickHouse a is down"
               description: "No logs are stored while it is down. Check its server log: a full volume or the memory limit stops it."
+              runbook_url: "book/local/README.md#clickhousedown"
   - name: "clickhouse: ClickHouseDown is silent"
     interval: "1m"
     input_series:
@@ -748,6 +759,7 @@ tests:
             exp_annotations:
               summary: "ClickHouse is rejecting inserts"
               description: "There are far too many small parts: the writer must insert larger batches. Rows that it cannot buffer are lost."
+              runbook_url: "book/local/README.md#clickhouseinsertsrejected"
   - name: "clickhouse: ClickHouseInsertsRejected is silent"
     interval: "1m"
     input_series:
@@ -802,6 +814,7 @@ tests:
             exp_annotations:
               summary: "Consul a is down"
               description: "The catalogue still works while the servers have quorum. Instances on this server's host are missing from the catalogue until it is back. Check its log and its host."
+              runbook_url: "book/local/README.md#consulserverdown"
   - name: "consul: ConsulServerDown is silent"
     interval: "1m"
     input_series:
@@ -826,6 +839,7 @@ tests:
             exp_annotations:
               summary: "a Consul server is missing or lagging"
               description: "`consul operator raft list-peers` shows which server is missing. Without quorum, the catalogue cannot be updated."
+              runbook_url: "book/local/README.md#consulunhealthy"
   - name: "consul: ConsulUnhealthy is silent"
     interval: "1m"
     input_series:
@@ -928,6 +942,7 @@ tests:
             exp_annotations:
               summary: "etcd a is down"
               description: "etcd works while the other members have quorum; one more failure may stop it. Check its log on h. If the member has lost its volume, replace it: see the runbook."
+              runbook_url: "book/local/README.md#etcdmemberdown"
   - name: "etcd: EtcdMemberDown is silent"
     interval: "1m"
     input_series:
@@ -952,6 +967,7 @@ tests:
             exp_annotations:
               summary: "etcd has lost quorum"
               description: "No leader can be elected. The PostgreSQL primary usually keeps running while it reaches its replicas, but there is no failover. Restart the etcd members, first those that still have their volumes."
+              runbook_url: "book/local/README.md#etcdquorumlost"
   - name: "etcd: EtcdQuorumLost is silent"
     interval: "1m"
     input_series:
@@ -979,6 +995,7 @@ tests:
             exp_annotations:
               summary: "etcd a has no leader"
               description: "It serves neither reads nor writes. If no member has a leader, quorum is lost. If only this one has none, it is cut off from the others."
+              runbook_url: "book/local/README.md#etcdnoleader"
   - name: "etcd: EtcdNoLeader is silent"
     interval: "1m"
     input_series:
@@ -1062,6 +1079,7 @@ tests:
             exp_annotations:
               summary: "etcd a has used 80% of its quota"
               description: "Above the quota, all writes are rejected. Compact and defragment (`etcdctl compaction`, `etcdctl defrag`, one member at a time) as the runbook says, or raise `.quota(…)`."
+              runbook_url: "book/local/README.md#etcddatabasenearquota"
   - name: "etcd: EtcdDatabaseNearQuota is silent"
     interval: "1m"
     input_series:
@@ -1186,6 +1204,7 @@ tests:
             exp_annotations:
               summary: "a failed to reload its configuration"
               description: "It rejected the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
+              runbook_url: "book/local/README.md#prometheusconfigreloadfailed"
   - name: "federation: PrometheusConfigReloadFailed is silent"
     interval: "1m"
     input_series:
@@ -1211,6 +1230,7 @@ tests:
             exp_annotations:
               summary: "rule evaluations are failing on a"
               description: "Their alerts cannot fire. The Rules page shows the error; most often two series match where one is expected."
+              runbook_url: "book/local/README.md#prometheusrulefailures"
   - name: "federation: PrometheusRuleFailures is silent"
     interval: "1m"
     input_series:
@@ -1263,6 +1283,7 @@ tests:
             exp_annotations:
               summary: "Service instance a is down"
               description: "The other instances of gateway keep serving. Check the instance's logs. It restarts automatically if its process exits."
+              runbook_url: "book/local/README.md#serviceinstancedown"
   - name: "gateway: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -1289,6 +1310,7 @@ tests:
             exp_annotations:
               summary: "Metrics for gateway are not being scraped"
               description: "Until this is fixed, no other alert about gateway can fire. Compare the running scrape jobs with the generated configuration."
+              runbook_url: "book/local/README.md#gatewayjobabsent"
   - name: "gateway: GatewayJobAbsent is silent"
     interval: "1m"
     input_series:
@@ -1365,6 +1387,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a is down"
               description: "Applications on h cannot reach the database through it. Check its logs. It starts even without a database, so the most likely cause is an invalid configuration."
+              runbook_url: "book/local/README.md#haproxydown"
   - name: "haproxy: HAProxyDown is silent"
     interval: "1m"
     input_series:
@@ -1392,6 +1415,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a finds no PostgreSQL primary"
               description: "Writes wait and then fail. During a failover this lasts less than a minute. If it lasts longer, check whether the members have elected a primary, and whether this host can reach their REST port."
+              runbook_url: "book/local/README.md#haproxynoprimary"
   - name: "haproxy: HAProxyNoPrimary is silent"
     interval: "1m"
     input_series:
@@ -1446,6 +1470,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a finds two PostgreSQL primaries (split brain) and refuses writes"
               description: "One of them is isolated and has not noticed. Find out which one holds the leader lock, and stop the other."
+              runbook_url: "book/local/README.md#haproxytwoprimaries"
   - name: "haproxy: HAProxyTwoPrimaries is silent"
     interval: "1m"
     input_series:
@@ -1556,6 +1581,7 @@ tests:
             exp_annotations:
               summary: "Service instance a is down"
               description: "The other instances of log keep serving. Check the instance's logs. It restarts automatically if its process exits."
+              runbook_url: "book/local/README.md#serviceinstancedown"
   - name: "log: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -1582,6 +1608,7 @@ tests:
             exp_annotations:
               summary: "Metrics for log are not being scraped"
               description: "Until this is fixed, no other alert about log can fire. Compare the running scrape jobs with the generated configuration."
+              runbook_url: "book/local/README.md#logjobabsent"
   - name: "log: LogJobAbsent is silent"
     interval: "1m"
     input_series:
@@ -1634,6 +1661,7 @@ tests:
             exp_annotations:
               summary: "NATS a is down"
               description: "Clients have moved to the other servers. Streams work while a majority of their replicas is online. Check its log on h."
+              runbook_url: "book/local/README.md#natsservergone"
   - name: "nats: NatsServerGone is silent"
     interval: "1m"
     input_series:
@@ -1661,6 +1689,7 @@ tests:
             exp_annotations:
               summary: "NATS a is unhealthy"
               description: "`/healthz` on its monitoring port shows why. Usually JetStream has no leader yet, or a stream is not current. Do not restart other servers until it is healthy."
+              runbook_url: "book/local/README.md#natsunhealthy"
   - name: "nats: NatsUnhealthy is silent"
     interval: "1m"
     input_series:
@@ -1691,6 +1720,8 @@ tests:
     interval: "1m"
     input_series:
       - series: "gnatsd_varz_slow_consumers{job=\"nats\",instance=\"a\",server_id=\"s\"}"
+        values: "0+1x60"
+      - series: "gnatsd_varz_slow_consumer_stats_clients{job=\"nats\",instance=\"a\",server_id=\"s\"}"
         values: "4x60"
     alert_rule_test:
       - eval_time: "3m"
@@ -1712,6 +1743,7 @@ tests:
             exp_annotations:
               summary: "NATS a has disabled JetStream"
               description: "Its store is corrupt or its disk is full; check its log. If you empty its store, the server resynchronizes its replicas from the others."
+              runbook_url: "book/local/README.md#jetstreamdisabled"
   - name: "nats: JetStreamDisabled is silent"
     interval: "1m"
     input_series:
@@ -1737,6 +1769,7 @@ tests:
             exp_annotations:
               summary: "NATS cluster c has no JetStream meta leader"
               description: "Streams cannot be created or moved, and a stream that loses its leader gets no new one. A majority of the servers is down, or the servers cannot reach each other."
+              runbook_url: "book/local/README.md#jetstreamnometaleader"
   - name: "nats: JetStreamNoMetaLeader is silent"
     interval: "1m"
     input_series:
@@ -1818,6 +1851,7 @@ tests:
             exp_annotations:
               summary: "NATS a is not connected to all other servers"
               description: "A server is down, or there is a network partition. Streams work while a majority is connected. Check which server is missing from the routes of the others."
+              runbook_url: "book/local/README.md#natsclustersizechanged"
   - name: "nats: NATSClusterSizeChanged is silent"
     interval: "1m"
     input_series:
@@ -1826,6 +1860,36 @@ tests:
     alert_rule_test:
       - eval_time: "4m"
         alertname: NATSClusterSizeChanged
+        exp_alerts: []
+  - name: "nginx: EdgeRequestsFail fires"
+    interval: "1m"
+    input_series:
+      - series: "client_probe_success{component=\"nginx\",probe=\"p\",host=\"h\"}"
+        values: "0x60"
+      - series: "client_probe_success{component=\"nginx\",probe=\"p\",host=\"i\"}"
+        values: "0x60"
+    alert_rule_test:
+      - eval_time: "270s"
+        alertname: EdgeRequestsFail
+        exp_alerts:
+          - exp_labels:
+              component: nginx
+              probe: p
+              severity: critical
+            exp_annotations:
+              summary: "nginx: p fails"
+              description: "Users get an error or no answer. `cargo xtask status` names the instances that are not ready."
+              runbook_url: "book/local/README.md#edgerequestsfail"
+  - name: "nginx: EdgeRequestsFail is silent"
+    interval: "1m"
+    input_series:
+      - series: "client_probe_success{component=\"nginx\",probe=\"p\",host=\"h\"}"
+        values: "0x60"
+      - series: "client_probe_success{component=\"nginx\",probe=\"p\",host=\"i\"}"
+        values: "1x60"
+    alert_rule_test:
+      - eval_time: "270s"
+        alertname: EdgeRequestsFail
         exp_alerts: []
   - name: "nginx: NginxDown fires"
     interval: "1m"
@@ -1843,6 +1907,7 @@ tests:
             exp_annotations:
               summary: "Nginx x is down"
               description: "Its exporter and its host are still up. Check its log, for example for a certificate that Nginx cannot read."
+              runbook_url: "book/local/README.md#nginxdown"
   - name: "nginx: NginxDown is silent"
     interval: "1m"
     input_series:
@@ -1897,7 +1962,8 @@ tests:
               severity: critical
             exp_annotations:
               summary: "host h is not reporting metrics"
-              description: "Its node exporter is not responding. If other alerts fire for h too, the host is down: follow the runbook for each of its members. If not, check the exporter's log."
+              description: "The host is down or cut off, or its node exporter has failed. Other alerts about it are not sent meanwhile. `cargo xtask status` shows what still serves."
+              runbook_url: "book/local/README.md#hostdown"
   - name: "node-exporter: HostDown is silent"
     interval: "1m"
     input_series:
@@ -1906,6 +1972,44 @@ tests:
     alert_rule_test:
       - eval_time: "4m"
         alertname: HostDown
+        exp_alerts: []
+  - name: "node-exporter: HostDiskExhausted fires"
+    interval: "1m"
+    input_series:
+      - series: "node_filesystem_avail_bytes{job=\"node-exporter\",instance=\"a\",host=\"h\",device=\"/dev/vda\",fstype=\"ext4\",mountpoint=\"/\"}"
+        values: "1x60"
+      - series: "node_filesystem_size_bytes{job=\"node-exporter\",instance=\"a\",host=\"h\",device=\"/dev/vda\",fstype=\"ext4\",mountpoint=\"/\"}"
+        values: "100x60"
+      - series: "node_filesystem_readonly{job=\"node-exporter\",instance=\"a\",host=\"h\",device=\"/dev/vda\",fstype=\"ext4\",mountpoint=\"/\"}"
+        values: "0x60"
+    alert_rule_test:
+      - eval_time: "2m"
+        alertname: HostDiskExhausted
+        exp_alerts:
+          - exp_labels:
+              job: node-exporter
+              instance: a
+              host: h
+              device: /dev/vda
+              fstype: ext4
+              mountpoint: /
+              severity: critical
+            exp_annotations:
+              summary: "/ on h is full"
+              description: "Stores there refuse writes or stop. Other alerts about this host are not sent meanwhile."
+              runbook_url: "book/local/README.md#hostdiskexhausted"
+  - name: "node-exporter: HostDiskExhausted is silent"
+    interval: "1m"
+    input_series:
+      - series: "node_filesystem_avail_bytes{job=\"node-exporter\",instance=\"a\",host=\"h\",device=\"/dev/vda\",fstype=\"ext4\",mountpoint=\"/\"}"
+        values: "5x60"
+      - series: "node_filesystem_size_bytes{job=\"node-exporter\",instance=\"a\",host=\"h\",device=\"/dev/vda\",fstype=\"ext4\",mountpoint=\"/\"}"
+        values: "100x60"
+      - series: "node_filesystem_readonly{job=\"node-exporter\",instance=\"a\",host=\"h\",device=\"/dev/vda\",fstype=\"ext4\",mountpoint=\"/\"}"
+        values: "0x60"
+    alert_rule_test:
+      - eval_time: "2m"
+        alertname: HostDiskExhausted
         exp_alerts: []
   - name: "node-exporter: HostDiskFull fires"
     interval: "1m"
@@ -1931,6 +2035,7 @@ tests:
             exp_annotations:
               summary: "/ on h has less than 10 % free disk space"
               description: "A full disk stops databases and message queues at once. Find what is growing with `du -xh -d 2 /`: logs, unused images, WAL retained for a replica that is gone."
+              runbook_url: "book/local/README.md#hostdiskfull"
   - name: "node-exporter: HostDiskFull is silent"
     interval: "1m"
     input_series:
@@ -2028,6 +2133,7 @@ tests:
             exp_annotations:
               summary: "/dev/vda on h is read-only"
               description: "The kernel remounted it read-only after disk errors: see `dmesg`. Move the programs to another host, then check or replace the disk."
+              runbook_url: "book/local/README.md#hostdiskreadonly"
   - name: "node-exporter: HostDiskReadonly is silent"
     interval: "1m"
     input_series:
@@ -2335,7 +2441,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "web-1 on h fails its readiness check"
-              description: "If it accepts connections, the edge may still send it requests. Read its log, then restart or stop it."
+              description: "The other instances get its requests. Read its log, and check the proxies on its host."
   - name: "node-exporter: ServiceInstanceNotReady is silent"
     interval: "1m"
     input_series:
@@ -2365,6 +2471,7 @@ tests:
             exp_annotations:
               summary: "no instance of web passes its readiness check"
               description: "Read the log of an instance. If the alerts of a store fire too, start with those."
+              runbook_url: "book/local/README.md#serviceunavailable"
   - name: "node-exporter: ServiceUnavailable is silent"
     interval: "1m"
     input_series:
@@ -2393,6 +2500,7 @@ tests:
             exp_annotations:
               summary: "Patroni a is down"
               description: "PostgreSQL may still run there without it. If it was the primary, another member has taken over or is about to. Check its log on h."
+              runbook_url: "book/local/README.md#patronidown"
   - name: "pg: PatroniDown is silent"
     interval: "1m"
     input_series:
@@ -2420,6 +2528,20 @@ tests:
             exp_annotations:
               summary: "PostgreSQL s has no primary"
               description: "All writes fail. Check whether etcd has quorum, and run `patronictl list`."
+              runbook_url: "book/local/README.md#patroninoleader"
+  - name: "pg: PatroniNoLeader is silent"
+    interval: "1m"
+    input_series:
+      - series: "patroni_primary{job=\"pg\",instance=\"a\",scope=\"s\",name=\"n\"}"
+        values: "0x60"
+      - series: "patroni_standby_leader{job=\"pg\",instance=\"a\",scope=\"s\",name=\"n\"}"
+        values: "0x60"
+      - series: "patroni_postgres_streaming{job=\"pg\",instance=\"a\",scope=\"s\",name=\"n\"}"
+        values: "1x60"
+    alert_rule_test:
+      - eval_time: "3m"
+        alertname: PatroniNoLeader
+        exp_alerts: []
   - name: "pg: PatroniNoLeader is silent"
     interval: "1m"
     input_series:
@@ -2449,6 +2571,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL s has two primaries (split brain)"
               description: "One of them is isolated. `patronictl list` on a member that reaches etcd names the right one; stop the other."
+              runbook_url: "book/local/README.md#patronitwoleaders"
   - name: "pg: PatroniTwoLeaders is silent"
     interval: "1m"
     input_series:
@@ -2478,6 +2601,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL is not running on a"
               description: "Patroni is still cloning the primary, or cannot start PostgreSQL: its log says which. To reinitialize a damaged member, use `patronictl reinit`."
+              runbook_url: "book/local/README.md#patronipostgresdown"
   - name: "pg: PatroniPostgresDown is silent"
     interval: "1m"
     input_series:
@@ -2571,6 +2695,7 @@ tests:
             exp_annotations:
               summary: "Patroni a has not reached etcd for a minute"
               description: "The primary usually keeps running while it reaches all members. There is no failover, and a demoted primary returns only with etcd. Check etcd and the network to it."
+              runbook_url: "book/local/README.md#patronidcsstale"
   - name: "pg: PatroniDcsStale is silent"
     interval: "1m"
     input_series:
@@ -2596,6 +2721,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL s runs without etcd"
               description: "Failsafe mode is active: writes stop if any member fails. Recover etcd; restart nothing else."
+              runbook_url: "book/local/README.md#patronifailsafeactive"
   - name: "pg: PatroniFailsafeActive is silent"
     interval: "1m"
     input_series:
@@ -2662,6 +2788,10 @@ tests:
     input_series:
       - series: "patroni_postgres_timeline{job=\"pg\",instance=\"a\",scope=\"s\",name=\"n\"}"
         values: "1 2x60"
+      - series: "patroni_primary{job=\"pg\",instance=\"a\",scope=\"s\",name=\"n\"}"
+        values: "0 1x60"
+      - series: "patroni_standby_leader{job=\"pg\",instance=\"a\",scope=\"s\",name=\"n\"}"
+        values: "0x60"
     alert_rule_test:
       - eval_time: "3m"
         alertname: PatroniFailover
@@ -2669,15 +2799,20 @@ tests:
           - exp_labels:
               job: pg
               scope: s
-              severity: info
+              name: "n"
+              severity: warning
             exp_annotations:
-              summary: "PostgreSQL s has a new primary"
+              summary: "PostgreSQL s has a new primary, n"
               description: "If this was not a planned switchover, find out why the old primary failed."
   - name: "pg: PatroniFailover is silent"
     interval: "1m"
     input_series:
       - series: "patroni_postgres_timeline{job=\"pg\",instance=\"a\",scope=\"s\",name=\"n\"}"
         values: "2x60"
+      - series: "patroni_primary{job=\"pg\",instance=\"a\",scope=\"s\",name=\"n\"}"
+        values: "1x60"
+      - series: "patroni_standby_leader{job=\"pg\",instance=\"a\",scope=\"s\",name=\"n\"}"
+        values: "0x60"
     alert_rule_test:
       - eval_time: "3m"
         alertname: PatroniFailover
@@ -2702,10 +2837,51 @@ tests:
     interval: "1m"
     input_series:
       - series: "patroni_sync_standby{job=\"pg\",instance=\"a\",scope=\"s\",name=\"n\"}"
+        values: "0x60"
+      - series: "patroni_quorum_standby{job=\"pg\",instance=\"a\",scope=\"s\",name=\"n\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: "12m"
         alertname: PatroniNoSyncStandby
+        exp_alerts: []
+  - name: "pg: PatroniNoSyncStandby is silent"
+    interval: "1m"
+    input_series:
+      - series: "patroni_sync_standby{job=\"pg\",instance=\"a\",scope=\"s\",name=\"n\"}"
+        values: "1x60"
+    alert_rule_test:
+      - eval_time: "12m"
+        alertname: PatroniNoSyncStandby
+        exp_alerts: []
+  - name: "pg: PostgresWritesFail fires"
+    interval: "1m"
+    input_series:
+      - series: "client_probe_success{component=\"pg\",probe=\"p\",host=\"h\"}"
+        values: "0x60"
+      - series: "client_probe_success{component=\"pg\",probe=\"p\",host=\"i\"}"
+        values: "0x60"
+    alert_rule_test:
+      - eval_time: "270s"
+        alertname: PostgresWritesFail
+        exp_alerts:
+          - exp_labels:
+              component: pg
+              probe: p
+              severity: critical
+            exp_annotations:
+              summary: "pg: p fails"
+              description: "Applications cannot connect or commit. `cargo xtask status` prints the error that they get."
+              runbook_url: "book/local/README.md#postgreswritesfail"
+  - name: "pg: PostgresWritesFail is silent"
+    interval: "1m"
+    input_series:
+      - series: "client_probe_success{component=\"pg\",probe=\"p\",host=\"h\"}"
+        values: "0x60"
+      - series: "client_probe_success{component=\"pg\",probe=\"p\",host=\"i\"}"
+        values: "1x60"
+    alert_rule_test:
+      - eval_time: "270s"
+        alertname: PostgresWritesFail
         exp_alerts: []
   - name: "pg-exporter: PostgresCorrupt fires"
     interval: "1m"
@@ -2723,6 +2899,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL a has corrupt pages"
               description: "Queries that read them fail, and its disk may be failing. Follow \"A member has corrupt pages\" in the runbook."
+              runbook_url: "book/local/README.md#postgrescorrupt"
   - name: "pg-exporter: PostgresCorrupt is silent"
     interval: "1m"
     input_series:
@@ -2774,6 +2951,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL a refuses connections"
               description: "It is down, all of its connections are in use, or it is a replica that is being rebuilt. While the primary is down, all writes fail. Check its log."
+              runbook_url: "book/local/README.md#postgresdown"
   - name: "pg-exporter: PostgresDown is silent"
     interval: "1m"
     input_series:
@@ -2910,6 +3088,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL a retains more than 3 GiB of WAL for replication slot s"
               description: "The slot's consumer is down or too slow. At 4 GiB the slot is invalidated, and its replica must be rebuilt. Restart the consumer before that, or drop the slot if it is no longer needed."
+              runbook_url: "book/local/README.md#postgresslotretainswal"
   - name: "pg-exporter: PostgresSlotRetainsWal is silent"
     interval: "1m"
     input_series:
@@ -2935,6 +3114,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL a refuses writes, because its disk is nearly full"
               description: "Patroni switches over if a replica has space. Free space on this member before the others fill up too: follow \"The disk of a member is full\" in the runbook."
+              runbook_url: "book/local/README.md#postgresdiskfull"
   - name: "pg-exporter: PostgresDiskFull is silent"
     interval: "1m"
     input_series:
@@ -2986,6 +3166,7 @@ tests:
             exp_annotations:
               summary: "PgBouncer p is down"
               description: "Applications that use it cannot reach the database. Check whether it runs, and read its log."
+              runbook_url: "book/local/README.md#pgbouncerdown"
   - name: "pgbouncer: PgBouncerDown is silent"
     interval: "1m"
     input_series:
@@ -3038,6 +3219,7 @@ tests:
             exp_annotations:
               summary: "clients of d wait more than 5 seconds for a connection at p"
               description: "Either the server refuses connections, as in a stuck failover, or every pooled connection is held by a long transaction."
+              runbook_url: "book/local/README.md#pgbouncermaxwait"
   - name: "pgbouncer: PgBouncerMaxWait is silent"
     interval: "1m"
     input_series:
@@ -3092,6 +3274,7 @@ tests:
             exp_annotations:
               summary: "a is not connected to any Alertmanager"
               description: "Its alerts are not delivered. Compare `alerting` in its configuration with the Alertmanager members. This alert was sent by another server."
+              runbook_url: "book/local/README.md#prometheusnoalertmanager"
   - name: "prometheus: PrometheusNoAlertmanager is silent"
     interval: "1m"
     input_series:
@@ -3143,6 +3326,7 @@ tests:
             exp_annotations:
               summary: "Prometheus a is down"
               description: "The other servers continue. If none is left, no alerts are sent. Check its log and its disk on h: a full volume stops it."
+              runbook_url: "book/local/README.md#prometheusdown"
   - name: "prometheus: PrometheusDown fires"
     interval: "1m"
     input_series:
@@ -3159,6 +3343,7 @@ tests:
             exp_annotations:
               summary: "Prometheus a is down"
               description: "The other servers continue. If none is left, no alerts are sent. Check its log and its disk: a full volume stops it."
+              runbook_url: "book/local/README.md#prometheusdown"
   - name: "prometheus: PrometheusDown is silent"
     interval: "1m"
     input_series:
@@ -3184,6 +3369,7 @@ tests:
             exp_annotations:
               summary: "a failed to reload its configuration"
               description: "It rejected the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
+              runbook_url: "book/local/README.md#prometheusconfigreloadfailed"
   - name: "prometheus: PrometheusConfigReloadFailed is silent"
     interval: "1m"
     input_series:
@@ -3209,6 +3395,7 @@ tests:
             exp_annotations:
               summary: "rule evaluations are failing on a"
               description: "Their alerts cannot fire. The Rules page shows the error; most often two series match where one is expected."
+              runbook_url: "book/local/README.md#prometheusrulefailures"
   - name: "prometheus: PrometheusRuleFailures is silent"
     interval: "1m"
     input_series:
@@ -3261,6 +3448,7 @@ tests:
             exp_annotations:
               summary: "Service instance a is down"
               description: "The other instances of provider keep serving. Check the instance's logs. It restarts automatically if its process exits."
+              runbook_url: "book/local/README.md#serviceinstancedown"
   - name: "provider: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -3287,6 +3475,7 @@ tests:
             exp_annotations:
               summary: "Metrics for provider are not being scraped"
               description: "Until this is fixed, no other alert about provider can fire. Compare the running scrape jobs with the generated configuration."
+              runbook_url: "book/local/README.md#providerjobabsent"
   - name: "provider: ProviderJobAbsent is silent"
     interval: "1m"
     input_series:
@@ -3367,6 +3556,7 @@ tests:
             exp_annotations:
               summary: "Redis a rejects client connections"
               description: "It has reached `maxclients`. `redis-cli client list` shows the connected clients; look for connection pools without a limit."
+              runbook_url: "book/local/README.md#redisrejectedconnections"
   - name: "redis: RedisRejectedConnections is silent"
     interval: "1m"
     input_series:
@@ -3420,6 +3610,7 @@ tests:
             exp_annotations:
               summary: "Redis a is down"
               description: "If it was a master, a replica has been promoted. Check its log on h; when it restarts, it replicates the new master. Then fail back as the runbook describes, so that no host runs two masters."
+              runbook_url: "book/local/README.md#redisdown"
   - name: "redis: RedisDown is silent"
     interval: "1m"
     input_series:
@@ -3445,6 +3636,7 @@ tests:
             exp_annotations:
               summary: "the Redis Cluster is down, according to a"
               description: "A shard has no master, or this member sees no majority of masters. `redis-cli --cluster check` shows which slots are not covered; start a node of that shard."
+              runbook_url: "book/local/README.md#redisclusterdown"
   - name: "redis: RedisClusterDown is silent"
     interval: "1m"
     input_series:
@@ -3470,6 +3662,7 @@ tests:
             exp_annotations:
               summary: "some Redis Cluster slots have no master, according to a"
               description: "Commands on their keys fail. `redis-cli --cluster check` shows the shard; start one of its nodes."
+              runbook_url: "book/local/README.md#redisclusterslotslost"
   - name: "redis: RedisClusterSlotsLost is silent"
     interval: "1m"
     input_series:
@@ -3608,6 +3801,7 @@ tests:
             exp_annotations:
               summary: "Service instance a is down"
               description: "It is the only instance, so sync is unavailable. Check the instance's logs. It restarts automatically if its process exits."
+              runbook_url: "book/local/README.md#serviceinstancedown"
   - name: "sync: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -3634,6 +3828,7 @@ tests:
             exp_annotations:
               summary: "Metrics for sync are not being scraped"
               description: "Until this is fixed, no other alert about sync can fire. Compare the running scrape jobs with the generated configuration."
+              runbook_url: "book/local/README.md#syncjobabsent"
   - name: "sync: SyncJobAbsent is silent"
     interval: "1m"
     input_series:

@@ -12,6 +12,7 @@ groups:
         annotations:
           summary: "Alertmanager {{ $labels.instance }} is down"
           description: "The other members still send notifications; without any member, none are sent. Check its log{{ with $labels.host }} on {{ . }}{{ end }}: it does not start with an invalid configuration."
+          runbook_url: "book/local/README.md#alertmanagerdown"
       - alert: AlertmanagerConfigReloadFailed
         expr: "alertmanager_config_last_reload_successful{job=\"alertmanager\"} == 0"
         for: "5m"
@@ -20,6 +21,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} still uses its old configuration"
           description: "It rejected the new configuration file, so new receivers get no notifications. Its log names the line."
+          runbook_url: "book/local/README.md#alertmanagerconfigreloadfailed"
       - alert: AlertmanagerNotificationsFailing
         expr: "sum by (job, integration) (rate(alertmanager_notifications_failed_total{job=\"alertmanager\"}[5m])) > 0"
         for: "5m"
@@ -28,6 +30,7 @@ groups:
         annotations:
           summary: "notifications through {{ $labels.integration }} fail"
           description: "A receiver rejects notifications, or is unreachable. The log of each member says why: most often an expired token or password. Until this is fixed, watch the alerts in the Alertmanager web UI."
+          runbook_url: "book/local/README.md#alertmanagernotificationsfailing"
       - alert: AlertmanagerClusterSplit
         expr: "alertmanager_cluster_members{job=\"alertmanager\"} < 2"
         for: "10m"

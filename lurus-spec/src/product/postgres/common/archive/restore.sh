@@ -1,10 +1,12 @@
-# restore.sh [MOMENT [OPTION…]]: brings the whole database of this member back, as it was at MOMENT: a time, a position from
+# restore.sh [--yes] [MOMENT [OPTION…]]: brings the whole database of this member back, as it was at MOMENT: a time, a position from
 # dropped.sh, or the end of the archive. Run it in place of the member, while all members are stopped. OPTIONs are those of
 # `pgbackrest restore`.
 set -eu
 PGPORT=$(sed -n 's/^pg1-port=//p' /etc/pgbackrest/pgbackrest.conf)
 export PGPORT
 data=$(sed -n 's/^pg1-path=//p' /etc/pgbackrest/pgbackrest.conf)
+answer=
+[ "${1:-}" != --yes ] || { answer=yes; shift; }
 moment=${1:-}
 [ $# = 0 ] || shift
 # Where other members are: Patroni knows all of them, and a standby its primary. On a new site, Patroni waits for its store forever.
@@ -19,21 +21,25 @@ for one in "$LINK_ADDRESS:$PGPORT" $(others); do
     exit 1
   fi
 done
-if [ -e "$data/PG_VERSION" ]; then
+if [ -z "$answer" ] && [ -e "$data/PG_VERSION" ]; then
   # A whole line, which is seen in a log too.
   echo "This overwrites the data of this member with that of ${moment:-the end of the archive}. Type yes to go on:"
   read -r answer || true
   [ "$answer" = yes ] || { echo "Nothing was changed." >&2; exit 1; }
 fi
 sh /etc/pgbackrest/link.sh /tmp/link
+# A run may outlive the command that started it, in a container of its own.
+exec 9>"${data%/*}/restore.lock"
+flock -n 9 || { echo "Waiting for another restore of this member."; flock 9; }
+[ $# != 0 ] || python3 /etc/pgbackrest/restore.py archive-leftovers "$moment"
 # A server that was killed leaves it, and nothing runs here now.
 rm -f "$data/postmaster.pid"
-sh /etc/pgbackrest/recover.sh "$data" /tmp/side "$moment" --delta "$@"
+sh /etc/pgbackrest/recover.sh "$data" /tmp/side "$moment" --delta "$@" 9>&-
 # A subscription asks for changes from where it was at that time, and its publisher gives only those from where it is now. Nobody is told
 # of the rows in between.
 psql -h /tmp/side -p 5432 -qAtXd postgres -c 'SELECT datname FROM pg_database WHERE datallowconn ORDER BY 1' >/tmp/databases
 while IFS= read -r database; do
-  psql -h /tmp/side -p 5432 -qAtXd "$database" -v ON_ERROR_STOP=1 -f - <<'SQL'
+  PGDATABASE=$database psql -h /tmp/side -p 5432 -qAtX -v ON_ERROR_STOP=1 -f - <<'SQL'
 SELECT format('ALTER SUBSCRIPTION %I DISABLE', subname) FROM pg_subscription JOIN pg_database ON pg_database.oid = subdbid
 WHERE datname = current_database() \gexec
 SELECT format($$The subscription %1$I of %2$I is off: rows would be missing there without any error. Copy its tables again when the server runs, in psql:
@@ -45,7 +51,10 @@ SELECT format($$The subscription %1$I of %2$I is off: rows would be missing ther
   CREATE SUBSCRIPTION %1$I CONNECTION :'way' PUBLICATION %5$s WITH (create_slot = false, slot_name = %6$L);$$,
   subname, datname, it.oid, (SELECT 'TRUNCATE ' || string_agg(srrelid::regclass::text, ', ') || ';' FROM pg_subscription_rel WHERE srsubid = it.oid),
   (SELECT string_agg(quote_ident(name), ', ') FROM unnest(subpublications) AS name), coalesce(subslotname, subname))
-FROM pg_subscription AS it JOIN pg_database ON pg_database.oid = subdbid WHERE datname = current_database() ORDER BY subname;
+FROM pg_subscription AS it JOIN pg_database ON pg_database.oid = subdbid WHERE datname = current_database() AND subname !~ '^lurus_move' ORDER BY subname;
+SELECT format($$warning: %I is back in the middle of its move, and refuses writes if that was before the switch.
+  Restore to a later time; or describe its source again, and follow `cargo xtask move CLUSTER status`.$$, current_database())
+WHERE to_regnamespace('lurus_move') IS NOT NULL;
 SELECT format($$Rows would be missing without any error where the changes of %I are read. Debezium needs a new snapshot. A server that subscribes needs this:
   ALTER SUBSCRIPTION … DISABLE;
   ALTER SUBSCRIPTION … SET (slot_name = NONE);

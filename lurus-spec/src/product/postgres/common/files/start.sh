@@ -8,6 +8,7 @@ members >/tmp/members
 cp "$volume/members" /tmp/pgpass 2>/dev/null || cp /tmp/members /tmp/pgpass
 # Whatever ends it, it begins again.
 (while :; do sh "$here/keep.sh" || :; sleep 1 || :; done &)
+[ ! -e "$here/watchdog.sh" ] || (while :; do flock /tmp/watchdog sh "$here/watchdog.sh" || :; sleep 1 || :; done &)
 unset PATRONI_SUPERUSER_PASSWORD PATRONI_REPLICATION_PASSWORD PATRONI_REWIND_PASSWORD
 export PGPASSFILE=/tmp/pgpass
 exec "$@"

@@ -5,34 +5,56 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import socket
+import threading
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 import psycopg2
 import psycopg2.errors
+from move_findings import Problem, listed
+from psycopg2.extensions import make_dsn
 
-# With these, equal rows have equal text on both sides, and a server drops our locks soon after this host has died.
+# With these, equal values have equal text on both sides.
+PRINTING = {
+    "search_path": "pg_catalog,pg_temp",
+    "DateStyle": "ISO",
+    "IntervalStyle": "postgres",
+    "TimeZone": "GMT",
+    "extra_float_digits": "3",
+    "bytea_output": "hex",
+    "lc_monetary": "C",
+    "quote_all_identifiers": "off",
+}
+# With these, that text is read as the same values, whatever the other settings are.
+PARSING = {"lc_monetary": "C", "array_nulls": "on", "xmloption": "content", "standard_conforming_strings": "on"}
+# Each with the first version that has it.
+TIMEOUTS = {"statement_timeout": 0, "lock_timeout": 0, "idle_in_transaction_session_timeout": 0, "idle_session_timeout": 14, "transaction_timeout": 17}
+# The keepalives make a server drop our locks soon after this host has died.
 SESSION = """
-SET search_path = pg_catalog; SET DateStyle = ISO; SET IntervalStyle = postgres; SET TimeZone = GMT; SET extra_float_digits = 3;
-SET bytea_output = hex; SET lc_monetary = 'C'; SET standard_conforming_strings = on; SET row_security = off; SET jit = off;
-SET default_transaction_read_only = off; SET default_transaction_isolation = 'read committed'; SET synchronous_commit = on;
-SET statement_timeout = 0; SET lock_timeout = '60s'; SET idle_in_transaction_session_timeout = 0;
+SET jit = off; SET default_transaction_read_only = off; SET synchronous_commit = on; SET lock_timeout = '60s'; SET exit_on_error = off;
 SET tcp_keepalives_idle = 5; SET tcp_keepalives_interval = 2; SET tcp_keepalives_count = 3; SET tcp_user_timeout = 15000;
-SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('idle_session_timeout', 'transaction_timeout')
 """
+# For statements whose work does not grow with the rows.
+ANSWER_SECONDS = 120
+# Clients queue up behind each attempt, so the first are short. Autovacuum yields only after `deadlock_timeout`.
+LOCK_ATTEMPTS_MS = [250, 500, 1500, 2500, 5000]
+CROWDED_MS = 30000
 
-# The beginning of a query about the application's own objects.
+# The beginning of a query about the objects that move.
 OWN = """
 WITH schemas AS (
-  SELECT oid FROM pg_namespace WHERE nspname !~ '^pg_' AND nspname NOT IN ('information_schema', 'lurus_move', 'pooler')
+  SELECT oid FROM pg_namespace WHERE nspname !~ '^pg_' AND nspname <> ALL ({left_out})
 ), of_extensions AS (
   SELECT classid, objid FROM pg_depend WHERE deptype = 'e'
 ), relations AS (
   SELECT oid::regclass::text AS name, * FROM pg_class
   WHERE relnamespace IN (TABLE schemas) AND (tableoid, oid) NOT IN (TABLE of_extensions) AND relkind IN ('r', 'p', 'v', 'm', 'S', 'f')
+), functions AS (
+  SELECT oid::regprocedure::text AS name, * FROM pg_proc WHERE pronamespace IN (TABLE schemas) AND (tableoid, oid) NOT IN (TABLE of_extensions)
 ), columns AS NOT MATERIALIZED (
   SELECT *, format_type(atttypid, atttypmod) AS type FROM pg_attribute WHERE attnum > 0 AND NOT attisdropped
 )
@@ -40,46 +62,47 @@ WITH schemas AS (
 
 TABLES = """
 SELECT name, relreplident,
-  ARRAY(SELECT quote_ident(attname) FROM columns WHERE attrelid = relations.oid AND attgenerated = '' ORDER BY attname),
-  (SELECT json_object_agg(attname, type) FROM pg_index JOIN columns ON attrelid = indrelid AND attnum = ANY (indkey[0:indnkeyatts - 1])
-    WHERE indrelid = relations.oid AND indimmediate AND CASE relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END)
-FROM relations WHERE relkind = 'r' ORDER BY name
+  (SELECT coalesce(json_object_agg(quote_ident(attname), type ORDER BY attname), '{}') FROM columns WHERE attrelid = relations.oid AND attgenerated = ''),
+  coalesce(key, '{}'), index, coalesce(is_identity, false)
+FROM relations LEFT JOIN LATERAL (
+  SELECT key, (SELECT quote_ident(relname) FROM pg_class WHERE oid = indexrelid) AS index, indisreplident OR indisprimary AND relreplident IN ('d', 'f') AS is_identity
+  FROM pg_index, LATERAL (
+    SELECT json_object_agg(quote_ident(attname), format('OPERATOR(%s.=)', opcnamespace::regnamespace) ORDER BY attname) AS key, count(*)
+    FROM generate_series(0, indnkeyatts - 1) AS n JOIN columns ON (attrelid, attnum) = (indrelid, indkey[n]) JOIN pg_opclass ON oid = indclass[n]
+    WHERE attnotnull AND attgenerated = ''
+  ) AS usable
+  WHERE indrelid = relations.oid AND indisunique AND indimmediate AND indisvalid AND indpred IS NULL AND count = indnkeyatts
+  ORDER BY indisreplident DESC, indisprimary DESC, indnkeyatts, index LIMIT 1
+) AS best ON true
+WHERE relkind = 'r' ORDER BY name
 """
-
-OBJECTS = """
-SELECT CASE relkind WHEN 'S' THEN 'sequence ' WHEN 'v' THEN 'view ' WHEN 'm' THEN 'view ' ELSE 'table ' END || name,
-  concat(pg_get_viewdef(oid), pg_get_expr(relpartbound, oid), relrowsecurity) FROM relations
-UNION ALL SELECT format('column %s.%I %s', name, attname, type), concat(attnotnull, pg_get_expr(adbin, adrelid))
-  FROM relations JOIN columns ON attrelid = oid LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum) WHERE relkind IN ('r', 'p')
-UNION ALL SELECT 'index ' || indexrelid::regclass, pg_get_indexdef(indexrelid) FROM relations JOIN pg_index ON indrelid = oid WHERE indisvalid
-UNION ALL SELECT format('constraint %I on %s', conname, name), pg_get_constraintdef(it.oid)
-  FROM relations JOIN pg_constraint AS it ON conrelid = relations.oid WHERE contype <> 'n' AND conparentid = 0
-UNION ALL SELECT format('trigger %I on %s', tgname, name), pg_get_triggerdef(it.oid)
-  FROM relations JOIN pg_trigger AS it ON tgrelid = relations.oid WHERE NOT tgisinternal AND NOT relispartition AND tgname !~ '^lurus_move'
-UNION ALL SELECT format('policy %I on %s', polname, name), concat(pg_get_expr(polqual, polrelid), pg_get_expr(polwithcheck, polrelid))
-  FROM relations JOIN pg_policy ON polrelid = relations.oid
-UNION ALL SELECT format('value %L of %s', enumlabel, enumtypid::regtype), '' FROM pg_enum WHERE enumtypid NOT IN (SELECT objid FROM of_extensions)
-UNION ALL SELECT 'function ' || oid::regprocedure, pg_get_functiondef(oid) FROM pg_proc
-  WHERE pronamespace IN (TABLE schemas) AND (tableoid, oid) NOT IN (TABLE of_extensions)
-    AND prolang <> (SELECT oid FROM pg_language WHERE lanname = 'internal')
-"""
-
-# The first attempts end before `deadlock_timeout`, so that a deadlock fails here and not in an application. Autovacuum yields only after it.
-LOCK_ATTEMPTS_MS = [500] * 6 + [2500] * 2
-
-
-class Problem(Exception):
-    """What went wrong, and what to do."""
 
 
 @dataclass
 class Table:
-    """A table that stores rows. Its name and `columns` are quoted; `key` maps unquoted names to types."""
+    """A table that stores rows. All names are quoted."""
 
     name: str
     replica_identity: str
-    columns: list[str]
-    key: dict[str, str] | None
+    # The type of each column that is not generated.
+    columns: dict[str, str]
+    # The equality operator for each column of `index`, which is unique and without NULLs. Empty without such an index.
+    key: dict[str, str]
+    index: str | None
+    is_key_replicated: bool
+
+    @property
+    def with_columns(self) -> str:
+        return f"{self.name} ({', '.join(self.columns)})" if self.columns else self.name
+
+
+@dataclass
+class LeftOut:
+    """What stays on the source. `rows` has the tables that arrive empty."""
+
+    schemas: list[str] = field(default_factory=list)
+    extensions: list[str] = field(default_factory=list)
+    rows: list[str] = field(default_factory=list)
 
 
 def identifier(name: str) -> str:
@@ -90,16 +113,39 @@ def literal(text: str) -> str:
     return "E'" + text.replace("\\", "\\\\").replace("'", "''") + "'"
 
 
+def array(texts: Iterable[str]) -> str:
+    return f"ARRAY[{', '.join(map(literal, texts))}]::text[]"
+
+
+def setting(values: dict[str, str], *, is_local: bool = True) -> str:
+    return "".join(f"SELECT pg_catalog.set_config({literal(name)}, {literal(value)}, {is_local});" for name, value in values.items())
+
+
 def state_statement(state: dict[str, Any]) -> str:
-    """The state is a comment, because roles with write access get it to every table."""
+    """The state is a comment, because a table would reach the source's subscribers."""
     return f"COMMENT ON SCHEMA lurus_move IS {literal(json.dumps(state))};"
+
+
+def reason(error: psycopg2.Error) -> str:
+    """Without the details of errors in data, which show whole rows."""
+    detail = None if (error.pgcode or "").startswith(("22", "23")) else error.diag.message_detail
+    return (error.diag.message_primary or str(error).strip()) + (f" ({detail})" if detail else "")
+
+
+def eventually(seconds: float, holds: Callable[[], object]) -> bool:
+    end = time.monotonic() + seconds
+    while not holds():
+        if time.monotonic() > end:
+            return False
+        time.sleep(0.02)
+    return True
 
 
 class Database:
     """A session in autocommit mode. `side` names it in messages, and `advice` says what to do if the connection fails."""
 
-    def __init__(self, side: str, dsn: str, advice: str) -> None:
-        self.side, self.dsn, self.advice = side, dsn, advice
+    def __init__(self, side: str, dsn: str, advice: str, left_out: LeftOut) -> None:
+        self.side, self.dsn, self.advice, self.left_out = side, dsn, advice, left_out
         try:
             self.connection = psycopg2.connect(dsn, client_encoding="UTF8")
         except psycopg2.OperationalError as error:
@@ -108,26 +154,62 @@ class Database:
         self.version = self.connection.server_version // 10000
         if self.version < 12:
             raise Problem(f"{side} runs PostgreSQL {self.version}: upgrade it to 12 or later first")
-        self.run(SESSION)
-        self.name: str = self.value("SELECT quote_ident(current_database())")
+        self.encoding = str(self.connection.get_parameter_status("server_encoding"))
+        if self.encoding == "SQL_ASCII":
+            # Such a server converts nothing, and in this encoding every byte is valid.
+            self.connection.set_client_encoding("LATIN1")
+        self.pinned = {name: "0" for name, since in TIMEOUTS.items() if since <= self.version} | PRINTING | PARSING
+        self.pinned |= {"row_security": "off", "default_transaction_isolation": "read committed"}
+        self.name, self.login = self.run(f"""{setting(self.pinned, is_local=False)} {SESSION}
+            SELECT quote_ident(current_database()), quote_ident(current_user)""")[0]
+
+    @property
+    def pinned_dsn(self) -> str:
+        """For sessions that other programs open."""
+        return make_dsn(self.dsn, options=" ".join(f"-c {name}=" + value.replace(" ", "\\ ") for name, value in self.pinned.items()))
+
+    @property
+    def own(self) -> str:
+        return OWN.format(left_out=array(["information_schema", "lurus_move", "pooler", *self.left_out.schemas]))
 
     def session(self) -> contextlib.closing[Database]:
         """Another session. Leaving it rolls back what it has not committed."""
-        return contextlib.closing(Database(self.side, self.dsn, self.advice))
+        return contextlib.closing(Database(self.side, self.dsn, self.advice, self.left_out))
 
     def close(self) -> None:
         self.connection.close()
 
-    def run(self, sql: str) -> list[tuple[Any, ...]]:
-        """Runs statements as one transaction, unless one is open, and returns the rows of the last."""
+    @contextlib.contextmanager
+    def cursor(self, *, is_long: bool) -> Iterator[psycopg2.extensions.cursor]:
+        is_silent = threading.Event()
+
+        def hang_up() -> None:
+            is_silent.set()
+            with socket.socket(fileno=os.dup(self.connection.fileno())) as line:
+                line.shutdown(socket.SHUT_RDWR)
+
+        # A server that hangs still acknowledges keepalives, and enforces no timeout.
+        deadline = threading.Timer(ANSWER_SECONDS, hang_up)
+        if not is_long:
+            deadline.start()
         try:
             with self.connection.cursor() as cursor:
-                cursor.execute(sql)
-                return cursor.fetchall() if cursor.description else []
+                yield cursor
         except psycopg2.Error as error:
             if self.connection.closed:
-                raise Problem(f"lost the connection to {self.side}: {str(error).strip()}\n{self.advice}") from error
+                why = f"no answer within {ANSWER_SECONDS} seconds" if is_silent.is_set() else str(error).strip()
+                raise Problem(f"lost the connection to {self.side}: {why}\n{self.advice}") from error
             raise
+        finally:
+            deadline.cancel()
+
+    def run(self, sql: str, *, is_long: bool = False) -> list[tuple[Any, ...]]:
+        """Runs statements in one round trip and as one transaction, unless one is open. Returns the rows of the last."""
+        if not sql:
+            return []
+        with self.cursor(is_long=is_long) as cursor:
+            cursor.execute(sql)
+            return cursor.fetchall() if cursor.description else []
 
     def column(self, sql: str) -> list[Any]:
         return [row[0] for row in self.run(sql)]
@@ -135,67 +217,88 @@ class Database:
     def value(self, sql: str) -> Any:
         return next(iter(self.column(sql)), None)
 
-    def state(self) -> dict[str, Any]:
-        """What a move has recorded on this side; empty without one."""
-        return self.value("SELECT obj_description(to_regnamespace('lurus_move'), 'pg_namespace')::json") or {}
-
-    def relations(self, condition: str) -> list[str]:
-        return self.column(f"{OWN} SELECT name FROM relations WHERE {condition} ORDER BY oid")
-
-    def tables(self) -> list[Table]:
-        return [Table(*row) for row in self.run(OWN + TABLES)]
-
-    def objects(self) -> dict[str, str]:
-        """The definition of each object. Only the keys can be compared between major versions."""
-        return dict(self.run(OWN + OBJECTS))
-
-    def checksum(self, table: Table) -> tuple[Any, ...]:
-        """The number of rows, and the sum of their hashes."""
-        row = f"md5(ROW({', '.join(table.columns)})::text)"
-        return self.run(f"SELECT count(*), sum(('x' || left({row}, 16))::bit(64)::bigint) FROM ONLY {table.name}")[0]
-
-    def clients(self, ignored: Iterable[str], condition: str = "true") -> list[tuple[Any, ...]]:
-        """The process and the role of other sessions in this database."""
-        sessions = self.run(f"""SELECT pid, rolname FROM pg_stat_activity JOIN pg_roles ON oid = usesysid
-            WHERE datname = current_database() AND application_name <> 'lurus_move' AND ({condition})""")
-        return [session for session in sessions if session[1] not in ignored]
+    def roll_back(self) -> None:
+        if not self.connection.closed and self.connection.get_transaction_status():
+            self.run("ROLLBACK")
 
     @contextlib.contextmanager
-    def paused(self) -> Iterator[tuple[Database, float]]:
-        """Makes writers wait, and yields the session that holds the locks and since when. They go on if this process dies."""
-        tables = ", ".join(self.relations("relkind IN ('r', 'p')"))
-        with self.session() as holder:
-            for limit in LOCK_ATTEMPTS_MS:
-                since = time.monotonic()
-                try:
-                    holder.run(f"BEGIN; SET LOCAL statement_timeout = {limit}")
-                    holder.run(f"LOCK {tables} IN SHARE MODE")
-                    break
-                except (psycopg2.errors.QueryCanceled, psycopg2.errors.DeadlockDetected):
-                    holder.run("ROLLBACK")
-                    time.sleep(0.5)
-            else:
-                others = self.column("""SELECT DISTINCT coalesce('process ' || pid, 'a prepared transaction') FROM pg_locks
-                    JOIN pg_database ON oid = database WHERE datname = current_database() AND granted AND mode ~ 'Exclusive'""")
-                raise Problem(f"long transactions on {self.side} are in the way ({', '.join(others)}): let them end, and try again")
-            yield holder, since
+    def transaction(self, mode: str = "") -> Iterator[None]:
+        """Leaving it rolls back what it has not committed."""
+        self.run(f"BEGIN {mode}")
+        try:
+            yield
+        finally:
+            self.roll_back()
 
-    def copy(self, query: str, to: Database, table: str) -> None:
-        """Streams the rows of a query into a table. `to` has to be in a transaction, because a failure may leave a part of them."""
+    def alter(self, table: str, sql: str, end: str = "COMMIT") -> None:
+        """Runs statements that lock one table. Waiting for it while holding no other cannot cause a deadlock."""
+        for limit in self.attempts(f"relation = {literal(table)}::regclass"):
+            try:
+                self.run(f"BEGIN; SET LOCAL lock_timeout = {limit}; {sql}; {end}")
+                return
+            except psycopg2.errors.LockNotAvailable:
+                time.sleep(0.2)
+            finally:
+                self.roll_back()
+
+    def attempts(self, locks: str) -> Iterator[int]:
+        """The milliseconds of each attempt to get past such locks. Asking for one too many raises."""
+        holders = f"SELECT virtualtransaction FROM pg_locks WHERE granted AND {locks}"
+        yield LOCK_ATTEMPTS_MS[0]
+        first = set(self.column(holders))
+        yield from LOCK_ATTEMPTS_MS[1:]
+        # Waiting longer helps against a queue of short transactions, but not against a long one.
+        if first.isdisjoint(self.column(holders)):
+            yield CROWDED_MS
+        raise self.blocked(locks)
+
+    def blocked(self, locks: str) -> Problem:
+        """Names the sessions that hold such locks, the oldest first."""
+        holders = self.column(f"""SELECT coalesce('process ' || pid || coalesce(' of ' || usename, ''), 'a prepared transaction')
+            FROM pg_locks LEFT JOIN pg_stat_activity USING (pid) WHERE granted AND {locks} GROUP BY 1 ORDER BY min(xact_start)""")
+        return Problem(f"long transactions on {self.side} are in the way ({listed(holders)}): let them end, and run this step again")
+
+    def state(self) -> dict[str, Any]:
+        """What a move has recorded on this side; empty without one."""
+        return dict(json.loads(self.value("SELECT obj_description(to_regnamespace('lurus_move'), 'pg_namespace')") or "{}"))
+
+    def save(self, sql: str = "", **changed: object) -> dict[str, Any]:
+        state = self.state() | changed
+        self.run(sql + state_statement(state))
+        return state
+
+    def relations(self, condition: str) -> list[str]:
+        return self.column(f"{self.own} SELECT name FROM relations WHERE {condition} ORDER BY oid")
+
+    def tables(self) -> list[Table]:
+        """The tables whose rows move."""
+        return [Table(*row) for row in self.run(self.own + TABLES) if row[0] not in self.left_out.rows]
+
+    def has_large_objects(self) -> bool:
+        return bool(self.value("SELECT EXISTS (TABLE pg_largeobject_metadata)"))
+
+    def copy(self, queries: list[str], to: Database, table: str, after_each: str = "") -> None:
+        """Streams the rows of queries into a table. `to` has to be in a transaction, because a failure may leave a part of them."""
         reading, writing = os.pipe()
+        unconverted = f"(ENCODING {literal(self.encoding)})"
 
         def send() -> None:
-            with open(writing, "wb") as pipe:
-                self.connection.cursor().copy_expert(f"COPY ({query}) TO STDOUT", pipe)
+            with open(writing, "wb") as pipe, self.cursor(is_long=True) as cursor:
+                for query in queries:
+                    cursor.copy_expert(f"COPY ({query}) TO STDOUT {unconverted}", pipe)
+                    self.run(after_each)
 
         with ThreadPoolExecutor() as pool, open(reading, "rb") as pipe:
             sent = pool.submit(send)
-            to.connection.cursor().copy_expert(f"COPY {table} FROM STDIN", pipe)
+            with to.cursor(is_long=True) as cursor:
+                cursor.copy_expert(f"COPY {table} FROM STDIN {unconverted}", pipe)
             sent.result()
 
-    def copy_sequences(self, to: Database) -> None:
+    def sequences(self) -> str:
+        """The statements that give the other side's sequences the values of these."""
         names = self.relations("relkind = 'S'")
-        for first in range(0, len(names), 200):
-            reads = (f"SELECT {literal(name)}, last_value, is_called FROM {name}" for name in names[first : first + 200])
-            values = self.run(" UNION ALL ".join(reads))
-            to.run(";".join(f"SELECT setval({literal(name)}, {last}, {called})" for name, last, called in values))
+        reads = ", ".join(f"(SELECT format('%s, %L', last_value, is_called) FROM {name})" for name in names)
+        return "".join(
+            f"SELECT setval({literal(name)}, {value}) FROM {name} WHERE (last_value, is_called) <> ({value});"
+            for name, value in zip(names, self.value(f"SELECT ARRAY[{reads}]::text[]"))
+        )

@@ -10,6 +10,8 @@ if [ -n "$(find /tmp/kept -mmin +10)" ]; then
   printf 'keep.sh, which ends such differences, has stopped on %s\tsh %s/start.sh true >/proc/1/fd/1 2>&1\n' "$member" "$here"
 fi
 [ ! -e "$data/full" ] || echo "the disk of $member is nearly full, so it refuses writes until 512 MiB are free"
+# move.py removes this file whenever a database that is moving in has made progress. An alert matches the text.
+find /tmp/ -maxdepth 1 -name 'move-*.stalled' -mmin +2 | sed 's|.*/move-\(.*\)\.stalled$|the move of \1 has stalled|'
 # The description says what is in the other files.
 sql --file=- <<'SQL'
 \set member `echo "$member"`

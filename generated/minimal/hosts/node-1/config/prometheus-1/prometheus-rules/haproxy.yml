@@ -12,6 +12,7 @@ groups:
         annotations:
           summary: "HAProxy {{ $labels.instance }} is down"
           description: "Applications on {{ $labels.host }} cannot reach the database through it. Check its logs. It starts even without a database, so the most likely cause is an invalid configuration."
+          runbook_url: "book/hosts/README.md#haproxydown"
       - alert: HAProxyNoPrimary
         expr: "haproxy_backend_status{job=\"haproxy\",proxy=\"postgres_rw\",state=\"UP\"} == 0"
         for: "1m"
@@ -20,6 +21,7 @@ groups:
         annotations:
           summary: "HAProxy {{ $labels.instance }} finds no PostgreSQL primary"
           description: "Writes wait and then fail. During a failover this lasts less than a minute. If it lasts longer, check whether the members have elected a primary, and whether this host can reach their REST port."
+          runbook_url: "book/hosts/README.md#haproxynoprimary"
       - alert: HAProxyNoReplica
         expr: "sum by (job, instance, proxy) (haproxy_server_status{job=\"haproxy\",proxy=\"postgres_ro\",state=\"UP\"}) < 1"
         for: "5m"
@@ -36,6 +38,7 @@ groups:
         annotations:
           summary: "HAProxy {{ $labels.instance }} finds two PostgreSQL primaries (split brain) and refuses writes"
           description: "One of them is isolated and has not noticed. Find out which one holds the leader lock, and stop the other."
+          runbook_url: "book/hosts/README.md#haproxytwoprimaries"
       - alert: HAProxyQueueing
         expr: "haproxy_backend_current_queue{job=\"haproxy\"} > 10"
         for: "2m"

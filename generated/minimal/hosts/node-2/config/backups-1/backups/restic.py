@@ -15,7 +15,7 @@ import urllib.parse
 from datetime import datetime
 
 import s3
-from programs import shown
+from history import shown
 from repository import PASS, VOLUME, Problem, write_whole
 
 WORK = f"{VOLUME}/side/.restic"

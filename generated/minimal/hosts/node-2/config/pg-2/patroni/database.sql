@@ -20,7 +20,7 @@ WITH own AS (
   FROM given JOIN pg_roles AS roles USING (rolname) JOIN may ON NOT writing OR writes
 ), space AS (
   SELECT oid AS id, nspname AS space, nspacl AS acl, nspowner AS owner FROM pg_namespace
-  WHERE nspname !~ '^pg_' AND nspname NOT IN ('information_schema', 'pooler')
+  WHERE nspname !~ '^pg_' AND nspname NOT IN ('information_schema', 'pooler', 'lurus_move')
     AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_namespace'::regclass AND objid = pg_namespace.oid AND deptype = 'e')
 ), thing AS (
   SELECT space, CASE relkind WHEN 'S' THEN 'S' ELSE 'r' END AS kind, pg_class.oid AS id, relacl AS acl, relowner AS owner

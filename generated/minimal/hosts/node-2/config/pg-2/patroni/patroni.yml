@@ -24,7 +24,7 @@ bootstrap:
     retry_timeout: 10
     maximum_lag_on_failover: 1048576
     primary_start_timeout: 60
-    synchronous_mode: true
+    synchronous_mode: quorum
     synchronous_mode_strict: false
     synchronous_node_count: 1
     failsafe_mode: true

@@ -12,6 +12,7 @@ groups:
         annotations:
           summary: "Caddy {{ $labels.instance }} is down"
           description: "Meanwhile the edge sends requests to the Caddy of another host. Check the end of its log: it shows the line of a configuration error."
+          runbook_url: "book/hosts/README.md#caddydown"
       - alert: CaddyUpstreamUnhealthy
         expr: "caddy_reverse_proxy_upstreams_healthy{job=\"caddy\"} == 0"
         for: "2m"
@@ -28,6 +29,7 @@ groups:
         annotations:
           summary: "more than 5 % of requests through Caddy {{ $labels.instance }} fail"
           description: "Its log shows the upstream and the cause of each failed request. If a service returns the errors itself, check that service's log."
+          runbook_url: "book/hosts/README.md#caddyerrors5xx"
       - alert: CaddyLatencyHigh
         expr: "histogram_quantile(0.95, sum by (job, instance, le) (rate(caddy_http_response_duration_seconds_bucket{job=\"caddy\"}[5m]))) > 5"
         for: "10m"

@@ -38,6 +38,7 @@ groups:
         annotations:
           summary: "Redis {{ $labels.instance }} rejects client connections"
           description: "It has reached `maxclients`. `redis-cli client list` shows the connected clients; look for connection pools without a limit."
+          runbook_url: "book/hosts/README.md#redisrejectedconnections"
       - alert: RedisPersistenceFailing
         expr: "redis_rdb_last_bgsave_status{job=\"redis\"} == 0 or redis_aof_last_write_status{job=\"redis\"} == 0"
         for: "5m"
@@ -54,6 +55,7 @@ groups:
         annotations:
           summary: "Redis {{ $labels.instance }} is down"
           description: "If it was a master, a replica has been promoted. Check its log{{ with $labels.host }} on {{ . }}{{ end }}; when it restarts, it replicates the new master. Then fail back as the runbook describes, so that no host runs two masters."
+          runbook_url: "book/hosts/README.md#redisdown"
       - alert: RedisClusterDown
         expr: "redis_cluster_state{job=\"redis\"} == 0"
         for: "1m"
@@ -62,6 +64,7 @@ groups:
         annotations:
           summary: "the Redis Cluster is down, according to {{ $labels.instance }}"
           description: "A shard has no master, or this member sees no majority of masters. `redis-cli --cluster check` shows which slots are not covered; start a node of that shard."
+          runbook_url: "book/hosts/README.md#redisclusterdown"
       - alert: RedisClusterSlotsLost
         expr: "redis_cluster_slots_ok{job=\"redis\"} < 16384"
         for: "1m"
@@ -70,6 +73,7 @@ groups:
         annotations:
           summary: "some Redis Cluster slots have no master, according to {{ $labels.instance }}"
           description: "Commands on their keys fail. `redis-cli --cluster check` shows the shard; start one of its nodes."
+          runbook_url: "book/hosts/README.md#redisclusterslotslost"
       - alert: RedisClusterNodesMissing
         expr: "redis_cluster_known_nodes{job=\"redis\"} < 6"
         for: "5m"

@@ -29,6 +29,7 @@ rule_files:
   - /etc/prometheus-rules/provider.yml
   - /etc/prometheus-rules/redis.yml
   - /etc/prometheus-rules/sync.yml
+  - /etc/prometheus-rules/vip.yml
 alerting:
   alert_relabel_configs:
     - regex: replica

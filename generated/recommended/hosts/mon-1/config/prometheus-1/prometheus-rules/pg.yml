@@ -14,14 +14,16 @@ groups:
         annotations:
           summary: "Patroni {{ $labels.instance }} is down"
           description: "PostgreSQL may still run there without it. If it was the primary, another member has taken over or is about to. Check its log{{ with $labels.host }} on {{ . }}{{ end }}."
+          runbook_url: "book/hosts/README.md#patronidown"
       - alert: PatroniNoLeader
-        expr: "sum by (job, scope) (patroni_primary{job=\"pg\"}) + sum by (job, scope) (patroni_standby_leader{job=\"pg\"}) < 1"
+        expr: "sum by (job, scope) (patroni_primary{job=\"pg\"}) + sum by (job, scope) (patroni_standby_leader{job=\"pg\"}) < 1 unless max by (job, scope) (patroni_postgres_streaming{job=\"pg\"}) == 1"
         for: "1m"
         labels:
           severity: critical
         annotations:
           summary: "PostgreSQL {{ $labels.scope }} has no primary"
           description: "All writes fail. Check whether etcd has quorum, and run `patronictl list`."
+          runbook_url: "book/hosts/README.md#patroninoleader"
       - alert: PatroniTwoLeaders
         expr: "sum by (job, scope) (patroni_primary{job=\"pg\"}) > 1"
         for: "1m"
@@ -30,6 +32,7 @@ groups:
         annotations:
           summary: "PostgreSQL {{ $labels.scope }} has two primaries (split brain)"
           description: "One of them is isolated. `patronictl list` on a member that reaches etcd names the right one; stop the other."
+          runbook_url: "book/hosts/README.md#patronitwoleaders"
       - alert: PatroniPostgresDown
         expr: "patroni_postgres_running{job=\"pg\"} == 0"
         for: "15m"
@@ -38,6 +41,7 @@ groups:
         annotations:
           summary: "PostgreSQL is not running on {{ $labels.instance }}"
           description: "Patroni is still cloning the primary, or cannot start PostgreSQL: its log says which. To reinitialize a damaged member, use `patronictl reinit`."
+          runbook_url: "book/hosts/README.md#patronipostgresdown"
       - alert: PatroniReplicaNotStreaming
         expr: "patroni_replica{job=\"pg\"} == 1 and on (job, instance) patroni_postgres_streaming{job=\"pg\"} == 0"
         for: "5m"
@@ -62,6 +66,7 @@ groups:
         annotations:
           summary: "Patroni {{ $labels.instance }} has not reached etcd for a minute"
           description: "The primary usually keeps running while it reaches all members. There is no failover, and a demoted primary returns only with etcd. Check etcd and the network to it."
+          runbook_url: "book/hosts/README.md#patronidcsstale"
       - alert: PatroniFailsafeActive
         expr: "max by (job, scope) (patroni_failsafe_mode_is_active{job=\"pg\"}) == 1"
         for: "1m"
@@ -70,6 +75,7 @@ groups:
         annotations:
           summary: "PostgreSQL {{ $labels.scope }} runs without etcd"
           description: "Failsafe mode is active: writes stop if any member fails. Recover etcd; restart nothing else."
+          runbook_url: "book/hosts/README.md#patronifailsafeactive"
       - alert: PatroniPaused
         expr: "max by (job, scope) (patroni_is_paused{job=\"pg\"}) == 1"
         for: "30m"
@@ -87,21 +93,30 @@ groups:
           summary: "{{ $labels.instance }} has settings that need a restart"
           description: "Run `patronictl restart`, replicas first."
       - alert: PatroniFailover
-        expr: "max by (job, scope) (changes((patroni_postgres_timeline{job=\"pg\"} > 0)[10m:])) > 0"
+        expr: "max by (job, scope, name) (patroni_primary{job=\"pg\"} + patroni_standby_leader{job=\"pg\"}) > 0 and on (job, scope) changes((patroni_postgres_timeline{job=\"pg\"} > 0)[10m:]) > 0"
         for: "1m"
         labels:
-          severity: info
+          severity: warning
         annotations:
-          summary: "PostgreSQL {{ $labels.scope }} has a new primary"
+          summary: "PostgreSQL {{ $labels.scope }} has a new primary, {{ $labels.name }}"
           description: "If this was not a planned switchover, find out why the old primary failed."
       - alert: PatroniNoSyncStandby
-        expr: "sum by (job, scope) (patroni_sync_standby{job=\"pg\"}) < 1"
+        expr: "sum by (job, scope) (patroni_sync_standby{job=\"pg\"}) < 1 unless sum by (job, scope) (patroni_quorum_standby{job=\"pg\"}) > 0"
         for: "10m"
         labels:
           severity: warning
         annotations:
           summary: "PostgreSQL {{ $labels.scope }} has no synchronous standby"
           description: "If the primary fails now, the latest commits are lost. Find the replica that is down or lagging."
+      - alert: PostgresWritesFail
+        expr: "max by (component, probe) (client_probe_success{component=\"pg\"}) == 0"
+        for: "150s"
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.component }}: {{ $labels.probe }} fails"
+          description: "Applications cannot connect or commit. `cargo xtask status` prints the error that they get."
+          runbook_url: "book/hosts/README.md#postgreswritesfail"
   - name: pg-exporter
     rules:
       - record: "job:pg_stat_activity_count:sum"
@@ -116,6 +131,7 @@ groups:
         annotations:
           summary: "PostgreSQL {{ $labels.instance }} has corrupt pages"
           description: "Queries that read them fail, and its disk may be failing. Follow \"A member has corrupt pages\" in the runbook."
+          runbook_url: "book/hosts/README.md#postgrescorrupt"
       - alert: PostgresExporterDown
         expr: "up{job=\"pg-exporter\"} == 0"
         for: "2m"
@@ -132,6 +148,7 @@ groups:
         annotations:
           summary: "PostgreSQL {{ $labels.instance }} refuses connections"
           description: "It is down, all of its connections are in use, or it is a replica that is being rebuilt. While the primary is down, all writes fail. Check its log."
+          runbook_url: "book/hosts/README.md#postgresdown"
       - alert: PostgresReplicationLag
         expr: "(pg_replication_lag_seconds{job=\"pg-exporter\"} > 30) and on (job, instance) (pg_replication_is_replica{job=\"pg-exporter\"} == 1)"
         for: "5m"
@@ -172,6 +189,7 @@ groups:
         annotations:
           summary: "PostgreSQL {{ $labels.instance }} retains more than 3 GiB of WAL for replication slot {{ $labels.slot_name }}"
           description: "The slot's consumer is down or too slow. At 4 GiB the slot is invalidated, and its replica must be rebuilt. Restart the consumer before that, or drop the slot if it is no longer needed."
+          runbook_url: "book/hosts/README.md#postgresslotretainswal"
       - alert: PostgresDiskFull
         expr: "max by (job, instance) (pg_settings_default_transaction_read_only{job=\"pg-exporter\"}) == 1"
         for: "1m"
@@ -180,6 +198,7 @@ groups:
         annotations:
           summary: "PostgreSQL {{ $labels.instance }} refuses writes, because its disk is nearly full"
           description: "Patroni switches over if a replica has space. Free space on this member before the others fill up too: follow \"The disk of a member is full\" in the runbook."
+          runbook_url: "book/hosts/README.md#postgresdiskfull"
       - alert: PostgresDiffers
         expr: "max by (job, instance, what) (described_differences{job=\"pg-exporter\"}) == 1"
         for: "15m"

@@ -14,6 +14,7 @@ groups:
         annotations:
           summary: "PgBouncer {{ $labels.instance }} is down"
           description: "Applications that use it cannot reach the database. Check whether it runs, and read its log."
+          runbook_url: "book/hosts/README.md#pgbouncerdown"
       - alert: PgBouncerClientsWaiting
         expr: "sum by (job, instance, database) (pgbouncer_pools_client_waiting_connections{job=\"pgbouncer\"}) > 10"
         for: "2m"
@@ -30,6 +31,7 @@ groups:
         annotations:
           summary: "clients of {{ $labels.database }} wait more than 5 seconds for a connection at {{ $labels.instance }}"
           description: "Either the server refuses connections, as in a stuck failover, or every pooled connection is held by a long transaction."
+          runbook_url: "book/hosts/README.md#pgbouncermaxwait"
       - alert: PgBouncerClientLimit
         expr: "pgbouncer_used_clients{job=\"pgbouncer\"} / pgbouncer_config_max_client_connections{job=\"pgbouncer\"} > 0.9"
         for: "5m"

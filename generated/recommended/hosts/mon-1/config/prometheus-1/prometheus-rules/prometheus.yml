@@ -16,6 +16,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not connected to any Alertmanager"
           description: "Its alerts are not delivered. Compare `alerting` in its configuration with the Alertmanager members. This alert was sent by another server."
+          runbook_url: "book/hosts/README.md#prometheusnoalertmanager"
       - alert: PrometheusNotificationsDropped
         expr: "increase(prometheus_notifications_dropped_total{job=\"prometheus\"}[5m]) > 0"
         for: "5m"
@@ -32,6 +33,7 @@ groups:
         annotations:
           summary: "Prometheus {{ $labels.instance }} is down"
           description: "The other servers continue. If none is left, no alerts are sent. Check its log and its disk{{ with $labels.host }} on {{ . }}{{ end }}: a full volume stops it."
+          runbook_url: "book/hosts/README.md#prometheusdown"
       - alert: PrometheusConfigReloadFailed
         expr: "prometheus_config_last_reload_successful{job=\"prometheus\"} == 0"
         for: "5m"
@@ -40,6 +42,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} failed to reload its configuration"
           description: "It rejected the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
+          runbook_url: "book/hosts/README.md#prometheusconfigreloadfailed"
       - alert: PrometheusRuleFailures
         expr: "sum by (job, instance) (increase(prometheus_rule_evaluation_failures_total{job=\"prometheus\"}[5m])) > 0"
         for: "5m"
@@ -48,6 +51,7 @@ groups:
         annotations:
           summary: "rule evaluations are failing on {{ $labels.instance }}"
           description: "Their alerts cannot fire. The Rules page shows the error; most often two series match where one is expected."
+          runbook_url: "book/hosts/README.md#prometheusrulefailures"
       - alert: PrometheusCompactionsFailing
         expr: "increase(prometheus_tsdb_compactions_failed_total{job=\"prometheus\"}[3h]) > 0"
         for: "1m"

@@ -7,13 +7,23 @@ groups:
       - record: "job:node_memory_available:ratio"
         expr: "sum by (job) (node_memory_MemAvailable_bytes{job=\"node-exporter\"}) / sum by (job) (node_memory_MemTotal_bytes{job=\"node-exporter\"})"
       - alert: HostDown
-        expr: "up{job=\"node-exporter\"} == 0"
-        for: "2m"
+        expr: "up{job=\"node-exporter\"} == 0 and up{job=\"node-exporter\"} offset 15s == 0 and up{job=\"node-exporter\"} offset 30s == 0"
+        for: "0ms"
         labels:
           severity: critical
         annotations:
           summary: "host {{ $labels.host }} is not reporting metrics"
-          description: "Its node exporter is not responding. If other alerts fire for {{ $labels.host }} too, the host is down: follow the runbook for each of its members. If not, check the exporter's log."
+          description: "The host is down or cut off, or its node exporter has failed. Other alerts about it are not sent meanwhile. `cargo xtask status` shows what still serves."
+          runbook_url: "book/hosts/README.md#hostdown"
+      - alert: HostDiskExhausted
+        expr: "node_filesystem_avail_bytes{job=\"node-exporter\"} < 536870912 and node_filesystem_avail_bytes{job=\"node-exporter\"} / node_filesystem_size_bytes{job=\"node-exporter\"} < 0.03 and node_filesystem_readonly{job=\"node-exporter\"} == 0"
+        for: "0ms"
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.mountpoint }} on {{ $labels.host }} is full"
+          description: "Stores there refuse writes or stop. Other alerts about this host are not sent meanwhile."
+          runbook_url: "book/hosts/README.md#hostdiskexhausted"
       - alert: HostDiskFull
         expr: "node_filesystem_avail_bytes{job=\"node-exporter\"} / node_filesystem_size_bytes{job=\"node-exporter\"} < 0.1 and node_filesystem_readonly{job=\"node-exporter\"} == 0"
         for: "10m"
@@ -22,6 +32,7 @@ groups:
         annotations:
           summary: "{{ $labels.mountpoint }} on {{ $labels.host }} has less than 10 % free disk space"
           description: "A full disk stops databases and message queues at once. Find what is growing with `du -xh -d 2 {{ $labels.mountpoint }}`: logs, unused images, WAL retained for a replica that is gone."
+          runbook_url: "book/hosts/README.md#hostdiskfull"
       - alert: HostDiskFillsInADay
         expr: "predict_linear(node_filesystem_avail_bytes{job=\"node-exporter\"}[6h], 86400) < 0 and node_filesystem_avail_bytes{job=\"node-exporter\"} / node_filesystem_size_bytes{job=\"node-exporter\"} < 0.4"
         for: "1h"
@@ -46,6 +57,7 @@ groups:
         annotations:
           summary: "{{ $labels.device }} on {{ $labels.host }} is read-only"
           description: "The kernel remounted it read-only after disk errors: see `dmesg`. Move the programs to another host, then check or replace the disk."
+          runbook_url: "book/hosts/README.md#hostdiskreadonly"
       - alert: HostMemoryLow
         expr: "node_memory_MemAvailable_bytes{job=\"node-exporter\"} / node_memory_MemTotal_bytes{job=\"node-exporter\"} < 0.1"
         for: "10m"
@@ -133,7 +145,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.member }} on {{ $labels.host }} fails its readiness check"
-          description: "If it accepts connections, the edge may still send it requests. Read its log, then restart or stop it."
+          description: "The other instances get its requests. Read its log, and check the proxies on its host."
       - alert: ServiceUnavailable
         expr: "max by (job, service) (service_ready{job=\"node-exporter\"}) == 0"
         for: "2m"
@@ -142,3 +154,4 @@ groups:
         annotations:
           summary: "no instance of {{ $labels.service }} passes its readiness check"
           description: "Read the log of an instance. If the alerts of a store fire too, start with those."
+          runbook_url: "book/hosts/README.md#serviceunavailable"

@@ -1,48 +1,8 @@
 #!/usr/bin/env bash
-# One PostgreSQL server and its repository, in a container of the backup image. /tmp/product is the compiler's folder of that name.
-set -Eeuo pipefail
-volume=/var/lib/postgresql/data
-export PGDATA=$volume/pgdata PGBACKREST_STANZA=pg PGDATABASE=shop LINK_SECRET=secret LINK_ADDRESS=127.0.0.1
-mkdir /tmp/program
-cd /tmp/program
-cp /tmp/product/postgres/common/archive/*.{sh,py} /etc/pgbackrest/
-cp /tmp/product/backups/files/*.py /etc/pgbackrest/{link.sh,recover.sh,corruption.py} /tmp/product/postgres/common/files/own.sh .
-sed '/{{#/,/{{\//d; s/{{[a-z]*}}//' /tmp/product/postgres/common/files/member.sh.hbs >member.sh
-sed "s/{{\(repository\|bind\)}}/127.0.0.1/; s/{{.*port}}/8432/; s/{{queue}}/1GiB/; s/{{stanza}}/pg/; s|{{folder}}|$PGDATA|; s/{{sql}}/5432/" \
-    /tmp/product/postgres/common/archive/member.conf.hbs >/etc/pgbackrest/pgbackrest.conf
-# Every backup is a full one, and only one is kept: retention by time begins at a day.
-echo '{"cluster": "test", "target": "hosts", "s3": null, "s3_uri_style": null, "stores": {"pg": {"archives": ["pg"], "full_seconds": 0}}}' >backups.json
-grep -v ^repo1-host /etc/pgbackrest/pgbackrest.conf |
-    sed "1a repo1-path=$volume/pgbackrest\nrepo1-cipher-type=aes-256-cbc\nrepo1-bundle=y\nrepo1-retention-full=1\nstart-fast=y" >pgbackrest.conf
-
-# Members have no passphrase, and reach the repository over TLS.
-repository() { env -u PGBACKREST_STANZA PGBACKREST_CONFIG="$PWD/pgbackrest.conf" PGBACKREST_REPO1_CIPHER_PASS=one "$@"; }
-backups() { repository python3 backups.py "$@"; }
-metric() {
-    repository python3 -c 'import archive, metrics
-metrics.save("pg", "watch", archive.watch(["pg"])[0])
-print(metrics.text({"stores": ["pg"]}, True))'
-}
-sql() { psql -qAtX -v ON_ERROR_STOP=1 "${@/#/--command=}"; }
-labels() { pgbackrest info | sed -n 's/.* backup: //p'; }
-start() { pg_ctl -s -t 600 -l /tmp/server.log start; }
-stop() { pg_ctl -s -t 600 stop; }
-trap 'echo "FAILED in line $LINENO: $(cat said)" >&2' ERR
-# says CODE TEXT COMMAND...
-says() {
-    local code=0
-    "${@:3}" >said 2>&1 || code=$?
-    [[ $code == "$1" ]] && grep -F -- "$2" said
-}
+# A corrupt page is reported and survived.
+# shellcheck source=tests/servers/restore/server.sh
+. /tmp/server.sh
 table='"Cold ones"'
-
-touch /tmp/kept
-sh link.sh /tmp/link
-repository pgbackrest server &
-initdb --no-sync --data-checksums --auth=trust >/dev/null
-printf '%s\n' fsync=off autovacuum=off archive_mode=on "archive_command='pgbackrest archive-push %p'" >>"$PGDATA/postgresql.conf"
-start
-createdb shop
 sql "CREATE TABLE $table AS SELECT generate_series(1, 5000) AS id" "VACUUM FREEZE $table" 'CREATE TABLE orders AS SELECT 1 AS id'
 file=$(sql "SELECT pg_relation_filepath('$table')")
 

@@ -1,154 +1,13 @@
-"""Runs the files of a member, from the folder MEMBER_FILES, between two servers that listen only on sockets."""
+"""The steps in their order, what they refuse, and what interrupts them."""
 
-import contextlib
-import os
-import pathlib
 import re
 import shutil
-import subprocess
-import sys
-import tempfile
-import time
-import unittest
 
 import psycopg2
-
-ROOT = pathlib.Path(tempfile.mkdtemp())
-MEMBER = ROOT / "member"
-PROGRAMS = subprocess.check_output(["pg_config", "--bindir"], text=True).strip()
-# PostgreSQL refuses to run as root.
-USER = "nobody" if os.getuid() == 0 else None
-ENV = {
-    "PATH": f"{PROGRAMS}:{os.environ['PATH']}",
-    "LANG": "C.UTF-8",
-    "TMPDIR": str(ROOT),
-    "PGHOST": str(ROOT / "target"),
-    "PGUSER": "postgres",
-    "SOURCE_SHOP_PASSWORD": "it's a:$ecret\\ ü",
-}
-ORDER = "INSERT INTO orders (customer) VALUES (1) RETURNING id"
-LEFT = """SELECT slot_name FROM pg_replication_slots UNION SELECT subname FROM pg_subscription UNION SELECT pubname FROM pg_publication
-    UNION SELECT nspname FROM pg_namespace WHERE nspname ~ 'lurus' UNION SELECT tgname FROM pg_trigger WHERE tgname ~ 'lurus'"""
+from servers import MEMBER, ORDER, ROOT, Moves, run, source, target, until
 
 
-def spawn(*command, **env):
-    user = None if command[0] in (sys.executable, "sh") else USER
-    return subprocess.Popen(command, user=user, cwd=ROOT, env=ENV | env, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-
-
-def run(*command):
-    process = spawn(*command)
-    said = process.communicate()[0]
-    assert process.returncode == 0, said
-    return said
-
-
-def until(holds):
-    for _ in range(1200):
-        if holds():
-            return
-        time.sleep(0.1)
-    raise TimeoutError
-
-
-class Server:
-    def __init__(self, name, database, application):
-        self.data, self.database, self.application = ROOT / name, database, application
-
-    def start(self, options=""):
-        settings = f"-h '' -k {self.data} -c fsync=off -c wal_level=logical -c wal_retrieve_retry_interval=100 {options}"
-        run("pg_ctl", "start", "-D", self.data, "-l", f"{self.data}.log", "-o", settings)
-
-    def stop(self):
-        spawn("pg_ctl", "stop", "-D", self.data, "-m", "immediate").communicate()
-
-    @contextlib.contextmanager
-    def session(self, user="postgres", database=None):
-        with contextlib.closing(psycopg2.connect(host=str(self.data), dbname=database or self.database, user=user)) as connection:
-            connection.autocommit = True
-            yield connection.cursor()
-
-    def sql(self, statement, user="postgres", database=None):
-        with self.session(user, database) as cursor:
-            cursor.execute(statement)
-            return [row[0] for row in cursor] if cursor.description else None
-
-    def app(self, statement):
-        return self.sql(statement, self.application)
-
-    def rows(self):
-        return [sorted(self.sql(f"SELECT it::text FROM {table} AS it")) for table in ("customers", "orders", "visits")]
-
-
-source, target = Server("source", "legacy", "legacy"), Server("target", "shop", "app")
-
-
-def setUpModule():
-    unittest.addModuleCleanup(shutil.rmtree, ROOT)
-    MEMBER.mkdir()
-    for file in pathlib.Path(os.environ["MEMBER_FILES"]).iterdir():
-        text = file.read_text().replace("/tmp/", f"{ROOT}/").replace("old.test", str(source.data))
-        # There is no Patroni to ask.
-        (MEMBER / file.name).write_text(re.sub(r"(?m)^rest=.*", "rest=", text))
-    if USER:
-        shutil.chown(ROOT, USER)
-    run("install", "-m", "600", "/dev/null", "move-shop.pgpass")
-    run("initdb", "--no-sync", "--auth=trust", "--username=postgres", "empty")
-    (ROOT / "empty/pg_hba.conf").write_text("local all mover scram-sha-256\nlocal all all trust\n")
-
-
-class Moves(unittest.TestCase):
-    def setUp(self):
-        for server in source, target:
-            run("cp", "-a", "empty", server.data)
-            self.addCleanup(shutil.rmtree, server.data)
-            self.addCleanup(server.stop)
-            server.start()
-        source.sql("CREATE DATABASE legacy TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'de-DE'", database="postgres")
-        source.sql(pathlib.Path(__file__).with_name("legacy.sql").read_text(encoding="utf-8"))
-        run("sh", MEMBER / "post_bootstrap.sh")
-
-    def begin(self, step, **env):
-        return spawn(sys.executable, MEMBER / "move.py", *step.split(), "shop", **env)
-
-    def move(self, step, *texts, code=0, **env):
-        process = self.begin(step, **env)
-        said = process.communicate()[0]
-        self.assertEqual(process.returncode, code, said)
-        for text in "Traceback", "$ecret":
-            self.assertNotIn(text, said)
-        for text in texts:
-            self.assertIn(text, said)
-        return said
-
-    def refused(self, step, *texts, **env):
-        return self.move(step, *texts, code=1, **env)
-
-    def follow(self):
-        self.move("start")
-        until(lambda: "is ready to switch" in self.begin("status").communicate()[0])
-
-    def kill_when_blocked(self, step, server, query):
-        process = self.begin(step)
-        waiting = f"SELECT pid FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query ~ '{query}'"
-        until(lambda: process.poll() is not None or server.sql(waiting, database="postgres"))
-        process.kill()
-        said = process.communicate()[0]
-        self.assertEqual(process.returncode, -9, said)
-        server.sql(f"SELECT pg_terminate_backend(pid, 60000) FROM ({waiting}) AS it", database="postgres")
-
-    def only_writable(self, server):
-        server.app(ORDER)
-        with self.assertRaisesRegex(psycopg2.Error, "is moving in" if server is source else "CONNECT privilege"):
-            (target if server is source else source).app(ORDER)
-
-    def nothing_is_left(self):
-        self.assertEqual(source.sql(LEFT) + target.sql(LEFT), [])
-
-    def empty_target(self):
-        target.sql("DROP DATABASE shop WITH (FORCE)", database="postgres")
-        run("sh", MEMBER / "post_bootstrap.sh")
-
+class Steps(Moves):
     def test_check_names_everything_at_once_and_changes_nothing(self):
         self.move("check", "shop can move in", "no synchronous replica")
         source.app("""CREATE SCHEMA pooler CREATE TABLE lanes ();
@@ -166,10 +25,10 @@ class Moves(unittest.TestCase):
         target.sql("CREATE DATABASE shop TEMPLATE template0 LOCALE 'C' ENCODING LATIN1", database="postgres")
         target.sql("CREATE TABLE precious ()")
         self.assertIn("database shop has the locale C, and should have de-DE", run("sh", MEMBER / "differences.sh"))
-        findings = """wal_level = logical|max_replication_slots = 3|mover may not replicate|public.keyless has no key|such as json
-            |public.sessions is unlogged|has large objects|lacks the extension ltree|.locale("de-DE")|.encoding("UTF8")|too little disk
+        findings = """wal_level = logical|max_replication_slots = 3|mover may not replicate|ALTER TABLE public.keyless REPLICA IDENTITY FULL;|such as json
+            |--without-rows TABLE|has large objects|--without-extension NAME|.locale("de-DE")|.encoding("UTF8")|too little disk
             |not empty, it has table public.precious|GRANT analyst TO mover|GRANT pg_signal_backend|GRANT SET ON PARAMETER|BYPASSRLS
-            |the schema pooler|names the role analyst|--ignore postgres|sets work_mem|keys of the type public.ltree|also fires for replicated rows"""
+            |the schema pooler|names the role analyst|--ignore postgres|work_mem|IN ROLE legacy|also fires for replicated rows"""
         with source.session(), source.session("analyst"):
             for step in "check", "start":
                 self.refused(step, *map(str.strip, findings.split("|")))
@@ -196,12 +55,12 @@ class Moves(unittest.TestCase):
         target.app("""DELETE FROM customers WHERE id = 5; UPDATE orders SET day = '2030-01-01' WHERE id < 9; TRUNCATE visits;
             UPDATE customers SET name = 'Öl' WHERE id = 1; UPDATE customers SET name = 'Äpfel' WHERE id = 2""")
         self.move("sync")
-        self.assertEqual(source.rows(), target.rows())
+        self.equal()
         self.move("status", "0 changes")
         target.app("INSERT INTO visits VALUES ('新'); CREATE TABLE extra ()")
-        self.refused("back", "only the cluster has table public.extra")
+        self.refused("back", "only the cluster has", "table public.extra")
         target.app("DROP TABLE extra")
-        source.sql("BEGIN READ WRITE; UPDATE customers SET tier = 'paid'; COMMIT")
+        source.sql("SET lurus_move.writer = on; UPDATE customers SET tier = 'paid'")
         self.refused("back", "checksums of public.customers differ")
         self.only_writable(target)
         target.sql("INSERT INTO lurus_move.changes VALUES ('public.customers')")
@@ -209,7 +68,7 @@ class Moves(unittest.TestCase):
             old.execute(f"{ORDER}; COMMIT; BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
             self.move("back")
             self.assertRaisesRegex(psycopg2.Error, "is moving in", old.execute, ORDER)
-        self.assertEqual(source.rows(), target.rows())
+        self.equal()
         self.assertEqual(source.app(ORDER) + source.app("TABLE totals"), [2006, 4])
         self.only_writable(source)
         self.move("finish", "outdated")
@@ -226,27 +85,34 @@ class Moves(unittest.TestCase):
         self.refused("dump --one-way", "not empty")
         self.empty_target()
         self.move("dump --one-way")
-        self.assertEqual(source.rows(), target.rows())
+        self.equal()
         self.only_writable(target)
         self.assertEqual(target.app("SELECT id || encode(lo_get(4711), 'escape') || count FROM sessions, totals"), ["7large5"])
         self.assertEqual(target.sql("SELECT DISTINCT tableowner FROM pg_tables WHERE schemaname = 'public'"), ["app"])
         self.assertEqual(target.sql("SELECT name FROM customers WHERE id < 4 ORDER BY 1", "reporting"), ["Äpfel", "apple", "Banana"])
         self.refused("back", "no way back")
-        said = self.move("finish")
-        self.nothing_is_left()
+        said = self.move("finish", "log whole rows")
+        self.assertRaisesRegex(psycopg2.Error, "has moved", source.sql, f"BEGIN READ WRITE; {ORDER}")
+        source.sql("DROP ROLE mover", database="postgres")
         self.only_writable(target)
         self.assertEqual(run("sh", MEMBER / "differences.sh"), "")
         source.sql(re.search("ALTER DATABASE.*", said)[0], "legacy", "postgres")
+        source.app(re.search("DROP SCHEMA.*", said)[0])
+        self.nothing_is_left()
         source.app(ORDER)
 
     def test_a_failed_or_killed_dump_leaves_the_source_writable(self):
         source.app("ALTER TABLE visits ADD CONSTRAINT here CHECK (current_database() = 'legacy')")
+        self.refused("check --dump", "the copy would fail", "violates check constraint")
+        source.app("ALTER TABLE visits DROP CONSTRAINT here")
+        # The rehearsal does not get as far as this row.
+        source.app("ALTER TABLE orders ADD CONSTRAINT here CHECK (id <> 2000 OR current_database() = 'legacy')")
         self.refused("dump", "the restore failed", "violates check constraint")
         self.nothing_is_left()
-        source.app("ALTER TABLE visits DROP CONSTRAINT here")
-        with source.session("legacy") as blocker:
-            blocker.execute("BEGIN; CREATE SCHEMA lurus_move")
-            self.kill_when_blocked("dump", source, "CREATE SCHEMA")
+        source.app("ALTER TABLE orders DROP CONSTRAINT here")
+        with target.session() as blocker:
+            blocker.execute("BEGIN; LOCK pg_statistic IN SHARE MODE")
+            self.kill_when_blocked("dump", target, "^ANALYZE")
         self.only_writable(source)
         self.refused("dump", "was interrupted: run `abort`")
         self.move("abort")
@@ -254,7 +120,7 @@ class Moves(unittest.TestCase):
         self.move("dump")
         self.only_writable(target)
         self.move("back")
-        self.assertEqual(source.rows(), target.rows())
+        self.equal()
 
     def test_a_source_that_goes_away_is_named_and_followed_again(self):
         self.refused("check", "password authentication failed", SOURCE_SHOP_PASSWORD="wrong")
@@ -262,15 +128,19 @@ class Moves(unittest.TestCase):
         source.stop()
         for step in "status", "switch", "abort":
             self.refused(step, "cannot connect to the source", "Check that it runs")
+        self.refused("sync")
+        self.assertTrue(self.stalled())
         source.start()
         self.only_writable(source)
         self.follow()
-        self.assertEqual(source.rows(), target.rows())
+        self.move("sync")
+        self.assertFalse(self.stalled())
+        self.assertEqual(target.app("SELECT count(*) FROM orders"), [2001])
         source.stop()
         said = self.move("abort --without-source")
         source.start()
         self.refused("check", "part of another move")
-        for statement in re.findall(r"(?m)^  (.*)", said):
+        for statement in re.findall(r"(?m)^  (\w.*)", said):
             source.sql(statement)
         self.nothing_is_left()
 
@@ -280,12 +150,15 @@ class Moves(unittest.TestCase):
         source.app(f"{change}; INSERT INTO coupons VALUES (1)")
         self.only_writable(source)
         for step in "status", "switch", "start":
-            self.refused(step, "only the source has column public.customers.vip", "only the source has table public.coupons")
+            self.refused(step, "only the source has", "column public.customers.vip", "table public.coupons")
         target.app(change)
+        self.refused("switch", "not replicated yet", "public.coupons")
         self.follow()
         self.assertEqual(target.app("TABLE coupons"), [1])
         source.app("ALTER TABLE customers ALTER vip SET DEFAULT true")
-        self.refused("switch", "the schema has changed")
+        source.app("CREATE OR REPLACE FUNCTION count_order() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'")
+        for step in "status", "start", "switch":
+            self.refused(step, "different definitions", "column public.customers.vip", "function public.count_order()")
         self.move("abort")
         self.nothing_is_left()
 
@@ -293,9 +166,9 @@ class Moves(unittest.TestCase):
         self.follow()
         with source.session("legacy") as slow:
             slow.execute(f"BEGIN; {ORDER}")
-            self.refused("switch", "long transactions on the source")
+            self.refused("switch", "long transactions on the source", f"process {slow.connection.get_backend_pid()} of legacy")
             slow.execute("COMMIT")
-        target.sql("SET session_replication_role = replica; DELETE FROM orders WHERE id = 500")
+        target.sql("SET lurus_move.writer = on; DELETE FROM orders WHERE id = 500")
         self.refused("switch", "checksums of public.orders_new differ")
         self.only_writable(source)
         target.stop()
@@ -311,10 +184,10 @@ class Moves(unittest.TestCase):
             self.kill_when_blocked("start", source, "create_logical")
         self.refused("status", "`start` is running, or was interrupted")
         self.follow()
-        # In the pause, before the fence.
-        with source.session("legacy") as blocker:
-            blocker.execute("BEGIN; GRANT TEMPORARY ON DATABASE legacy TO analyst")
-            self.kill_when_blocked("switch", source, "REVOKE CONNECT")
+        with source.session() as blocker:
+            # In the pause, before the fence.
+            blocker.execute("BEGIN; LOCK pg_description IN SHARE MODE")
+            self.kill_when_blocked("switch", source, "^REVOKE CONNECT")
         self.only_writable(source)
         # Behind the fence: first an error, then a kill.
         with target.session() as blocker:
@@ -328,13 +201,13 @@ class Moves(unittest.TestCase):
         self.move("sync")
         self.only_writable(source)
         self.move("switch")
-        self.assertEqual(source.rows(), target.rows())
+        self.equal()
         self.only_writable(target)
         with source.session(database="postgres") as blocker:
             blocker.execute("BEGIN; GRANT TEMPORARY ON DATABASE legacy TO analyst")
             self.kill_when_blocked("back", source, "GRANT CONNECT")
         self.move("sync")
-        self.assertEqual(source.rows(), target.rows())
+        self.equal()
         self.only_writable(source)
         with target.session() as blocker:
             blocker.execute("BEGIN; TABLE visits")
@@ -349,6 +222,6 @@ class Moves(unittest.TestCase):
         target.app("TRUNCATE visits")
         self.refused("sync", "no longer fenced")
         self.assertEqual(source.app("SELECT count(*) FROM visits"), [3])
-
-
-unittest.main()
+        self.move("finish")
+        self.assertEqual(source.app("SHOW default_transaction_read_only"), ["off"])
+        self.assertEqual(target.app("SELECT now() - to_timestamp(current_setting('move_in.switched_at')::float) BETWEEN '0' AND '1h'"), [True])

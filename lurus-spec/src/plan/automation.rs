@@ -1,0 +1,269 @@
+//! The procedures of a runbook that a command runs. [`Details::automate`](super::Details::automate) describes their blocks.
+//!
+//! It is not part of the stable API: authors write the blocks.
+
+use std::collections::BTreeMap;
+
+use super::runbook::{act, lines_of_words};
+use super::{Act, Text};
+use crate::literal::Name;
+
+/// The values of parameters, by name.
+pub type Values = BTreeMap<String, String>;
+
+/// A procedure as a command runs it: steps in a fixed order.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Automation {
+    /// The ID of its [`Procedure`](super::Procedure).
+    pub procedure: String,
+    /// What it does: `restore`.
+    pub verb: String,
+    /// What it does that to: `pg`.
+    pub subject: String,
+    /// The values that its steps use.
+    pub parameters: Vec<Parameter>,
+    /// Its steps.
+    pub steps: Vec<AutomatedStep>,
+}
+
+/// A value that steps name as `<name>`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Parameter {
+    /// Also the name of its option.
+    pub name: String,
+    /// What it accepts.
+    pub kind: ParameterKind,
+    /// Whether the operator has to give it. Otherwise it may be empty.
+    pub is_required: bool,
+}
+
+/// The type of a parameter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ParameterKind {
+    /// A time in the past: `2026-12-20 14:05:00+00`.
+    Time,
+    /// A time, or a position in a log: `0/16B3748`.
+    Position,
+    /// Any text.
+    Text,
+    /// `yes`.
+    Flag,
+    /// A member of the subject.
+    Member,
+    /// What a check has printed as `set NAME=VALUE`.
+    Found,
+}
+
+/// A step that is safe to repeat until it has succeeded once.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct AutomatedStep {
+    /// How it is run.
+    pub effect: Effect,
+    /// What it does; for a check or a wait, the condition.
+    pub title: String,
+    lines: Vec<Vec<String>>,
+}
+
+/// What a step does to the cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Effect {
+    /// Nothing. Those at the beginning run before the operator is asked.
+    Check,
+    /// Something that loses no data.
+    Change,
+    /// It overwrites or deletes data.
+    Destroy,
+    /// A precaution, without which the operator may go on.
+    Try,
+    /// It is repeated until it succeeds.
+    Wait,
+    /// A rolling restart of those of its members that run.
+    Restart,
+    /// It waits for the gates of its members' components.
+    Healthy,
+    /// One end of a pipe between two clusters.
+    Stream,
+    /// It gives empty hosts their system, files and images, and starts nothing.
+    SetUp,
+    /// A rollout.
+    Deploy,
+}
+
+/// Which member of a group an act is for, when its step runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Pick {
+    /// The one that it names.
+    Named,
+    /// The primary.
+    Primary,
+    /// The primary, or else one that runs, or else a container in place of the named one.
+    Any,
+    /// The named one, or a container in its place if it does not run.
+    At,
+}
+
+impl Automation {
+    /// The command line that runs it, without the target.
+    pub fn usage(&self, cluster: &str) -> Option<String> {
+        let (verb, subject) = (self.verb.as_str(), &self.subject);
+        let head = match verb {
+            "backup" | "restore" | "switchover" => format!("{verb} {cluster} {subject}"),
+            "backup-list" => format!("backup {cluster} {subject} --list"),
+            "backup-test" => format!("backup {cluster} {subject} --test"),
+            "restore-site" => format!("restore {cluster} --site"),
+            "copy-out" => format!("copy {cluster} DESTINATION --store {subject} --scrub FILE"),
+            "copy-in" => return None,
+            _ => match verb.strip_prefix("move-") {
+                Some(step) => format!("move {cluster} {step} --store {subject}"),
+                None => format!("run {cluster} {verb} {subject}"),
+            },
+        };
+        let options = self.parameters.iter().filter_map(|own| {
+            let name = &own.name;
+            let value = match own.kind {
+                ParameterKind::Found => return None,
+                ParameterKind::Time | ParameterKind::Position => "TIME".to_owned(),
+                ParameterKind::Member => "MEMBER".to_owned(),
+                ParameterKind::Flag => "yes".to_owned(),
+                ParameterKind::Text => placeholder(name),
+            };
+            let option = match (head.starts_with("run "), own.kind) {
+                (true, _) => format!("--set {name}={value}"),
+                (false, ParameterKind::Flag) => format!("--{name}"),
+                (false, _) => format!("--{name} {value}"),
+            };
+            Some(match own.is_required {
+                true => format!(" {option}"),
+                false => format!(" [{option}]"),
+            })
+        });
+        Some(format!("cargo xtask {head}{}", options.collect::<String>()))
+    }
+
+    /// Reads the line of a `command` block.
+    pub(super) fn declared(procedure: &str, line: &str) -> Result<Self, String> {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let [verb, subject, parameters @ ..] = &words[..] else {
+            return Err(format!("the command `{line}` needs a verb and a subject"));
+        };
+        let parameters = parameters.iter().map(|word| {
+            let (name, kind) = word.split_once(':').unwrap_or((word, ""));
+            let kind = match kind.trim_end_matches('?') {
+                "time" => ParameterKind::Time,
+                "position" => ParameterKind::Position,
+                "text" => ParameterKind::Text,
+                "flag" => ParameterKind::Flag,
+                "member" => ParameterKind::Member,
+                "found" => ParameterKind::Found,
+                _ => return Err(format!("`{word}` needs a type, as in `{name}:text`")),
+            };
+            Ok(Parameter {
+                name: name.to_owned(),
+                kind,
+                is_required: !word.ends_with('?') && kind != ParameterKind::Found,
+            })
+        });
+        Ok(Self {
+            procedure: procedure.to_owned(),
+            verb: (*verb).to_owned(),
+            subject: (*subject).to_owned(),
+            parameters: parameters.collect::<Result<_, _>>()?,
+            steps: Vec::new(),
+        })
+    }
+
+    /// What the manual steps show for the parameters.
+    pub(super) fn placeholders(&self) -> Values {
+        let shown = self.parameters.iter().map(|own| {
+            let shown = match own.kind == ParameterKind::Time {
+                true => "DATE TIME+00".to_owned(),
+                false => placeholder(&own.name),
+            };
+            (own.name.clone(), shown)
+        });
+        shown.collect()
+    }
+}
+
+fn placeholder(name: &str) -> String {
+    match name {
+        "only" => "PATTERN".to_owned(),
+        "ignore" => "ROLE".to_owned(),
+        "without-rows" => "TABLE".to_owned(),
+        _ => name.trim_start_matches("without-").to_uppercase(),
+    }
+}
+
+impl AutomatedStep {
+    /// Reads a block; `None` if its head names no effect.
+    pub(super) fn read(head: &str, text: &str) -> Option<Self> {
+        let (effect, title) = head.split_once(": ")?;
+        let effect = match effect {
+            "check" => Effect::Check,
+            "change" => Effect::Change,
+            "destroy" => Effect::Destroy,
+            "try" => Effect::Try,
+            "wait" => Effect::Wait,
+            "restart" => Effect::Restart,
+            "healthy" => Effect::Healthy,
+            "stream" => Effect::Stream,
+            "set-up" => Effect::SetUp,
+            "deploy" => Effect::Deploy,
+            _ => return None,
+        };
+        Some(Self {
+            effect,
+            title: title.to_owned(),
+            lines: lines_of_words(text),
+        })
+    }
+
+    /// Its acts with these values, each of which stays inside its word.
+    ///
+    /// # Errors
+    /// A line is no act.
+    pub fn acts(&self, values: &Values) -> Result<Vec<(Pick, Name, Act)>, String> {
+        let acts = self.lines.iter().map(|line| {
+            let mut words: Vec<String> = line.iter().map(|word| filled(word, values)).collect();
+            let mut pick = Pick::Named;
+            for (prefix, meant) in [
+                ("primary:", Pick::Primary),
+                ("any:", Pick::Any),
+                ("at:", Pick::At),
+            ] {
+                if let Some(member) = words.get(1).and_then(|word| word.strip_prefix(prefix)) {
+                    (pick, words[1]) = (meant, member.to_owned());
+                }
+            }
+            let (member, mut act) = act(words.clone())?;
+            if let Act::Instead(texts) = &mut act {
+                // A value is never a symbol of the plan.
+                for (text, (word, written)) in texts.iter_mut().zip(words.iter().zip(line).skip(2))
+                {
+                    if word != written {
+                        *text = Text::literal(word);
+                    }
+                }
+            }
+            Ok((pick, member, act))
+        });
+        acts.collect()
+    }
+}
+
+/// In one pass, because a value may itself look like `<name>`.
+fn filled(word: &str, values: &Values) -> String {
+    let mut parts = word.split('<');
+    let mut out = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let named = part.split_once('>');
+        match named.and_then(|(name, rest)| Some([values.get(name)?, rest])) {
+            Some(both) => out.extend(both),
+            None => out.extend(["<", part]),
+        }
+    }
+    out
+}

@@ -1,0 +1,65 @@
+//! Which alerts are not sent while the alert about their cause fires.
+
+use crate::yaml::{Node, map, seq};
+
+/// Causes that explain every other alert with the same `host`. The first also explains the second.
+const OF_HOST: [(&str, &str); 2] = [
+    ("HostDown", "HostDown"),
+    ("HostDiskExhausted", "HostDown|HostDiskExhausted"),
+];
+
+/// Causes, and what follows from them elsewhere. That a store has no primary or no quorum is always sent.
+const ELSEWHERE: [(&str, &str); 6] = [
+    (
+        "HostDown",
+        "AlertmanagerClusterSplit|ConsulUnhealthy|NATSClusterSizeChanged|RedisClusterNodesMissing|RedisMasterWithoutReplica|RedisMastersTogether|\
+         RedisReplicaLinkDown|EtcdQuorumAtRisk|NatsSlowConsumers|PrometheusNotificationsDropped",
+    ),
+    (
+        "PatroniNoLeader",
+        "HAProxyNoPrimary|PostgresWritesFail|PgBouncerMaxWait",
+    ),
+    ("RedisNoMaster", "RedisWritesFail|RedisReplicaLinkDown"),
+    ("EtcdMemberDown", "EtcdQuorumAtRisk"),
+    ("NatsServerGone|NatsUnhealthy", "NATSClusterSizeChanged"),
+    ("ServiceUnavailable|VipNoHolder", "EdgeRequestsFail"),
+];
+
+pub(super) fn rules() -> Node {
+    let named = |operator: &str, names: &str| format!("alertname{operator}\"{names}\"");
+    let rule = |source: &[&str], target: &str, equal: &[&str]| {
+        map([
+            ("source_matchers", seq(source.iter().copied())),
+            ("target_matchers", seq([target])),
+            ("equal", seq(["cluster"].iter().chain(equal).copied())),
+        ])
+    };
+    let mut rules = vec![
+        rule(
+            &[r#"severity="critical""#, r#"instance!="""#],
+            r#"severity=~"warning|info""#,
+            &["job", "instance"],
+        ),
+        rule(
+            &[&named("=", "ServiceUnavailable")],
+            &named("=", "ServiceInstanceNotReady"),
+            &["service"],
+        ),
+        rule(
+            &[&named("=~", "HAProxyDown|PgBouncerDown")],
+            &named("=", "ServiceInstanceNotReady"),
+            &["host"],
+        ),
+    ];
+    rules.extend(OF_HOST.map(|(cause, except)| {
+        rule(
+            &[&named("=", cause), r#"host!="""#],
+            &named("!~", except),
+            &["host"],
+        )
+    }));
+    rules.extend(
+        ELSEWHERE.map(|(cause, effects)| rule(&[&named("=~", cause)], &named("=~", effects), &[])),
+    );
+    seq(rules)
+}

@@ -1,0 +1,177 @@
+"""Runs certbot when a certificate is due, and hands the result to Nginx. The certificate in use stays until there is a better one.
+
+    client.py serve    answers challenges and Prometheus, and renews
+    client.py order    orders what is due now, and prints a warning for what it does not get
+"""
+
+import fcntl
+import hashlib
+import http.client
+import http.server
+import json
+import os
+import random
+import re
+import socket
+import subprocess
+import sys
+import threading
+import time
+from pathlib import Path
+
+from served import PLACEHOLDER, PROVIDED, Served, placeholder, read, replace
+
+SETTINGS = json.loads(Path(__file__).with_name("settings.json").read_text())
+DIRECTORY: str = SETTINGS["directory"]
+CHALLENGES = "/.well-known/acme-challenge/"
+EXAMPLE = re.compile(r"(^|\.)example(\.(com|net|org))?$")
+HOUR = 3600
+
+
+def is_ours(name: str, address: str) -> bool | None:
+    """Whether this edge answers for the name at that address; None if nothing answers."""
+    connection = http.client.HTTPConnection(address, 80, timeout=6)
+    try:
+        connection.request("GET", CHALLENGES + "marker", headers={"Host": name})
+        return bool(connection.getresponse().read(200) == SETTINGS["marker"].encode())
+    except (OSError, http.client.HTTPException):
+        return None
+    finally:
+        connection.close()
+
+
+def obstacle(name: str) -> tuple[str, bool] | None:
+    """Why the CA could not validate the name, and whether that is certain. Failed validations count against its limits."""
+    if EXAMPLE.search(name) and ("root" not in SETTINGS or "letsencrypt.org" in DIRECTORY):
+        return f"{name} is an example, for which no CA is asked: write your own domain in spec/", True
+    advice = f"point its A records to {SETTINGS['records']}, and the certificate follows by itself"
+    try:
+        addresses = sorted({str(found[4][0]) for found in socket.getaddrinfo(name, 80, type=socket.SOCK_STREAM)})
+    except OSError:
+        return f"{name} is not in the DNS: {advice}", True
+    answers = {address: is_ours(name, address) for address in addresses}
+    if others := [address for address, answer in answers.items() if answer is False]:
+        return f"another server answers for {name} at {', '.join(others)}: {advice}", False
+    if not any(answers.values()):
+        return f"port 80 of {name} is closed at {', '.join(addresses)}: open it, or {advice}", False
+    return None
+
+
+class Certificate:
+    def __init__(self, name: str, names: list[str]) -> None:
+        self.name, self.names, self.folder = name, names, Path("/etc/tls") / name
+        # Another CA, or other names, begin without the failures of these.
+        self.state = self.folder / "certbot" / hashlib.sha256(" ".join([DIRECTORY, *sorted(names)]).encode()).hexdigest()[:12]
+        self.state.mkdir(0o700, parents=True, exist_ok=True)
+
+    def install(self) -> Served:
+        """Serves the best there is: an issued certificate, a provided one, or a placeholder."""
+        file, live = self.folder / "served.pem", self.state / "live" / self.name
+        served = Served.of(read(file))
+        if (not served or served.origin in (PLACEHOLDER, PROVIDED)) and (self.folder / "tls.key").exists():
+            replace(file, read(self.folder / "tls.crt") + "\n" + read(self.folder / "tls.key"))
+        elif not served or (served.origin == PLACEHOLDER and served.is_due(PLACEHOLDER, self.names)):
+            replace(file, placeholder(self.names))
+        served = Served.of(read(file))
+        text = f"# {DIRECTORY}\n{read(live / 'fullchain.pem')}{read(live / 'privkey.pem')}"
+        issued = Served.of(text) if live.exists() else None
+        # Browsers do not trust a staging CA.
+        is_worse = served and "//acme-staging" in DIRECTORY and served.origin not in (PLACEHOLDER, DIRECTORY)
+        if issued and issued.ends > time.time() and not is_worse:
+            replace(file, text)
+            return issued
+        return served or sys.exit(f"{file} is not a certificate")
+
+    def certbot(self) -> str:
+        """Returns why it has failed, or nothing."""
+        environment = dict(os.environ, PYTHONWARNINGS="ignore")
+        if "root" in SETTINGS:
+            replace(Path("/tmp/root.pem"), SETTINGS["root"])
+            environment["REQUESTS_CA_BUNDLE"] = "/tmp/root.pem"
+        command = "certbot certonly --non-interactive --agree-tos --register-unsafely-without-email --keep-until-expiring --max-log-backups 1"
+        command += " --webroot --webroot-path /tmp --work-dir /var/lib/letsencrypt --logs-dir /tmp/logs"
+        own = ["--server", DIRECTORY, "--config-dir", str(self.state), "--cert-name", self.name, "--domains", ",".join(self.names)]
+        try:
+            run = subprocess.run([*command.split(), *own], env=environment, capture_output=True, text=True, timeout=240)
+        except subprocess.TimeoutExpired:
+            return "the CA does not answer"
+        errors = [line for line in run.stderr.splitlines() if line and not line.startswith(("Saving debug", "Ask for help", "An unexpected"))]
+        reasons = re.findall(r"Detail: (.*)", run.stdout) or errors
+        return f"the order has failed: {' '.join(reasons)[:400]}" if run.returncode else ""
+
+    def order(self, served: Served) -> str:
+        """Runs certbot unless that is too soon or hopeless. Returns what stands in the way."""
+        record, now = self.state / "attempt.json", time.time()
+        last = json.loads(read(record) or "null") or {"time": now, "failures": -1, "why": ""}
+        replace(record, json.dumps(last))
+        waited = now - last["time"]
+        if not served.is_due(DIRECTORY, self.names):
+            # certbot also renews early if the CA asks for that, as before a revocation.
+            if waited < 12 * HOUR or not (self.state / "live").exists():
+                return ""
+        elif found := next(filter(None, map(obstacle, self.names)), None):
+            # Behind NAT or a CDN, the CA may get through where this host does not.
+            if found[1] or waited < (6 if last["failures"] > 0 else 1) * HOUR:
+                return found[0]
+        # Let's Encrypt allows five failures an hour, and pauses a name after 1,152 in a row.
+        elif last["failures"] >= 0:
+            pause = {1: 60, 2: 600}.get(last["failures"], HOUR if last["failures"] < 100 else 6 * HOUR)
+            if waited < min(pause, (served.ends - served.begins) / 25):
+                return str(last["why"])
+        # Noted first, so that a crash cannot cause a loop of orders.
+        attempt = {"time": now, "failures": max(last["failures"], 0) + 1, "why": "the last order was interrupted"}
+        replace(record, json.dumps(attempt))
+        why = self.certbot()
+        replace(record, json.dumps(attempt | {"why": why} | ({} if why else {"failures": 0})))
+        return why
+
+    def tend(self) -> tuple[Served, str]:
+        with open("/tmp/lock", "w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            why = self.order(self.install())
+            served = self.install()
+            kind = served.origin if served.origin in (PLACEHOLDER, PROVIDED) else "former"
+            problem = f"the {kind} certificate {self.name} is served, because {why}\n" if why else ""
+            replace(self.folder / "problem", problem)
+            return served, problem
+
+
+class Answer(http.server.BaseHTTPRequestHandler):
+    timeout = 10
+
+    def do_GET(self) -> None:
+        body = ""
+        if self.path == "/metrics":
+            body = "".join(f'acme_certificate_due{{certificate="{one.name}"}} {int(bool(read(one.folder / "problem")))}\n' for one in ALL)
+        elif self.path == CHALLENGES + "marker":
+            body = SETTINGS["marker"]
+        elif re.fullmatch(re.escape(CHALLENGES) + "[A-Za-z0-9_-]{1,200}", self.path):
+            body = read(Path("/tmp" + self.path))
+        self.send_response(200 if body else 404)
+        self.send_header("Content-Type", "text/plain; version=0.0.4")
+        self.end_headers()
+        self.wfile.write(body.encode())
+
+    def log_message(self, *_: object) -> None:
+        pass
+
+
+def serve() -> None:
+    server = http.server.ThreadingHTTPServer((SETTINGS["address"], int(SETTINGS["port"])), Answer)
+    threading.Thread(target=server.serve_forever, args=[60], daemon=True).start()
+    logged = ""
+    while True:
+        results = [one.tend() for one in ALL]
+        if logged != (logged := "".join(problem for _, problem in results)):
+            print(logged.strip() or "all certificates are current", flush=True)
+        pause = min(60 if problem else 600 for _, problem in results)
+        time.sleep(min(pause, *((served.ends - served.begins) / 25 for served, _ in results)) * random.uniform(0.8, 1))
+
+
+ALL = [Certificate(name, names) for name, names in SETTINGS["certificates"].items()]
+if sys.argv[1:] == ["serve"]:
+    serve()
+elif sys.argv[1:] == ["order"]:
+    print("".join(f"warning: {problem}" for _, problem in (one.tend() for one in ALL) if problem), end="")
+else:
+    sys.exit(__doc__)

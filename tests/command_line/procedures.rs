@@ -1,0 +1,278 @@
+//! The runner of procedures and its commands, with the component of `ledger.rs`. `tests/rollout/restore.sh` has the real stores.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt as _;
+use std::process::{Command, Stdio};
+
+use crate::place::{End, Place};
+
+/// Notes its arguments. A file tells it to fail, or to kill the command first.
+const STEP: &str = r#"if [ -e "kill.$1" ]; then rm "kill.$1"; until [ -s pid ]; do sleep 0.1; done; kill -9 "$(cat pid)"; exit 1; fi
+[ ! -e "fail.$1" ] || { echo "$1 is impossible"; exit 1; }
+printf '%s\n' "$* in $MEMBER" >>steps"#;
+
+struct Bank(Place);
+
+impl Bank {
+    fn new() -> Self {
+        let bank = Self(Place::empty());
+        fs::create_dir(bank.0.dir()).unwrap();
+        for tool in ["docker", "kubectl", "ssh", "sudo"] {
+            let path = format!("../tools/{tool}");
+            bank.0.write(&path, include_str!("procedures.sh"));
+            fs::set_permissions(bank.0.path(&path), Permissions::from_mode(0o755)).unwrap();
+        }
+        for (name, text) in [("step", STEP), ("steps", ""), ("primary", "ledger-2")] {
+            bank.write(name, text);
+        }
+        bank
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        self.0.write(&format!("../{name}"), text);
+    }
+
+    fn remove(&self, name: &str) {
+        fs::remove_file(self.0.root.path().join(name)).unwrap();
+    }
+
+    fn steps(&self) -> String {
+        self.0.read("../steps")
+    }
+
+    fn command(&self, typed: &str) -> Command {
+        let path = format!(
+            "{}:{}",
+            self.0.path("../tools").display(),
+            std::env::var("PATH").unwrap()
+        );
+        let mut command = self.0.command(typed);
+        command
+            .env("PATH", path)
+            .env("LEDGER", "1")
+            .env("TZ", "JST-9");
+        command
+    }
+
+    #[track_caller]
+    fn run(&self, typed: &str, code: i32) -> End {
+        End::of(&mut self.command(typed), code)
+    }
+}
+
+const RESTORE: &str = "restore bank --to 2020-01-01T12:00Z --confirm bank";
+
+#[test]
+fn a_killed_restore_resumes_with_the_same_values_and_repeats_no_step() {
+    for (on, killed) in [("local", "erase"), ("hosts", "load"), ("k3s", "open")] {
+        let bank = Bank::new();
+        let table = "Bob's \"<to>\" $(id) `id` \\ !";
+        let restore = || {
+            let mut command = bank.command(&format!("restore bank --on {on} --confirm bank"));
+            command.args(["--to", "10 minutes ago", "--table", table]);
+            command
+        };
+        bank.write(&format!("kill.{killed}"), "");
+        let mut first = restore()
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .spawn()
+            .unwrap();
+        bank.write("pid", &first.id().to_string());
+        assert_eq!(first.wait().unwrap().code(), None, "{on}");
+
+        for other in [RESTORE, "switchover bank --yes", "backup bank"] {
+            bank.run(&format!("{other} --on {on}"), 1)
+                .says("of ledger is unfinished")
+                .says("--to '10 minutes ago'");
+        }
+        End::of(&mut restore(), 0)
+            .says("resuming")
+            .hides("will be lost");
+        let steps = bank.steps();
+        let values = steps
+            .lines()
+            .next()
+            .unwrap()
+            .strip_prefix("erase ")
+            .unwrap();
+        assert!(
+            values.ends_with(&format!(" {table} in ledger-2")),
+            "{values}"
+        );
+        assert_eq!(
+            steps,
+            format!("erase {values}\nload {values}\nopen {values}\n")
+        );
+        bank.run(&format!("backup bank --on {on}"), 0);
+    }
+}
+
+#[test]
+fn nothing_changes_before_the_checks_and_the_name() {
+    let bank = Bank::new();
+    for (typed, code, says) in [
+        (
+            "--to 2020-01-01T12:00Z --plan",
+            0,
+            "2020-01-01 12:00:00 UTC (2020-01-01 21:00:00 +09:00 local time)\n3 entries will be lost",
+        ),
+        ("--to now --yes", 2, "add `--confirm bank`"),
+        (
+            "--to now --confirm bank-staging",
+            2,
+            "this command changes bank",
+        ),
+        ("--to 2999-01-01T12:00Z --confirm bank", 2, "in the future"),
+        (
+            "--to 2020-01-01T12:00 --confirm bank",
+            2,
+            "has no time zone",
+        ),
+        ("--to now --table= --confirm bank", 2, "its value is empty"),
+        (
+            "--swap",
+            2,
+            "cargo xtask restore bank ledger --to TIME [--table TABLE]",
+        ),
+        ("web --to now", 2, "name ledger"),
+    ] {
+        bank.run(&format!("restore bank {typed}"), code).says(says);
+    }
+    for (file, says) in [
+        ("no-backup", "nothing was changed: no backup is that old"),
+        ("down.node-1", "node-1 does not answer"),
+        ("node-2/bank.state/lock/by", "being changed by a colleague"),
+        ("unreadable", "add `--anyway`"),
+        // A refusal of the product leaves nothing to resume.
+        ("fail.erase", "erase is impossible"),
+    ] {
+        bank.write(file, "a colleague\n");
+        bank.run(RESTORE, 1).says(says).hides("unfinished");
+        bank.remove(file);
+    }
+    assert_eq!(bank.steps(), "");
+    bank.write("unreadable", "");
+    bank.run(&format!("{RESTORE} --anyway"), 0)
+        .hides("resuming");
+}
+
+#[test]
+fn an_unfinished_restore_is_reported_until_it_is_abandoned() {
+    let bank = Bank::new();
+    bank.run("gen", 0);
+    bank.write("fail.load", "");
+    bank.run(&format!("{RESTORE} --on local"), 1);
+    for command in ["status bank", "up bank"] {
+        bank.run(command, 1)
+            .says("unfinished (2 of 4 steps; next: load it)");
+    }
+    bank.run(&format!("{RESTORE} --on local --abandon"), 0);
+    bank.run("status bank", 1).hides("unfinished");
+}
+
+#[test]
+fn a_destructive_step_that_fails_halfway_stays_unfinished() {
+    let bank = Bank::new();
+    bank.write("fail.second", "");
+    bank.run("run bank purge --confirm bank", 1)
+        .says("unfinished");
+    bank.run("backup bank", 1).says("unfinished");
+}
+
+#[test]
+fn a_journal_that_appears_after_the_plan_is_not_overwritten() {
+    let bank = Bank::new();
+    bank.write("fail.load", "");
+    bank.run(RESTORE, 1);
+    bank.write("journal", &bank.0.read("../node-1/bank.state/procedure"));
+    for number in 1..=3 {
+        bank.remove(&format!("node-{number}/bank.state/procedure"));
+    }
+    bank.write("meanwhile", "cp journal node-1/bank.state/procedure");
+    bank.run(RESTORE, 1).says("has run meanwhile");
+    assert_eq!(bank.steps().matches("erase").count(), 1);
+}
+
+#[test]
+fn a_host_that_missed_the_end_repeats_nothing() {
+    let bank = Bank::new();
+    bank.write("fail.load", "");
+    bank.run(RESTORE, 1);
+    bank.remove("fail.load");
+    bank.write("down.node-3", "");
+    bank.run(RESTORE, 0);
+    bank.remove("down.node-3");
+    bank.run(RESTORE, 0);
+    assert_eq!(bank.steps().lines().count(), 3);
+}
+
+#[test]
+fn a_copy_needs_both_ends_and_spares_production() {
+    let bank = Bank::new();
+    bank.write("scrub.sql", "SET a = 'b';\n-- $c");
+    bank.run("copy bank-staging bank --no-scrub --confirm bank", 2)
+        .says("did you mean `cargo xtask copy bank bank-staging`");
+    bank.run("copy bank bank --no-scrub --overwrite-production", 2)
+        .says("both the source");
+    bank.run("copy bank local --yes", 2).says("--scrub");
+    bank.run("copy bank bank-staging --no-scrub --yes", 2)
+        .says("--confirm bank-staging");
+    bank.write("unreadable", "");
+    bank.run("copy bank local --scrub scrub.sql --yes", 1);
+    bank.remove("unreadable");
+    bank.remove("received");
+    bank.run(
+        "copy bank bank-staging --scrub scrub.sql --confirm bank-staging",
+        0,
+    );
+    assert_eq!(bank.0.read("../received"), "entries\n");
+    assert_eq!(bank.steps(), "scrub SET a = 'b';\n-- $c in ledger-1\n");
+}
+
+#[test]
+fn each_command_runs_its_procedure() {
+    let bank = Bank::new();
+    bank.run("backup bank --list", 0).says("two backups");
+    bank.run("run bank", 0)
+        .says("cargo xtask run bank audit ledger --set year=YEAR");
+    for typed in [
+        "backup bank --plan",
+        "backup bank",
+        "backup bank --test",
+        "run bank audit --set year=2020 --yes",
+    ] {
+        bank.run(typed, 0);
+    }
+    assert_eq!(
+        bank.steps(),
+        "backup in ledger-1\ntest in ledger-1\naudit 2020 in ledger-1\n"
+    );
+    bank.write("fail.backup", "");
+    bank.run("backup bank", 1).says("backup is impossible");
+}
+
+#[test]
+fn a_switchover_is_verified() {
+    let bank = Bank::new();
+    bank.run("switchover bank --to ledger-2", 0)
+        .says("nothing to do");
+    bank.run("switchover bank ledger-3", 2)
+        .says("steps down: ledger-2");
+    bank.write("stubborn", "");
+    bank.run("switchover bank --yes", 1).says("no other member");
+    bank.remove("stubborn");
+    bank.run("switchover bank --yes", 0)
+        .says("ledger-1 is the primary now");
+}
+
+#[test]
+fn only_services_are_stopped_and_started() {
+    let bank = Bank::new();
+    bank.run("stop bank ledger --yes", 2)
+        .says("not one of your services");
+    bank.run("stop bank web --yes", 0);
+    assert!(bank.steps().ends_with(" stop web-1\n"));
+    bank.run("start bank web --yes", 0);
+    assert!(bank.steps().ends_with(" up -d --no-deps web-1\n"));
+}

@@ -1,0 +1,51 @@
+//! What a contributor reads and runs first.
+
+use std::fs;
+use std::process::{Command, Output, Stdio};
+
+fn read(path: &str) -> String {
+    fs::read_to_string(format!("../{path}")).unwrap()
+}
+
+fn run_outside_ci(argument: &str) -> Output {
+    let mut command = Command::new("bash");
+    command.args(["../.ci/run", argument]).env_remove("CI");
+    command.stdin(Stdio::null()).output().unwrap()
+}
+
+#[test]
+fn the_architecture_names_each_package_and_each_module_of_the_commands() {
+    let (page, lock) = (read("ARCHITECTURE.md"), read("Cargo.lock"));
+    let own = lock.split("[[package]]").skip(1);
+    for package in own.filter(|package| !package.contains("source = ")) {
+        let name = package.split('"').nth(1).unwrap();
+        assert!(page.contains(&format!("` | `{name}` |")), "{name}");
+    }
+    let (_, commands) = page.split_once("## Layers of the commands").unwrap();
+    let rows = commands.lines().filter_map(|line| line.split('|').nth(1));
+    let named: String = rows.collect();
+    for entry in fs::read_dir("../xtask/src").unwrap() {
+        let file = entry.unwrap().file_name().into_string().unwrap();
+        if let Some(module) = file.strip_suffix(".rs") {
+            assert!(named.contains(&format!("`{module}`")), "{module}");
+        }
+    }
+}
+
+#[test]
+fn contributing_lists_each_long_step() {
+    let page = read("CONTRIBUTING.md");
+    let steps = String::from_utf8(run_outside_ci("--long-steps").stdout).unwrap();
+    assert!(steps.contains("kubernetes"), "{steps}");
+    for step in steps.lines() {
+        assert!(page.contains(&format!("| `bash .ci/run {step}`")), "{step}");
+    }
+}
+
+#[test]
+fn a_step_that_changes_the_system_needs_consent() {
+    let output = run_outside_ci("engine");
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(2), "{said}");
+    assert!(said.contains("restart Docker") && output.stdout.is_empty());
+}

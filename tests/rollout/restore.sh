@@ -1,0 +1,299 @@
+#!/usr/bin/env bash
+# Loses data in every way for which `restore` has a procedure, and gets it back with that command.
+# `hosts.sh` describes the arguments. Needs what `machines.sh` needs, psql, curl, and the commit of release 0.3.0.
+set -euo pipefail
+shopt -s inherit_errexit
+cd "$(dirname "$0")/../.."
+# shellcheck source=tests/rollout/hosts.sh
+. tests/rollout/hosts.sh
+# shellcheck source=tests/rollout/client.sh
+. tests/rollout/client.sh
+
+scenarios=(first_start first_backups bad_input deleted_rows daily_commands wrong_database staging_copy point_in_time other_stores corrupt_page site_lost site_restored)
+optional="killed_restore"
+program=shop-edited package=tests/shop
+programs() { get_programs shop shop-edited; }
+hosts=(node-1 node-2 node-3)
+within=("$machines" client node-1)
+bucket=http://10.0.0.21:9000
+volume=/var/lib/postgresql/data
+
+is() { [ "$1" = "$2" ] || fail "$3: expected $2, but found $1"; }
+now() { date --utc +%FT%T.%6NZ; }
+is_clean() { eventually lurus status shop --on hosts; }
+restore() { lurus restore shop "$@" --confirm shop; }
+# runs ID COMMAND…: the command runs this procedure of the runbook to its end. tests/manual/recovery.rs reads these lines.
+runs() { says ".md#$1" "${@:2}"; grep -q "^done: " "$work/said"; }
+sql() { lurus psql "${2:-shop}" -- -qAt -v ON_ERROR_STOP=1 -c "$1" </dev/null 2> >(grep -v '^target:\|^member:' >&2); }
+primary() { lurus exec shop pg -- true </dev/null 2>&1 | sed -n 's/^member: //p'; }
+writing() { write_to shop "host=10.0.0.11,10.0.0.12,10.0.0.13 port=5000"; }
+compose() { on "$1" docker compose --progress quiet --file /opt/lurus/shop/docker-compose.yml "${@:2}"; }
+started() { on "node-${1##*-}" docker inspect --format '{{.State.StartedAt}}' "lurus-shop-$1-1"; }
+secret() { sed -n "s/^$1=//p" "$work/generated/shop/.env"; }
+enter_secrets() (umask 077 && printf '%s\n' BACKUPS_S3_KEY=test-key BACKUPS_S3_KEY_SECRET=test-key-secret "$@" >"$work/generated/shop/.env")
+# A mistake in the arguments exits with 2.
+misused() { "$@" || return $(($? - 1)); }
+
+mark() { sql "INSERT INTO marks VALUES ('$1')"; }
+marks() { sql "SELECT string_agg(name, ' ' ORDER BY name) FROM marks"; }
+
+redis() { lurus exec shop cache-1 <<<"$*" 2>/dev/null; }
+gallery() { on node-1 docker exec lurus-shop-gallery-1-1 sh -ec "$1"; }
+clickhouse() { on node-2 curl -fsS --user "admin:$(secret LOGS_ADMIN_PASSWORD)" --data-binary "$1" http://10.0.0.12:8123/; }
+# nats SUBJECT: prints the reply to an empty request.
+nats() { "${within[@]}" python3 tests/rollout/application/nats_request.py "$(secret NATS_APP_PASSWORD)" "$1"; }
+
+add_to_others() {
+    redis INCR counter
+    nats orders
+    clickhouse "INSERT INTO logs.events (time, message) SELECT now(), 'line'"
+    gallery 'echo line >>/uploads/lines'
+}
+# How often each of the four has had that.
+others() {
+    # shellcheck disable=SC2016
+    echo "$(redis GET counter) $(nats '$JS.API.STREAM.INFO.ORDERS' | grep -oP '"messages":\K\d+')" \
+        "$(clickhouse 'SELECT count() FROM logs.events') $(gallery 'wc -l </uploads/lines')"
+}
+
+# Backs up every store with the programs of release 0.3.0. The first restore of each store reads these backups.
+released_backups() {
+    local store
+    git archive 46e084a9:lurus-spec/src/product/backups/files |
+        compose node-3 exec -T backups-1 sh -ec "rm -rf $volume/released; cp -r $volume/program $volume/released; tar -C $volume/released -xf -"
+    for store in pg cache nats logs gallery; do
+        compose node-3 run --rm --no-deps -T "backups-$store" python3 $volume/released/backups.py copy $store </dev/null
+    done
+}
+
+first_start() {
+    local s3
+    s3=$(sed -n 's/^store = "\(.*\)"/\1/p' xtask/e2e/src/recovery/images.toml)
+    printf '%s\n' "FROM $(pinned web)" "RUN mkdir /uploads && chown 10001:10001 /uploads" | docker build --quiet --tag lurus-test/gallery:1 -
+    describe "BUCKET_URL=$bucket" GALLERY_IMAGE=lurus-test/gallery:1 \
+        "NATS_IMAGE=$(sed -n 's/^nats = "\(.*\)"/\1/p' spec/images.toml)" "CLICKHOUSE_IMAGE=$(sed -n 's/^clickhouse = "\(.*\)"/\1/p' spec/images.toml)"
+    get_images "$work"/generated/shop/hosts/node-? "$work/generated/shop-staging/hosts/staging"
+    docker image inspect "$s3" >/dev/null || docker pull --quiet "$s3"
+    "$machines" up --docker node-1=10.0.0.11 node-2=10.0.0.12 node-3=10.0.0.13 staging=10.0.0.21
+    says "rolled out:" lurus rollout shop-staging --yes
+    on staging docker run --detach --network host "$s3" -H 10.0.0.21 -p 9000
+    eventually on staging curl -fsS --request PUT $bucket/backups
+    enter_secrets
+    says "rolled out:" lurus rollout shop --yes
+}
+
+first_backups() {
+    sql "SET ROLE app; CREATE TABLE IF NOT EXISTS marks (name text);
+        CREATE TABLE IF NOT EXISTS \"Bob's Orders\" AS SELECT id, 'customer' || id || '@example.com' AS email FROM generate_series(1, 1000) AS id"
+    add_to_others
+    released_backups
+}
+orders() { sql "SELECT count(*) FROM \"Bob's Orders\""; }
+
+bad_input() {
+    local before lock=/opt/lurus/shop.state/lock
+    before=$(started pg-1)$(started web-1)
+    refuses "in the future" misused lurus restore shop pg --to "2999-01-01 00:00 UTC" --confirm shop
+    refuses "nothing was changed" lurus restore shop pg --to "3 days ago" --confirm shop
+    refuses "nothing was changed" lurus restore shop cache --to "3 days ago" --confirm shop
+    refuses nowhere lurus restore shop --database nowhere --to now --yes
+    refuses "--confirm shop" misused lurus restore shop pg --to now --yes </dev/null
+    on node-2 sh -c "mkdir $lock && echo 'colleague on laptop (process 1)' >$lock/by"
+    refuses "being changed by colleague" lurus restore shop pg --to now --confirm shop
+    on node-2 rm -r $lock
+    says "nothing was changed" lurus restore shop pg --to now --plan
+    is "$(started pg-1)$(started web-1)" "$before" "the start times"
+    is_clean
+}
+
+deleted_rows() {
+    local before
+    writing
+    : >"$work/client.log"
+    before=$(now)
+    sql "DELETE FROM \"Bob's Orders\""
+    runs rows-wrong restore --table "Bob's Orders" --to "$before"
+    is "$(orders)" 0 "the live rows before the swap"
+    runs rows-wrong restore --table "Bob's Orders" --swap
+    is "$(orders)" 1000 "the rows"
+    sql "DROP TABLE \"Bob's Orders_before\""
+    [ ! -s "$work/client.log" ] || fail "requests have failed: $(<"$work/client.log")"
+    confirms_within 60 postgres
+}
+
+wrong_database() {
+    local before web
+    before=$(now) web=$(started web-1)
+    sql "DROP TABLE \"Bob's Orders\""
+    runs database-wrong restore --database app --to "$before" --swap
+    is "$(orders)" 1000 "the rows"
+    [ "$(started web-1)" != "$web" ] || fail "web was not restarted"
+    sql "DROP DATABASE app_before"
+}
+
+daily_commands() {
+    local before replica
+    writing
+    before=$(primary)
+    says "is the primary now" lurus switchover shop pg --yes
+    [ "$(primary)" != "$before" ] || fail "$before is still the primary"
+    has_replicas() { [ "$(sql "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum'")" = 2 ]; }
+    eventually has_replicas
+    replica=$(sql "SELECT max(application_name) FROM pg_stat_replication")
+    lurus switchover shop --to "$replica" --yes
+    is "$(primary)" "$replica" "the primary"
+    count_writes
+
+    lurus stop shop web --yes
+    refuses "cargo xtask start shop web" lurus status shop --on hosts
+    grep -qF web-2 "$work/said" || fail "status does not name the stopped instance"
+    lurus start shop web --yes
+    is "$(on node-2 curl -fsS http://10.0.0.12:8000/)" "It runs." "the answer of web-2"
+    says "done: the restore test of cache" lurus backup shop cache --test
+    says gallery lurus backup shop --list
+    is_clean
+}
+
+staging_copy() {
+    refuses "did you mean" misused lurus copy shop-staging shop --no-scrub --confirm shop
+    echo "UPDATE no_such_table SET email = ''" >"$work/scrub.sql"
+    refuses no_such_table lurus copy shop shop-staging --scrub "$work/scrub.sql" --confirm shop-staging
+    is "$(sql "SELECT count(*) FROM pg_tables WHERE schemaname = 'public'" shop-staging)" 0 "the tables of staging"
+    echo "UPDATE \"Bob's Orders\" SET email = '\$HOME <to>';" >"$work/scrub.sql"
+    runs copy lurus copy shop shop-staging --scrub "$work/scrub.sql" --confirm shop-staging
+    is "$(sql "SELECT email, count(*) FROM \"Bob's Orders\" GROUP BY 1" shop-staging)" "\$HOME <to>|1000" "the copy"
+    is "$(sql "SELECT count(DISTINCT email) FROM \"Bob's Orders\"")" 1000 "the source"
+    # From here on, this host only has to serve the bucket.
+    on staging docker compose --project-name lurus-shop-staging stop
+}
+
+point_in_time() {
+    local first later web
+    # The data is restored on pg-1, which must not need to have been the primary.
+    lurus switchover shop --to pg-2 --yes
+    sql "TRUNCATE marks"
+    mark a
+    first=$(now)
+    mark b
+    later=$(now) web=$(started web-1)
+    mark c
+    runs all-wrong restore pg --to "$first"
+    is "$(marks)" a "the rows at the first target"
+    [ "$(started web-1)" != "$web" ] || fail "web was not restarted"
+    mark z
+    runs all-wrong restore pg --to "$later"
+    is "$(marks)" "a b" "the rows at the later target"
+    is_clean
+}
+
+other_stores() {
+    local store before
+    before=$(others)
+    add_to_others
+    is "$(others)" "$(awk '{ print $1 + 1, $2 + 1, $3 + 1, $4 + 1 }' <<<"$before")" "the data before the restores"
+    for store in cache nats logs gallery; do
+        runs data-lost restore $store
+    done
+    is "$(others)" "$before" "the restored data"
+    gallery 'mv /uploads/lines /uploads/newer'
+    runs part-lost restore gallery --only 'uploads/l*'
+    gallery 'cmp /uploads/lines /uploads/newer'
+    is_clean
+}
+
+corrupt_page() {
+    local file member
+    sql "DROP TABLE IF EXISTS damaged; CREATE TABLE damaged AS SELECT generate_series(1, 10000) AS id"
+    sql "VACUUM FREEZE damaged"
+    sql CHECKPOINT
+    file=$(sql "SELECT current_setting('data_directory') || '/' || pg_relation_filepath('damaged')") member=$(primary)
+    lurus exec shop "$member" -- dd "of=$file" bs=1 seek=12000 conv=notrunc <<<"not what was written"
+    refuses corrupt lurus backup shop pg
+    refuses corrupt lurus status shop --on hosts
+    runs all-wrong restore pg
+    is "$(sql 'SELECT sum(id) FROM damaged')" 50005000 "the sum of the damaged table"
+    is_clean
+}
+
+# killed_after_each_step HOOK ARGUMENT…: kills a restore whenever it begins a further step, and calls HOOK with that step's line.
+killed_after_each_step() {
+    local reached=0 job line number
+    rm -f "$work/progress" && mkfifo "$work/progress"
+    while true; do
+        lurus restore shop "${@:2}" --confirm shop >"$work/progress" 2>&1 &
+        job=$!
+        while IFS= read -r line; do
+            echo "$line"
+            [[ $line =~ ^\ +[0-9]+\ s\ +([0-9]+)/ ]] || continue
+            number=${BASH_REMATCH[1]}
+            [ "$number" -ge "$reached" ] || fail "step $number was repeated after step $reached had begun"
+            [ "$number" -gt "$reached" ] || continue
+            kill_job "$job"
+            reached=$number job=
+            break
+        done <"$work/progress"
+        [ -z "$job" ] || break
+        refuses "is unfinished" lurus rollout shop --yes --anyway
+        "$1" "$line"
+    done
+    wait "$job" || fail "the restore has not resumed"
+    [ "$reached" -gt 4 ] || fail "it was killed only $reached times"
+}
+
+meanwhile() {
+    case $1 in
+        *"overwrite the data"*)
+            refuses "the restore of pg is unfinished" lurus status shop --on hosts
+            refuses "is unfinished" lurus restart shop pg --anyway --yes
+            refuses "is unfinished" lurus restore shop cache --confirm shop
+            ;;
+        # A second overwrite would lose these.
+        *"new backup"*) mark kept ;;
+        *"start everything"*) redis SET kept yes ;;
+    esac
+}
+
+killed_restore() {
+    local target counted
+    sql "TRUNCATE marks"
+    mark a
+    target=$(now)
+    mark b
+    killed_after_each_step meanwhile pg --to "$target"
+    is "$(marks)" "a kept" "the rows"
+    lurus backup shop cache
+    counted=$(redis GET counter)
+    redis INCR counter
+    killed_after_each_step meanwhile cache
+    is "$(redis GET counter) $(redis GET kept)" "$counted yes" "the keys"
+    is_clean
+}
+
+site_lost() {
+    refuses "is not empty" lurus restore shop --site --confirm shop
+    add_to_others
+    lurus backup shop
+    # This row is only in the WAL archive.
+    mark last
+    lurus exec shop pg -- pgbackrest check </dev/null
+    echo "$(marks) $(others)" >"$work/before"
+    secret BACKUPS_PASS >"$work/passphrase"
+    "$machines" replace "${hosts[@]}"
+}
+
+# All secrets are lost too, except for the bucket's key and the passphrase, which is first mistyped.
+site_restored() {
+    find "$work/generated/shop" -name '.env*' -delete
+    refuses "BACKUPS_PASS=" restore --site
+    enter_secrets BACKUPS_PASS=AnotherPassphraseThanBefore12345
+    refuses passphrase lurus restore shop --site --confirm shop
+    refuses "is unfinished" lurus rollout shop --yes
+    sed -i "s/^BACKUPS_PASS=.*/BACKUPS_PASS=$(<"$work/passphrase")/" "$work/generated/shop/.env"
+    lurus secrets shop --on hosts --allow-danger
+    runs site-lost restore --site
+    is "$(marks) $(others)" "$(<"$work/before")" "the data of all stores"
+    is "$(on node-2 curl -fsS http://10.0.0.12:8000/)" "It runs." "the answer of web-2"
+    is_clean
+}
+
+run_scenarios "$@"

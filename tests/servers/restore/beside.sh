@@ -1,0 +1,93 @@
+#!/usr/bin/env bash
+# A table and a database beside the live ones, and their swaps, while a client works.
+# shellcheck source=tests/servers/restore/server.sh
+. /tmp/server.sh
+name='Or"der'\''s $(x) 100%' table='"Or""der'\''s $(x) 100%"'
+other='host=x "It'\''s"'
+PGUSER=app sql "CREATE TABLE customers (id serial PRIMARY KEY, name text);
+    INSERT INTO customers (name) SELECT E'é\\n\\\\.\\n' FROM generate_series(1, 10);
+    CREATE TABLE $table (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, gone int, \"The buyer\" int REFERENCES customers,
+        twice int GENERATED ALWAYS AS (id * 2) STORED) PARTITION BY RANGE (id);
+    ALTER TABLE $table DROP gone, ENABLE ROW LEVEL SECURITY;
+    CREATE TABLE low PARTITION OF $table FOR VALUES FROM (0) TO (50);
+    CREATE TABLE high PARTITION OF $table DEFAULT;
+    INSERT INTO $table (\"The buyer\") SELECT 1 + id % 10 FROM generate_series(1, 100) AS id;
+    CREATE TABLE items (of int REFERENCES $table ON DELETE CASCADE);
+    INSERT INTO items VALUES (1), (NULL);
+    CREATE VIEW report AS SELECT count(*) FROM $table;
+    CREATE TABLE \"Old notes\" AS SELECT 1 AS id;
+    CREATE TABLE items_restored ()"
+createdb "$other"
+PGDATABASE=$other sql 'CREATE TABLE customers AS SELECT 1 AS id' "CREATE SUBSCRIPTION feed CONNECTION 'dbname=shop' PUBLICATION none WITH (connect = false)"
+backups copy pg
+sleep 1
+good=$(now)
+sql "DELETE FROM $table WHERE id > 10" "INSERT INTO $table DEFAULT VALUES" 'INSERT INTO items VALUES (101)' 'DROP TABLE "Old notes"'
+
+echo "--- refusals"
+says 1 'There is no database shpo' restore check-table shpo items "$good"
+says 1 'There is no database shpo' restore check-database shpo "$good"
+says 1 'Several tables' restore check-table '' customers "$good"
+says 1 'Did you mean items?' restore check-table '' Itmes "$good"
+says 1 'had no table' restore table shop itmes "$good"
+says 1 'no restore of public.items made it' restore discard-table '' items
+says 1 'add --to' restore swap-table '' "$name"
+says 1 'restore it first' restore swap-database shop
+
+echo "--- a table, with a client whose prepared statements never fail or find it empty"
+printf '%s\n' 'SELECT 1 / count FROM report;' 'INSERT INTO items VALUES (2);' >client.sql
+pgbench -U app -n -M prepared -R 20 -T 9999 -f client.sql >client.log 2>&1 &
+client=$!
+says 0 'The live table does not change' restore check-table '' "$name" "$good"
+says 0 'has the 100 rows' restore table '' "$name" "$good"
+merge=$(grep 'INSERT INTO' said)
+gives 11 'TABLE report'
+PGUSER=app gives 101 BEGIN "$merge" 'TABLE report' ROLLBACK
+sh "$PWD/post_bootstrap.sh"
+PGUSER=monitor gives 0 "SELECT count(*) FROM ${table%?}_restored\""
+says 1 'foreign key items_of_fkey' restore swap-table '' "$name"
+sql 'DELETE FROM items WHERE of = 101' "DELETE FROM $table WHERE id = 9" 'DELETE FROM customers WHERE id = 10'
+says 1 'missing rows of public.customers' restore swap-table '' "$name"
+sql 'INSERT INTO customers VALUES (10)' "ALTER TABLE $table ADD later int"
+says 1 'differ in these columns: later integer' restore swap-table '' "$name"
+sql "ALTER TABLE $table DROP later"
+gives 10 'TABLE report'
+state=$(restore check-swap-table '' "$name" | sed -n 's/^set state=//p')
+says 0 'The 10 that it had' restore swap-table '' "$name" "$state"
+says 0 'already swapped' restore table '' "$name" "$good" "$state"
+PGUSER=app gives '100|49|1' 'SELECT count, (SELECT count(*) FROM low), (SELECT count(*) FROM items WHERE of = 1) FROM report'
+PGUSER=app gives 204 "INSERT INTO $table DEFAULT VALUES RETURNING twice"
+says 1 'add --to' restore swap-table '' "$name"
+cp client.log said
+kill $client
+
+echo "--- a killed restore, a sequence that was set back, a publication, and a dropped table"
+sql 'TRUNCATE customers RESTART IDENTITY CASCADE' 'CREATE PUBLICATION everything FOR ALL TABLES' 'CREATE TABLE customers_before ()'
+setsid python3 /etc/pgbackrest/restore.py table shop customers "$good" &
+until [[ -e $volume/side/data/postmaster.pid ]]; do kill -0 $!; sleep 0.05; done
+kill -KILL -- -$!
+says 0 customers_before_2 restore table shop public.customers "$good" yes
+gives 10 "SELECT count(*) FROM customers WHERE name = E'é\\n\\\\.\\n'"
+gives 11 'INSERT INTO customers DEFAULT VALUES RETURNING id'
+gives '' "SELECT 1 FROM pg_publication_tables WHERE tablename = 'customers_before_2'"
+says 0 'is back with 1 rows' restore table shop 'Old notes' "$good" yes
+
+echo "--- a database: a wrong target, the right one, and the swap"
+export PGDATABASE=$other
+sql 'DELETE FROM customers'
+says 0 'is back under' restore database "$other" "$(now)"
+says 0 'This replaces' restore check-database "$other" "$good"
+says 0 'is back under' restore database "$other" "$good"
+gives '' 'TABLE customers'
+sql 'SELECT pg_sleep(9999)' 2>/dev/null &
+says 0 "${other}_before has what they had" restore swap-database "$other"
+gives 1 'TABLE customers'
+
+echo "--- a dropped database"
+dropdb --force shop
+says 0 'loses what was written' restore check-database shop "$good" yes
+state=$(sed -n 's/^set state=//p' said)
+says 0 'Clients get the restored shop' restore database shop "$good" "$state"
+says 0 'already swapped' restore database shop "$good" "$state"
+PGDATABASE=shop PGUSER=app gives 100 'TABLE report'
+[[ ! -e $volume/side ]]

@@ -1,0 +1,101 @@
+//! Variants of the template's production cluster, by the variable `VARIANT`.
+//!
+//! | variant | what differs |
+//! |---|---|
+//! | `acme` | its CA is the test's, whose root certificate is in `ACME_ROOT` |
+//! | `provided` | its certificate is provided |
+//! | `pooled` | only PostgreSQL and its proxies, with PgBouncer |
+//! | `full` | it also has PgBouncer, Redis Cluster, NATS and a virtual IP |
+
+use std::any::Any;
+
+use lurus::model::{Described as _, ImagePin};
+use lurus::prelude::*;
+use shop::inventory::production::hosts::ALL;
+
+use crate::variable;
+
+pub(crate) fn cluster(variant: &str) -> Cluster {
+    let mut shop = shop::clusters().remove(0);
+    let before = &shop.inventory;
+    let pins = [
+        (name!("pgbouncer"), image!("edoburu/pgbouncer:v1.26.1-p0")),
+        (
+            name!("pgbouncer-exporter"),
+            image!("quay.io/prometheuscommunity/pgbouncer-exporter:v0.10.2"),
+        ),
+        (name!("nats"), image!("nats:2.14.10-alpine")),
+        (
+            name!("nats-exporter"),
+            image!("natsio/prometheus-nats-exporter:0.20.3"),
+        ),
+    ];
+    let images = before
+        .images()
+        .iter()
+        .cloned()
+        .chain(pins.map(|(name, image)| ImagePin::new(name, image)));
+    let mut hosts = before.hosts().to_vec();
+    hosts
+        .iter_mut()
+        .for_each(|host| host.memory = size!("16GiB"));
+    shop.inventory = Inventory::new(before.networks().to_vec(), hosts, images.collect());
+    let pool = PgBouncer::new("pool")
+        .on(ALL)
+        .postgres(&Patroni::new("pg").reference());
+    match variant {
+        "acme" => edit_edge(&mut shop, |edge| {
+            edge.acme_directory("https://ca.test:14000/dir")
+                .acme_root(variable::<String>("ACME_ROOT").expect("the test sets it"))
+        }),
+        "provided" => edit_edge(&mut shop, |_| {
+            let web = Service::new("web", ImageRef::new("web")).reference();
+            let edge = Nginx::new("edge")
+                .on(ALL)
+                .certificate(Certificate::new("web").covers("shop.example.com"));
+            edge.serves(VirtualHost::new("shop.example.com").route("/", web.http()))
+        }),
+        "pooled" => {
+            shop.components
+                .retain(|own| ["etcd", "patroni", "haproxy"].contains(&own.kind()));
+            shop.survives.clear();
+            shop.recovers.clear();
+            shop.add(pool);
+        }
+        "full" => {
+            shop.recovers.clear();
+            let dsn = shop.add(pool).primary().dsn("app");
+            let worker = Service::new("worker", ImageRef::new("web"))
+                .on(ALL)
+                .command(["sleep", "1000000"]);
+            let worker = shop.add(worker.env("DATABASE_URL", dsn));
+            shop.connection_files(&worker);
+            shop.add(
+                RedisCluster::new("redis")
+                    .on(ALL)
+                    .shards(3)
+                    .replicas(1)
+                    .max_memory("64MiB"),
+            );
+            shop.add(
+                Nats::new("nats")
+                    .on(ALL)
+                    .stream(Stream::new("EVENTS").subject("events.>").max_bytes("64MiB")),
+            );
+            let vip = Vip::new("vip", ip!("10.0.0.100")).on(ALL).interface("eth0");
+            let vip = shop.add(vip.leads_to(&Nginx::new("edge").reference()));
+            shop.omit(&vip, "local");
+        }
+        other => panic!("there is no variant {other}"),
+    }
+    shop
+}
+
+fn edit_edge(shop: &mut Cluster, edit: impl Fn(Nginx) -> Nginx) {
+    for component in &mut shop.components {
+        let component: &mut dyn Any = component.as_mut();
+        if let Some(edge) = component.downcast_mut::<Nginx>() {
+            *edge = edit(edge.clone());
+        }
+    }
+}

@@ -1,0 +1,60 @@
+//! `backup`: makes, lists and tests backups.
+
+use clap::Args;
+
+use crate::members::{Running, Where};
+use crate::outcome::{Failure, Verdict};
+use crate::procedure::{Approval, Request, Run};
+use crate::terminal::{ERROR, eprint};
+use crate::workspace::Workspace;
+
+/// Make a backup now, list the backups, or test a restore
+#[derive(Args)]
+#[command(after_help = "\
+Examples:
+  cargo xtask backup shop              back up every store; they stay online
+  cargo xtask backup shop pg
+  cargo xtask backup shop --list       times, sizes, the recoverable range, the last restore test
+  cargo xtask backup shop --test       restore to a scratch directory, and read everything")]
+pub(crate) struct Arguments {
+    #[command(flatten)]
+    place: Where,
+    /// A component that is backed up [default: all of them]
+    store: Option<String>,
+    /// List the backups
+    #[arg(long, conflicts_with_all = ["test", "plan"])]
+    list: bool,
+    /// Run a restore test of the newest backup. It does not touch the live data
+    #[arg(long)]
+    test: bool,
+    /// Show the steps, and change nothing
+    #[arg(long)]
+    plan: bool,
+}
+
+pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
+    let cluster = Running::open(workspace, &arguments.place)?;
+    let (verb, noun) = match (arguments.list, arguments.test) {
+        (true, _) => ("backup-list", "backup"),
+        (_, true) => ("backup-test", "restore test"),
+        _ => ("backup", "backup"),
+    };
+    let mut request = Request::new("backup", verb, &cluster, arguments.store.as_deref());
+    noun.clone_into(&mut request.noun);
+    let mut failures = Vec::new();
+    for own in request.candidates(&cluster.plan)? {
+        request.subject = Some(own.subject.clone());
+        match Run::new(workspace, &cluster, &request)?
+            .carry_out(&Approval::new(arguments.plan, true))
+        {
+            // One broken store must not leave the others without a backup.
+            Err(Failure::Machine(why)) if !why.ends_with("interrupted") => failures.push(why),
+            other => drop(other?),
+        }
+    }
+    failures.dedup();
+    for why in &failures {
+        eprint(&format!("{ERROR}error:{ERROR:#} {why}\n"));
+    }
+    Ok(Verdict::fine_if(failures.is_empty()))
+}

@@ -1,0 +1,161 @@
+//! `switchover`: makes another member the primary.
+
+use clap::Args;
+use lurus_spec::ir::Plan;
+use lurus_spec::targets::hosts::quoted;
+
+use crate::deploy::session::Consent;
+use crate::deploy::stage::Stage;
+use crate::deploy::watch::{Watch, leaders, leads};
+use crate::maintenance::state::HostState;
+use crate::members::{Running, Where, named};
+use crate::outcome::{Failure, Verdict};
+use crate::procedure::{Approval, Request, Run};
+use crate::terminal::print;
+use crate::workspace::Workspace;
+
+/// Make another member the primary, without losing a write
+#[derive(Args)]
+#[command(after_help = "\
+Examples:
+  cargo xtask switchover shop pg               to the member that is best prepared
+  cargo xtask switchover shop pg --to pg-3
+  cargo xtask switchover shop redis-2          of a store with shards, name the primary that steps down")]
+pub(crate) struct Arguments {
+    #[command(flatten)]
+    place: Where,
+    /// A component, or its primary [default: the only component that can switch over]
+    name: Option<String>,
+    /// The new primary
+    #[arg(long, value_name = "MEMBER")]
+    to: Option<String>,
+    /// Show the steps, and change nothing
+    #[arg(long)]
+    plan: bool,
+    /// Do not ask for confirmation
+    #[arg(long)]
+    yes: bool,
+}
+
+pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
+    let cluster = Running::open(workspace, &arguments.place)?;
+    let (plan, target, shell) = (&cluster.plan, cluster.on.target(), cluster.deploy_shell());
+    let name = match arguments.name.as_ref().or(arguments.to.as_ref()) {
+        Some(name) => name,
+        None => only_store(plan)?,
+    };
+    let members = named(plan, name)?;
+    let component = &members[0].0.component;
+    let cannot = || {
+        Failure::Usage(format!(
+            "{component} has no automatic switchover: see \"Maintenance\" on its runbook page"
+        ))
+    };
+    members[0].0.switchover.as_ref().ok_or_else(cannot)?;
+    // A replica that is down does not stand in the way.
+    let primaries = || {
+        leaders(target, plan, &shell, true, |group, _| {
+            group.component == *component
+        })
+    };
+    let before = primaries()?;
+    if let Some(to) = &arguments.to {
+        if before.contains(to) {
+            return print(&format!("nothing to do: {to} is the primary\n")).map(|()| Verdict::Fine);
+        }
+        let request = Request::new(
+            "switchover",
+            "switchover",
+            &cluster,
+            Some(component.as_str()),
+        )
+        .option("to", Some(to));
+        let run = Run::new(workspace, &cluster, &request);
+        let run = run.map_err(|_| {
+            Failure::Usage(format!(
+                "{component} chooses its next primary itself: leave `--to` out"
+            ))
+        })?;
+        return run.carry_out(&Approval::new(arguments.plan, arguments.yes));
+    }
+
+    let leading = Vec::from_iter(
+        members
+            .iter()
+            .filter(|(_, one)| before.contains(one.name.as_str())),
+    );
+    let [(group, primary)] = leading[..] else {
+        return Err(match Vec::from_iter(before).join(" or ").as_str() {
+            "" => Failure::Machine(format!(
+                "no member of {component} says that it is the primary{}",
+                cluster.other_target()
+            )),
+            names => Failure::Usage(format!(
+                "name the primary that steps down: {names}; `--to` names the new one"
+            )),
+        });
+    };
+    let command = group
+        .switchover
+        .as_ref()
+        .and_then(|words| target.asks(plan, primary, words));
+    let (test, command) = leads(target, plan, group, primary)
+        .zip(command)
+        .ok_or_else(cannot)?;
+    let stage = Stage {
+        watch: Watch::of(target, plan, component, true),
+        ..Stage::alone(
+            format!("{} steps down", primary.name),
+            vec![quoted(&[
+                "if_primary",
+                primary.name.as_str(),
+                &test,
+                &command,
+            ])],
+        )
+    };
+    let (hosts, _) = HostState::all(plan, cluster.on, &shell);
+    let hosts = hosts.iter().map(|host| host.name.as_str()).collect();
+    let words = [
+        "switchover",
+        "switched over",
+        "`status` shows whether a replica is healthy",
+    ];
+    cluster.change(
+        hosts,
+        &Consent::new(arguments.plan, arguments.yes),
+        words,
+        &[stage],
+    )?;
+    if !arguments.plan {
+        let after = primaries()?;
+        let new = after.difference(&before).next();
+        let new = new.ok_or_else(|| {
+            Failure::Machine(format!(
+                "no other member of {component} says that it is the primary now"
+            ))
+        })?;
+        print(&format!("{new} is the primary now\n"))?;
+    }
+    Ok(Verdict::Fine)
+}
+
+fn only_store(plan: &Plan) -> Result<&str, Failure> {
+    let groups = plan
+        .workloads
+        .iter()
+        .filter(|group| group.switchover.is_some());
+    let mut names = Vec::from_iter(groups.map(|group| group.component.as_str()));
+    names.dedup();
+    match names[..] {
+        [only] => Ok(only),
+        [] => Err(Failure::Usage(format!(
+            "no component of {} has an automatic switchover",
+            plan.folder
+        ))),
+        _ => Err(Failure::Usage(format!(
+            "name the store: {}",
+            names.join(" or ")
+        ))),
+    }
+}

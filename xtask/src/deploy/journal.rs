@@ -1,0 +1,218 @@
+//! How far a procedure has come. Every host has a copy, so anybody can resume it, and the lock admits no other command meanwhile.
+//!
+//! The first line of the file says that to an operator, and the second is JSON.
+
+use std::collections::BTreeSet;
+
+use camino::{Utf8Path, Utf8PathBuf};
+use lurus_spec::ir::Plan;
+use lurus_spec::plan::automation::Values;
+use lurus_spec::targets::hosts::{Hosts, quoted};
+use serde::{Deserialize, Serialize};
+
+use super::lock::is_abandoned;
+use super::runner::Shell;
+use super::session::refuse;
+use crate::outcome::Failure;
+use crate::remote::each;
+use crate::target::On;
+
+/// The file's name in a host's folder of state. `lock.sh` knows it too.
+pub(crate) const FILE: &str = "procedure";
+
+/// For the prelude of a shell that may take the lock although there is a journal.
+pub(crate) const RESUMES: &str = "resumes_procedure=yes\n";
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Journal {
+    /// When it began, which also identifies it.
+    pub(crate) began: String,
+    /// Such as `the restore of pg`.
+    pub(crate) title: String,
+    /// The command line that resumes it.
+    pub(crate) command: String,
+    /// As they were at the beginning: `10 minutes ago` does not move.
+    pub(crate) values: Values,
+    pub(crate) steps: Vec<String>,
+    /// How many of them have succeeded.
+    pub(crate) done: usize,
+}
+
+impl Journal {
+    pub(crate) fn summary(&self) -> String {
+        let (title, done, all) = (&self.title, self.done, self.steps.len());
+        let next = self.steps.get(done).map(|next| format!("; next: {next}"));
+        format!(
+            "{title} is unfinished ({done} of {all} steps{})",
+            next.unwrap_or_default()
+        )
+    }
+
+    pub(crate) fn refusal(&self) -> String {
+        format!(
+            "{}: resume it with `{}`, or add `--abandon` to that command",
+            self.summary(),
+            self.command
+        )
+    }
+}
+
+/// What the hosts of a cluster say before a procedure. `local` has one host without a name: this machine.
+#[derive(Debug, Default)]
+pub(crate) struct Journals {
+    folder: String,
+    /// The hosts that are up.
+    hosts: Vec<String>,
+    /// The others and those in maintenance, each with a sentence.
+    pub(crate) absent: Vec<(String, String)>,
+    /// Who has the lock.
+    pub(crate) holder: Option<String>,
+    pub(crate) unfinished: Option<Journal>,
+}
+
+/// The state of a cluster on `local`. `root` is the folder with `generated`.
+pub(crate) fn local_folder(root: &Utf8Path, cluster: &str) -> Utf8PathBuf {
+    root.join("target/lurus/procedures").join(cluster)
+}
+
+/// Refuses to change a cluster in the middle of a procedure.
+pub(crate) fn must_be_finished(plan: &Plan, on: On, shell: &Shell<'_>) -> Result<(), Failure> {
+    let unfinished = Journals::ask(plan, on, shell)?.unfinished;
+    refuse(unfinished.iter().map(Journal::refusal).collect())
+}
+
+impl Journals {
+    pub(crate) fn ask(plan: &Plan, on: On, shell: &Shell<'_>) -> Result<Self, Failure> {
+        Self::ask_without(plan, on, shell, &BTreeSet::new())
+    }
+
+    /// The same, without waiting for hosts that are known to be dead.
+    pub(crate) fn ask_without(
+        plan: &Plan,
+        on: On,
+        shell: &Shell<'_>,
+        dead: &BTreeSet<String>,
+    ) -> Result<Self, Failure> {
+        let (hosts, folder): (BTreeSet<&str>, _) = match on {
+            On::Local => (
+                [""].into(),
+                local_folder(shell.folder, plan.folder.as_str()).into(),
+            ),
+            On::Hosts | On::K3s => (
+                plan.members().map(|(_, one)| one.host.as_str()).collect(),
+                Hosts::state_folder(plan),
+            ),
+        };
+        let (hosts, mut all) = (
+            Vec::from_iter(hosts),
+            Self {
+                folder,
+                ..Self::default()
+            },
+        );
+        let script = format!(
+            r#"[ -d "$1" ] || exit 0; cd "$1"; for file in {FILE} {FILE}s-ended lock/by maintenance; do [ ! -e $file ] || awk '{{ print FILENAME, $0 }}' $file; done"#
+        );
+        let answers = each(&hosts, |host| match dead.contains(*host) {
+            true => Err("it is down".to_owned()),
+            false => shell.ask(&all.line(host, &script)),
+        });
+        let (mut copies, mut ended) = (Vec::<Journal>::new(), BTreeSet::new());
+        for (host, answer) in hosts.into_iter().zip(&answers) {
+            match answer {
+                Ok(_) => all.hosts.push(host.to_owned()),
+                Err(why) => all
+                    .absent
+                    .push((host.to_owned(), format!("{host} does not answer: {why}"))),
+            }
+            for line in answer.iter().flat_map(|text| text.lines()) {
+                match line.split_once(' ').unwrap_or_default() {
+                    (FILE, json) if json.starts_with('{') => {
+                        copies.push(serde_json::from_str(json).map_err(|why| {
+                            Failure::Machine(format!(
+                                "cannot read {host}:{}/{FILE}: {why}",
+                                all.folder
+                            ))
+                        })?);
+                    }
+                    ("procedures-ended", began) => drop(ended.insert(began)),
+                    ("lock/by", by) if !is_abandoned(by) => all.holder = Some(by.to_owned()),
+                    ("maintenance", _) => all
+                        .absent
+                        .push((host.to_owned(), format!("{host} is in maintenance"))),
+                    _ => {}
+                }
+            }
+        }
+        // A host that was down has missed the later steps, or the end.
+        for copy in copies
+            .iter_mut()
+            .filter(|copy| ended.contains(copy.began.as_str()))
+        {
+            copy.done = copy.steps.len();
+        }
+        all.unfinished = copies
+            .into_iter()
+            .max_by_key(|copy| (!ended.contains(copy.began.as_str()), copy.done));
+        Ok(all)
+    }
+
+    /// The hosts to lock.
+    pub(crate) fn remote_hosts(&self) -> Vec<&str> {
+        let hosts = self.hosts.iter().map(String::as_str);
+        hosts.filter(|host| !host.is_empty()).collect()
+    }
+
+    pub(crate) fn save(&self, shell: &Shell<'_>, journal: &Journal) -> Result<(), Failure> {
+        let text = format!(
+            "{}\n{}",
+            journal.refusal().replace('\n', " "),
+            serde_json::to_string(journal)?
+        );
+        // A lost connection looks like the end of the input.
+        let script = format!(
+            "cat >{FILE}.new; [ $(wc -l <{FILE}.new) = 2 ]; sync {FILE}.new; mv {FILE}.new {FILE}; sync ."
+        );
+        self.write(shell, &text, &script)
+    }
+
+    pub(crate) fn end(&self, shell: &Shell<'_>, journal: &Journal) -> Result<(), Failure> {
+        self.write(
+            shell,
+            &journal.began,
+            &format!("cat >>{FILE}s-ended; rm -f {FILE}"),
+        )
+    }
+
+    fn write(&self, shell: &Shell<'_>, text: &str, script: &str) -> Result<(), Failure> {
+        if self.hosts.is_empty() {
+            return Err(Failure::Machine(
+                "cannot record the progress, because no host answers by ssh".to_owned(),
+            ));
+        }
+        let (input, script) = (
+            quoted(&["printf", r"%s\n", text]),
+            format!(r#"mkdir -p "$1"; cd "$1"; {script}"#),
+        );
+        let results = each(&self.hosts, |host| {
+            let written = shell.ask(&format!("{input} | {}", self.line(host, &script)));
+            written.map_err(|why| {
+                Failure::Machine(format!(
+                    "cannot record the progress in {host}:{}: {why}",
+                    self.folder
+                ))
+            })
+        });
+        results
+            .into_iter()
+            .try_for_each(|written| written.map(drop))
+    }
+
+    fn line(&self, host: &str, script: &str) -> String {
+        let line = quoted(&["sh", "-ec", script, "journal", &self.folder]);
+        match host {
+            "" => line,
+            _ => quoted(&["ssh", host, &format!("sudo -n {line}")]),
+        }
+    }
+}

@@ -1,0 +1,412 @@
+//! Runs a procedure of a runbook. It knows no product: components declare the parameters and the steps.
+//!
+//! A [`Request`] chooses the procedure. [`Run::carry_out`] runs its checks, shows the other steps, asks, and runs those under the lock.
+//! From the first step that cannot simply be left behind, a [`Journal`] records the progress.
+
+mod consent;
+mod lines;
+mod request;
+mod site;
+mod step;
+mod time;
+
+use std::fs::File;
+use std::time::Instant;
+
+use camino::Utf8Path;
+use fs_err as fs;
+use lurus_spec::literal::Name;
+use lurus_spec::plan::Act;
+use lurus_spec::plan::automation::{AutomatedStep, Automation, Effect, Pick, Values};
+
+pub(crate) use self::consent::Approval;
+pub(crate) use self::request::Request;
+use self::step::{Steps, label};
+use crate::deploy::history::Deployment;
+use crate::deploy::journal::{Journal, Journals, RESUMES, local_folder};
+use crate::deploy::lock::HostLock;
+use crate::deploy::session::refuse;
+use crate::members::Running;
+use crate::outcome::{Failure, Verdict};
+use crate::target::On;
+use crate::terminal::{GOOD, HEADING, WARNING, count, eprint, print};
+use crate::workspace::Workspace;
+
+/// One procedure on one cluster.
+pub(crate) struct Run<'a> {
+    workspace: &'a Workspace,
+    cluster: &'a Running,
+    automation: &'a Automation,
+    request: &'a Request,
+    /// The procedure of another cluster whose stream this one reads.
+    pub(crate) source: Option<&'a Run<'a>>,
+    /// What the operator types to let it destroy data.
+    pub(crate) name: &'a str,
+    /// The folder with images for empty hosts.
+    pub(crate) images: Option<&'a Utf8Path>,
+}
+
+impl<'a> Run<'a> {
+    pub(crate) fn new(
+        workspace: &'a Workspace,
+        cluster: &'a Running,
+        request: &'a Request,
+    ) -> Result<Self, Failure> {
+        Ok(Self {
+            workspace,
+            cluster,
+            automation: request.choose(&cluster.plan)?,
+            request,
+            source: None,
+            name: cluster.plan.folder.as_str(),
+            images: None,
+        })
+    }
+
+    fn title(&self) -> String {
+        format!("the {} of {}", self.request.noun, self.automation.subject)
+    }
+
+    pub(crate) fn carry_out(&self, approval: &Approval) -> Result<Verdict, Failure> {
+        let (plan, on) = (&self.cluster.plan, self.cluster.on);
+        approval.must_name(self.name)?;
+        let mut runner = Steps::new(self);
+        if self.steps().is_empty() {
+            return self.checked(&runner, Values::new()).map(|_| Verdict::Fine);
+        }
+        // Bad input is refused without a connection.
+        self.request.values(plan, self.automation)?;
+        runner.shell.prelude += RESUMES;
+        let _local_lock = self.lock_local(runner.shell.folder)?;
+        let journals = Journals::ask(plan, on, &runner.shell)?;
+        refuse(Vec::from_iter(journals.holder.iter().map(|by| {
+            format!("{0} is being changed by {by}; if that has ended, `cargo xtask rollout {0} --unlock` removes the lock", plan.folder)
+        })))?;
+        runner.down = journals
+            .absent
+            .iter()
+            .map(|(host, _)| host.clone())
+            .collect();
+        let lock = HostLock::new(
+            plan,
+            &runner.shell,
+            journals.remote_hosts(),
+            self.request.command,
+        );
+        if approval.abandon {
+            return lock.during(|| self.abandon(&runner, &journals));
+        }
+        let lock = lock.planned_now(None)?.deploying(Deployment {
+            commit: None,
+            changes: vec![self.title()],
+        });
+        let mut journal = match &journals.unfinished {
+            Some(journal) => self.resumed(journal, &journals)?,
+            None => self.begin(&runner, &journals)?,
+        };
+        if journal.done == journal.steps.len() {
+            print(
+                "all of its steps had run while a host was down; only that host's record is left to remove\n",
+            )?;
+        }
+        print(&listing(&journal))?;
+        print(&self.runbook_link().unwrap_or_default())?;
+        let destroys = self.steps()[journal.done..]
+            .iter()
+            .any(|step| matches!(step.effect, Effect::Destroy | Effect::Stream));
+        if !approval.ask(&journal.title, destroys.then_some(self.name), on)? {
+            return Ok(Verdict::Fine);
+        }
+
+        let start = Instant::now();
+        let mut progress = Progress {
+            run: self,
+            runner: &runner,
+            journals: &journals,
+            is_recorded: journals.unfinished.is_some(),
+            anyway: approval.anyway,
+            start,
+        };
+        progress
+            .finish(&mut journal, lock)
+            .map_err(|failure| match progress.is_recorded {
+                true => failure.then(&journal.refusal()),
+                false => failure,
+            })?;
+        print(&format!(
+            "{GOOD}done:{GOOD:#} {} after {} s\n",
+            journal.title,
+            start.elapsed().as_secs()
+        ))?;
+        Ok(Verdict::Fine)
+    }
+
+    /// The component that declares it.
+    fn component(&self) -> Option<&'a Name> {
+        let mut all = self.cluster.plan.details.automations();
+        Some(all.find(|(_, own)| *own == self.automation)?.0)
+    }
+
+    fn runbook_link(&self) -> Option<String> {
+        let (cluster, on) = (&self.cluster.plan.folder, self.cluster.on.name());
+        let (component, id) = (self.component()?, &self.automation.procedure);
+        Some(format!(
+            "runbook: generated/{cluster}/book/{on}/components/{component}.md#{id}\n"
+        ))
+    }
+
+    /// The checks at its beginning.
+    fn checks(&self) -> impl Iterator<Item = &'a AutomatedStep> {
+        self.automation
+            .steps
+            .iter()
+            .take_while(|step| step.effect == Effect::Check)
+    }
+
+    /// What follows them.
+    fn steps(&self) -> &'a [AutomatedStep] {
+        &self.automation.steps[self.checks().count()..]
+    }
+
+    /// The values of its parameters, after its checks have passed.
+    fn checked(&self, runner: &Steps<'_>, mut values: Values) -> Result<Values, Failure> {
+        let (given, echo) = self.request.values(&self.cluster.plan, self.automation)?;
+        print(&echo)?;
+        for (name, value) in given {
+            values.entry(name).or_insert(value);
+        }
+        let start = Instant::now();
+        for check in self.checks() {
+            let passed = runner.run(start, "", check, &mut values);
+            if let Err(stopped) = passed {
+                let hint = stopped.is_unknown.then(|| self.cluster.other_target());
+                // A program may print notes before its own error, which reads best as the first line of ours.
+                let said = format!("\n{}", stopped.why);
+                let (notes, why) = said.split_once("\nerror: ").unwrap_or(("", &stopped.why));
+                if !notes.is_empty() {
+                    eprint(&format!("{}\n", notes.trim_start()));
+                }
+                refuse(vec![why.to_owned() + hint.unwrap_or_default()])?;
+            }
+        }
+        Ok(values)
+    }
+
+    fn begin(&self, runner: &Steps<'_>, journals: &Journals) -> Result<Journal, Failure> {
+        self.must_reach(&self.automation.steps, journals)?;
+        if self.steps().iter().any(|step| step.effect == Effect::SetUp) {
+            site::must_be_empty(self, journals)?;
+        }
+        let of_source = self
+            .source
+            .map(|source| source.checked(&Steps::new(source), Values::new()));
+        Ok(Journal {
+            values: self.checked(runner, of_source.transpose()?.unwrap_or_default())?,
+            began: jiff::Timestamp::now().to_string(),
+            title: self.title(),
+            command: self.request.typed.clone(),
+            steps: self.steps().iter().map(label).collect(),
+            done: 0,
+        })
+    }
+
+    fn resumed(&self, journal: &Journal, journals: &Journals) -> Result<Journal, Failure> {
+        if journal.command != self.request.typed {
+            refuse(vec![journal.refusal()])?;
+        }
+        if !self
+            .steps()
+            .iter()
+            .map(label)
+            .eq(journal.steps.iter().cloned())
+        {
+            refuse(vec![format!(
+                "{}, but this checkout has other steps for it: use the commit with which it began, or add `--abandon`",
+                journal.summary()
+            )])?;
+        }
+        self.must_reach(&self.steps()[journal.done..], journals)?;
+        print(&format!(
+            "resuming: {}\n{}",
+            journal.summary(),
+            request::echo(self.automation, &journal.values)
+        ))?;
+        Ok(journal.clone())
+    }
+
+    /// Refuses steps for members that cannot take part. One that missed a restore would come back with the old data.
+    fn must_reach(&self, steps: &[AutomatedStep], journals: &Journals) -> Result<(), Failure> {
+        // A team may reach Kubernetes by `kubectl` alone.
+        if self.cluster.on == On::K3s && !steps.iter().any(must_be_finished) {
+            return Ok(());
+        }
+        let steps = steps.iter().filter(|step| step.effect != Effect::Restart);
+        let acts = steps.flat_map(|step| step.acts(&Values::new()).unwrap_or_default());
+        let named = acts.filter(|(pick, ..)| *pick == Pick::Named);
+        let hosts = Vec::from_iter(
+            named.filter_map(|(_, name, _)| Some(self.cluster.plan.member(&name)?.1.host.as_str())),
+        );
+        let is_silent = journals.remote_hosts().is_empty();
+        let absent = journals
+            .absent
+            .iter()
+            .filter(|(host, _)| is_silent || hosts.contains(&host.as_str()));
+        refuse(absent.map(|(_, why)| why.clone()).collect()).map_err(|failure| match is_silent {
+            true => failure.then(self.cluster.other_target().trim()),
+            false => failure.then("the procedure has steps there: bring the host back, or replace it and run `rollout`"),
+        })
+    }
+
+    fn abandon(&self, runner: &Steps<'_>, journals: &Journals) -> Result<Verdict, Failure> {
+        let Some(journal) = &journals.unfinished else {
+            return Err(Failure::Usage(
+                "no procedure is unfinished: leave `--abandon` out".to_owned(),
+            ));
+        };
+        journals.end(&runner.shell, journal)?;
+        print(&format!(
+            "{WARNING}abandoned:{WARNING:#} {}\nnothing was undone: stopped members stay stopped, and their data may be incomplete, so restore again before a rollout starts them\n",
+            journal.summary()
+        ))?;
+        Ok(Verdict::Fine)
+    }
+
+    /// `local` has no hosts to lock. The lock lasts until the file is closed.
+    fn lock_local(&self, root: &Utf8Path) -> Result<Option<File>, Failure> {
+        if self.cluster.on != On::Local {
+            return Ok(None);
+        }
+        let folder = local_folder(root, self.cluster.plan.folder.as_str());
+        fs::create_dir_all(&folder)?;
+        let file = fs::File::create(folder.join("running"))?.into_file();
+        let is_taken = file.try_lock().is_err();
+        refuse(Vec::from_iter(is_taken.then(|| {
+            "another procedure is running on this cluster: wait until it has ended".to_owned()
+        })))?;
+        Ok(Some(file))
+    }
+}
+
+/// A procedure to which the operator has agreed.
+struct Progress<'a> {
+    run: &'a Run<'a>,
+    runner: &'a Steps<'a>,
+    journals: &'a Journals,
+    /// Whether the hosts have its journal.
+    is_recorded: bool,
+    anyway: bool,
+    start: Instant,
+}
+
+impl Progress<'_> {
+    /// A rollout takes the lock itself. Around it, the journal keeps other commands out.
+    fn finish(&mut self, journal: &mut Journal, planned: HostLock<'_>) -> Result<(), Failure> {
+        let (run, shell) = (self.run, &self.runner.shell);
+        planned.during(|| {
+            let now = Journals::ask(&run.cluster.plan, run.cluster.on, shell)?;
+            refuse(Vec::from_iter(
+                (now.unfinished != self.journals.unfinished)
+                    .then(|| "another procedure has run meanwhile: repeat the command".to_owned()),
+            ))?;
+            site::rewind(run, journal)?;
+            self.until_rollout(journal)
+        })?;
+        while let Some(step) = run.steps().get(journal.done) {
+            site::roll_out(run, step.effect)?;
+            journal.done += 1;
+            let lock = HostLock::new(
+                &run.cluster.plan,
+                shell,
+                self.journals.remote_hosts(),
+                run.request.command,
+            );
+            lock.during(|| self.until_rollout(journal))?;
+        }
+        Ok(())
+    }
+
+    fn until_rollout(&mut self, journal: &mut Journal) -> Result<(), Failure> {
+        let (steps, shell) = (self.run.steps(), &self.runner.shell);
+        while let Some(step) = steps.get(journal.done) {
+            // After a precaution such as a backup, the checks would find other values.
+            if self.is_recorded || step.effect == Effect::Try || must_be_finished(step) {
+                self.journals.save(shell, journal)?;
+                self.is_recorded = true;
+            }
+            if matches!(step.effect, Effect::SetUp | Effect::Deploy) {
+                return Ok(());
+            }
+            let number = format!("{}/{}", journal.done + 1, steps.len());
+            match self
+                .runner
+                .run(self.start, &number, step, &mut journal.values)
+            {
+                Ok(()) => {}
+                Err(stopped)
+                    if step.effect == Effect::Try && self.anyway && !stopped.is_unknown =>
+                {
+                    eprint(&format!(
+                        "{WARNING}warning:{WARNING:#} going on without this step: {}\n",
+                        stopped.why
+                    ));
+                }
+                Err(stopped) => {
+                    // Everything still runs, and the product has said why it refuses: there is nothing to resume.
+                    let is_untouched = self.journals.unfinished.is_none()
+                        && !steps[..journal.done].iter().any(must_be_finished);
+                    if self.is_recorded
+                        && is_untouched
+                        && !stopped.is_unknown
+                        && fails_as_a_whole(step)
+                    {
+                        self.journals.end(shell, journal)?;
+                        self.is_recorded = false;
+                    }
+                    let why = stopped.why.replace('\n', "\n  ");
+                    let failure = Failure::Machine(format!(
+                        "stopped at step {number}, {}:\n  {why}",
+                        label(step)
+                    ));
+                    return Err(match step.effect == Effect::Try {
+                        true => failure.then("to go on without this step, add `--anyway`"),
+                        false => failure,
+                    });
+                }
+            }
+            journal.done += 1;
+        }
+        if self.is_recorded {
+            self.journals.end(shell, journal)?;
+            self.is_recorded = false;
+        }
+        Ok(())
+    }
+}
+
+fn stops_members(step: &AutomatedStep) -> bool {
+    let acts = step.acts(&Values::new()).unwrap_or_default();
+    acts.iter()
+        .any(|(_, _, act)| matches!(act, Act::Stop | Act::Pause | Act::Erase))
+}
+
+/// Whether a step that fails has changed nothing. Of several destructive commands, the first may have succeeded.
+fn fails_as_a_whole(step: &AutomatedStep) -> bool {
+    let acts = step.acts(&Values::new()).unwrap_or_default();
+    !stops_members(step) && (step.effect != Effect::Destroy || acts.len() == 1)
+}
+
+/// Whether the procedure has to be finished once this step has begun.
+fn must_be_finished(step: &AutomatedStep) -> bool {
+    matches!(step.effect, Effect::Destroy | Effect::SetUp) || stops_members(step)
+}
+
+fn listing(journal: &Journal) -> String {
+    let left = count(journal.steps.len() - journal.done, "step");
+    let steps = (1..).zip(&journal.steps).skip(journal.done);
+    let steps = steps.map(|(number, step)| format!("{number:>5}  {step}\n"));
+    format!(
+        "{HEADING}{}{HEADING:#} needs {left}\n{}",
+        journal.title,
+        steps.collect::<Vec<_>>().concat()
+    )
+}

@@ -1,0 +1,145 @@
+//! The steps of a procedure that are rollouts: for a site that is rebuilt on empty hosts.
+
+use std::collections::BTreeSet;
+
+use lurus_spec::plan::Workload;
+use lurus_spec::plan::automation::Effect;
+use lurus_spec::targets::hosts::{Hosts, quoted};
+
+use super::Run;
+use crate::commit::Checkout;
+use crate::deploy::journal::{Journal, Journals, RESUMES};
+use crate::deploy::session::{Consent, refuse};
+use crate::description::{self, Warnings};
+use crate::outcome::Failure;
+use crate::remote::each;
+use crate::rollout::{Extent, Options, Pass, Rollout, must_be_committed, saved_images};
+use crate::secrets::{self, Absent, Scope};
+
+/// Refuses hosts that have data of the cluster, other than that of the component whose procedure this is.
+pub(super) fn must_be_empty(run: &Run<'_>, journals: &Journals) -> Result<(), Failure> {
+    let (plan, project) = (&run.cluster.plan, run.cluster.plan.identity().project());
+    let keeper = run.component();
+    let others = plan
+        .members()
+        .filter(|(group, _)| keeper != Some(&group.component));
+    let volumes = others.flat_map(|(group, one)| {
+        group
+            .volumes
+            .iter()
+            .map(move |volume| Workload::volume(one, volume))
+    });
+    let volumes = BTreeSet::from_iter(volumes.map(|name| format!("{project}_{name}")));
+    let problems = each(&journals.remote_hosts(), |host| {
+        let list = "! command -v docker >/dev/null || sudo docker volume ls --quiet";
+        match run.cluster.ask(&quoted(&["ssh", host, list])) {
+            Ok(listed) => listed.lines().find(|name| volumes.contains(*name)).map(|volume| {
+                format!("{host} is not empty, it has the volume {volume}: restore one store at a time, or replace the host")
+            }),
+            Err(why) => Some(format!("cannot tell whether {host} is empty: {why}")),
+        }
+    });
+    refuse(problems.into_iter().flatten().collect())?;
+    // A rollout would generate new secrets, which open no backup.
+    let secrets = run
+        .workspace
+        .generated
+        .join(plan.folder.as_str())
+        .join(".env");
+    if !secrets.exists() && !run.workspace.secrets().join(plan.folder.as_str()).exists() {
+        let own = plan.secrets.iter().filter(|own| keeper == Some(&own.owner));
+        let needed = own.filter(|own| own.in_data || own.given.is_some());
+        refuse(vec![format!(
+            "this clone has no secrets: put {} back, or write these lines into a new one: {}",
+            run.workspace.shown(&secrets),
+            Vec::from_iter(needed.map(|own| format!("{}=…", own.name.env_name()))).join(", ")
+        )])?;
+    }
+    // What the rollout would refuse in this repository, before the journal exists.
+    with_rollout(run, Extent::SetUp, Consent::new(true, false), |_, _| Ok(()))
+}
+
+pub(super) fn roll_out(run: &Run<'_>, effect: Effect) -> Result<(), Failure> {
+    let extent = if effect == Effect::SetUp {
+        Extent::SetUp
+    } else {
+        Extent::Rest
+    };
+    with_rollout(run, extent, Consent::GIVEN, |rollout, options| {
+        rollout.run(options, &|between| between.plans[options.on.name()].clone())
+    })
+}
+
+/// Until data is written, a resumed procedure goes on from the set-up with today's secrets: it may have stopped at a wrong passphrase.
+pub(super) fn rewind(run: &Run<'_>, journal: &mut Journal) -> Result<(), Failure> {
+    let first = |effect| run.steps().iter().position(|step| step.effect == effect);
+    let both = first(Effect::SetUp).zip(first(Effect::Destroy));
+    let Some((set_up, _)) =
+        both.filter(|(set_up, writes)| (set_up + 1..*writes).contains(&journal.done))
+    else {
+        return Ok(());
+    };
+    journal.done = set_up + 1;
+    let description = description::compiled(
+        run.workspace,
+        Some(run.cluster.plan.folder.as_str()),
+        Warnings::Hidden,
+    )?;
+    secrets::sealed::open(run.workspace, &description.compiled[0])?;
+    secrets::keep(
+        run.workspace,
+        &description.compiled[0],
+        Scope::Deployed,
+        Absent::Named,
+    )?;
+    let plan = &run.cluster.plan;
+    let readers = plan
+        .members()
+        .filter(|(group, _)| group.secrets().next().is_some());
+    for host in BTreeSet::from_iter(readers.map(|(_, one)| one.host.as_str())) {
+        run.cluster
+            .ask(&Hosts::put(plan, host, ".env"))
+            .map_err(Failure::Machine)?;
+    }
+    Ok(())
+}
+
+fn with_rollout(
+    run: &Run<'_>,
+    extent: Extent,
+    consent: Consent,
+    work: impl FnOnce(&Rollout<'_>, &Options) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let (workspace, plan, cluster) = (
+        run.workspace,
+        &run.cluster.plan,
+        run.cluster.plan.folder.as_str(),
+    );
+    let description = description::compiled(workspace, Some(cluster), Warnings::Hidden)?;
+    description.must_be_fresh(workspace)?;
+    must_be_committed(workspace, cluster)?;
+    let options = Options {
+        on: run.cluster.on,
+        consent,
+        anyway: false,
+        checkout: Checkout::of(workspace, cluster),
+        rolls_back: false,
+        extent,
+    };
+    let mut shell = run.cluster.deploy_shell();
+    shell.prelude += RESUMES;
+    let images = run.images.map(|folder| saved_images(folder, cluster, plan));
+    let rollout = Rollout {
+        workspace,
+        description: &description,
+        compiled: &description.compiled[0],
+        plan,
+        shell: &shell,
+        images: &images.transpose()?.unwrap_or_default(),
+        without: &[],
+        patience: None,
+        skips_migrations: false,
+        pass: &Pass::default(),
+    };
+    rollout.with_secrets(&options, |rollout| work(rollout, &options))
+}

@@ -1,0 +1,86 @@
+//! The stages for certificates that the hosts order themselves.
+
+use lurus_spec::literal::Name;
+use lurus_spec::plan::{Content, Issuer};
+use lurus_spec::targets::Target as _;
+use lurus_spec::targets::hosts::{Hosts, quoted};
+
+use super::Builder;
+use crate::deploy::stage::{Stage, Step, StepKind};
+
+impl Builder<'_, '_> {
+    /// Gives each host that begins to order certificates one to serve meanwhile: its own, or else that of another host.
+    pub(super) fn seed_certificates(&mut self, component: &Name) {
+        let (plan, home) = (self.plan, Hosts::folder(self.plan));
+        let mut stage = Stage::default();
+        for (workload, member) in plan
+            .members()
+            .filter(|(own, _)| own.component == *component)
+        {
+            let (Some(issuer), Some(facts)) = (
+                &plan.details_of(workload).issuer,
+                self.hosts.get(member.host.as_str()),
+            ) else {
+                continue;
+            };
+            if facts.has_container(member.name.as_str()) {
+                continue;
+            }
+            // Hosts that do not change are not among the facts.
+            let peers = workload.members.iter().filter(|peer| {
+                let facts = self.hosts.get(peer.host.as_str());
+                facts.is_none_or(|own| !own.containers.is_empty())
+                    && !self.known.without.contains(&peer.host.to_string())
+            });
+            let mut sources = Vec::from_iter(peers.map(|peer| peer.host.as_str()));
+            sources.sort_by_key(|host| *host != member.host.as_str());
+            if sources.is_empty() {
+                continue;
+            }
+            let as_root = |host: &str, script: String| {
+                quoted(&["ssh", host, &quoted(&["sudo", "sh", "-ec", &script])])
+            };
+            let lines = issuer.certificates.iter().map(|name| {
+                let (folder, file) = (format!("{home}/provided/{name}"), Issuer::FILE);
+                let (chain, key) = (Content::CHAIN, Content::KEY);
+                // What a host has left from an earlier time as an edge may have expired.
+                let read = format!(
+                    "cd {folder} 2>/dev/null || exit 0; is_valid() {{ openssl x509 -checkend 0 -in $1 >/dev/null 2>&1; }}; \
+                     if is_valid {file} && ! grep -qx \"# self-signed\" {file}; then cat {file}; elif is_valid {chain}; then awk 1 {chain} {key}; fi"
+                );
+                let write = format!("umask 022; cd {folder}; cat >seed; mv seed {file}");
+                let reads: String = sources.iter().map(|host| format!("{{ [ -n \"$pem\" ] || pem=$({}); }} && ", as_root(host, read.clone()))).collect();
+                format!("pem=; {reads}{{ [ -z \"$pem\" ] || printf '%s\\n' \"$pem\" | {}; }}", as_root(member.host.as_str(), write))
+            });
+            stage.steps.push(Step::new(
+                StepKind::Change,
+                format!("{} gets the certificates in use", member.host),
+                self.runtime
+                    .install(member.host.as_str())
+                    .into_iter()
+                    .chain(lines)
+                    .collect(),
+            ));
+        }
+        self.stages.push(stage);
+    }
+
+    /// Orders the certificates of these components. A CA that refuses causes a warning, because the hosts keep trying.
+    pub(super) fn order_certificates(&mut self, is_changed: impl Fn(&Name) -> bool) {
+        let steps = self.plan.members().filter_map(|(workload, member)| {
+            let issuer = self.plan.details_of(workload).issuer.as_ref()?;
+            let is_due =
+                is_changed(&workload.component) && self.hosts.contains_key(member.host.as_str());
+            let line = Hosts
+                .asks(self.plan, member, &issuer.order)
+                .filter(|_| is_due)?;
+            Some(Step::new(
+                StepKind::Prepare,
+                format!("{} orders the certificates that it lacks", member.name),
+                vec![line],
+            ))
+        });
+        let stage = Stage::of(steps.collect());
+        self.stages.push(stage);
+    }
+}
