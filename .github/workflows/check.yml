@@ -1,0 +1,29 @@
+# What needs neither root nor Docker, on each change.
+name: check
+on:
+  push:
+    branches: [main]
+  pull_request:
+permissions:
+  contents: read
+concurrency:
+  group: check-${{ github.ref }}
+  cancel-in-progress: true
+jobs:
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The API is compared with that of the last release.
+          fetch-depth: 0
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cargo/registry
+            target/debug
+          key: check-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml') }}
+      - uses: mamba-org/setup-micromamba@v2
+      - run: rustup toolchain install --no-self-update
+      - run: bash .ci/run fmt tests driver clippy api commands scripts types workflows audit
