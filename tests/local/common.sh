@@ -9,7 +9,9 @@ work=$(mktemp -d)
 claim() {
     project=$1
     [ -z "$(owned ps --all --filter label=com.docker.compose.oneoff)$(owned volume ls)" ] || fail "Docker has containers or volumes of $project already"
-    trap '[ -n "${KEEP:-}" ] || { remove; rm -rf --one-file-system "$work"; }' EXIT
+    # By this mark, .ci/run tells what a killed test has left from a contributor's own cluster of the same name.
+    docker volume create "lurus-test-claim-$project" >/dev/null
+    trap '[ -n "${KEEP:-}" ] || { remove; docker volume rm "lurus-test-claim-$project" >/dev/null; rm -rf --one-file-system "$work"; }' EXIT
 }
 
 owned() { docker "$@" --quiet --filter "label=com.docker.compose.project=$project"; }
