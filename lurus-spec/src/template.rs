@@ -8,6 +8,8 @@
 //! Handlebars' strict mode refuses `{{typo}}` but lets `{{#if typo}}`, `{{#unless typo}}` and `{{#each typo}}…{{else}}` pass as false, so a
 //! test of every component calls [`check_against`] on its templates.
 
+mod pieces;
+
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
@@ -35,8 +37,9 @@ pub fn render<T: Serialize>(name: &str, template: &str, data: &T) -> String {
         Ok(data) => data,
         Err(error) => panic!("the data of template {name}: {error}"),
     };
-    let template = compiled(name, template);
-    match template.renders(&REGISTRY, &data, &mut RenderContext::new(None)) {
+    let fill = |parsed: &Template| parsed.renders(&REGISTRY, &data, &mut RenderContext::new(None));
+    // Only a template that was parsed whole knows the line of a mistake.
+    match fill(&compiled(name, template)).or_else(|_| fill(&compile(name, template))) {
         Ok(text) => text,
         Err(error) => panic!("template {name}: {error}"),
     }
@@ -52,7 +55,10 @@ fn compiled(name: &str, template: &str) -> Arc<Template> {
     match known.get(template) {
         Some(compiled) => Arc::clone(compiled),
         None => {
-            let compiled = Arc::new(compile(name, template));
+            let compiled = Arc::new(match pieces::compile(template, 500) {
+                Some(parsed) => parsed,
+                None => compile(name, template),
+            });
             known.insert(template.to_owned(), Arc::clone(&compiled));
             compiled
         }
