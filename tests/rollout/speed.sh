@@ -36,13 +36,11 @@ logins() {
 
 # measure NAME ARGUMENT…: a row for one command. "In sequence" is the longest chain of calls that do not overlap.
 measure() {
-    local before begin end status=0
+    local before begin end
     before=$(logins) begin=$EPOCHREALTIME
     : >"$work/calls"
-    lurus "${@:2}" >&2 || status=$?
+    lurus "${@:2}" >&2 || fail "$1 has failed"
     end=$EPOCHREALTIME
-    # `status` has a finding until the first backup is done.
-    [ "$status" = 0 ] || [ "$1 $status" = "status 1" ] || fail "$1 has failed"
     sort -n "$work/calls" | awk -v name="$1" -v version="$version" -v logins=$(($(logins) - before)) -v begin="$begin" -v end="$end" '
         $2 >= last { chain++; last = $1 }
         END { printf "%-14s %-8s %7d %6d %12d %8.1f\n", name, version, logins, NR, chain, end - begin }' >>"$work/rows"
@@ -68,6 +66,7 @@ for version in ${VERSIONS:-old new}; do
 
     measure "first start" rollout shop --yes
     # The first backup would compete for the processor.
+    eventually lurus status shop --on hosts
     sleep 20
     measure status status shop --on hosts
     measure "nothing to do" rollout shop --yes
