@@ -3,7 +3,7 @@
 //!
 //! `cargo bench --package lurus-benches --bench compile`
 //!
-//! docs/figures.md has the results. What an author waits for, the first `gen` and the way from an edit to its diff, is measured by
+//! What an author waits for, the first `gen` and the way from an edit to its diff, is measured by
 //! `tests/benches/build.sh`.
 
 mod agents;
