@@ -3,7 +3,7 @@
 use handlebars::Template;
 
 /// Marks whose effect can reach beyond their line without opening a block.
-const UNSPLITTABLE: [&str; 2] = ["{{{{", "{{~"];
+const UNSPLITTABLE: [&str; 3] = ["{{{{", "{{~", "~}}"];
 
 /// A template that renders as `source` does, but without its line numbers. `None` if it has to be parsed whole.
 pub(super) fn compile(source: &str, least_length: usize) -> Option<Template> {
