@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Starts the template's cluster with the program of release 0.3.0, and upgrades it by a rollout while one client writes and another
-# requests a page. `hosts.sh` describes the arguments. Needs what `machines.sh` needs, psql, curl and openssl.
+# Starts the template's cluster with the program of release 0.3.0 and seals its secrets. A clone that has only a key upgrades it by a rollout,
+# while one client writes and another requests a page. `hosts.sh` describes the arguments. Needs what `machines.sh` needs, age, psql, curl and openssl.
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "$0")/../.."
@@ -13,23 +13,37 @@ cd "$(dirname "$0")/../.."
 
 scenarios=(old_release upgrade)
 within=("$machines" client any)
+via+=(env USER=admin "LURUS_KEY_FILE=$work/admin.key")
 programs() {
     copy_programs lurus-trials trials
     get_old
     get_new
 }
 
+commit_secrets() {
+    git -C "$work" add secrets
+    git -C "$work" -c user.name=test -c user.email=test@example.com commit --quiet --allow-empty --message "Seal the secrets"
+}
+
 old_release() {
     hosts_for old
     says "rolled out:" lurus rollout shop --yes
+    ssh-keygen -q -t ed25519 -N '' -f "$work/admin.key"
+    says "for admin" lurus secrets seal shop
+    commit_secrets
     eventually lurus status shop --on hosts
 }
 
 upgrade() {
     local asking
     cp "$work/generated/shop/.env" "$work/former.env"
-    write_to shop "host=10.0.0.11,10.0.0.12,10.0.0.13 port=5000 sslmode=require"
     describe program=new
+    cp "$certificate/tls.crt" "$work/"
+    certificate=$work
+    git -C "$work" clean -dfqX generated
+    lurus secrets shop --on hosts
+    commit_secrets
+    write_to shop "host=10.0.0.11,10.0.0.12,10.0.0.13 port=5000 sslmode=require"
     requests >"$work/requests" &
     asking=$!
     says "rolled out:" lurus rollout shop --yes
