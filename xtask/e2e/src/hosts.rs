@@ -249,7 +249,10 @@ impl Field {
         }
         self.come_up(&first).await?;
         self.exercise().await?;
-        self.knock().await?;
+        // The ports are those of today's files, which an older firewall may not admit.
+        if change.is_none() {
+            self.knock().await?;
+        }
         self.open_lanes().await?;
         let post = self.first_post(None)?;
         for place in 0..self.services.len() {
@@ -258,6 +261,7 @@ impl Field {
         }
         if let Some(change) = change {
             self.make(&change).await?;
+            self.knock().await?;
         }
         if let Some(named) = self.options.partial.clone() {
             return self
