@@ -95,7 +95,7 @@ pub(super) fn stopped<'a>(
     }
     Some(finding.help(if left_out {
         let calls: Vec<String> = dependents.iter().map(|name| except_call(name)).collect();
-        let goes_on = match told_of(view, component) {
+        let goes_on = match needs_by_value(view, component, &dependents) {
             Some(reader) => format!(
                 "; or, if `{reader}` can work without it, add `.optional()` to the value"
             ),
@@ -110,12 +110,23 @@ pub(super) fn stopped<'a>(
     }))
 }
 
-/// The first component with a value that leads to another.
-fn told_of<'v>(view: &'v View<'_>, component: &Name) -> Option<&'v Name> {
-    let mut all = view.declared.iter();
+/// The first of `dependents` that needs the component because of a value.
+fn needs_by_value<'v>(
+    view: &'v View<'_>,
+    component: &Name,
+    dependents: &[&Name],
+) -> Option<&'v Name> {
     let leads = |value: &&Value| value.endpoints().any(|to| &to.component == component);
-    all.find(|(other, _)| other.values().iter().any(leads))
+    view.declared
+        .iter()
+        .filter(|(other, declaration)| {
+            other.values().iter().any(leads)
+                && declaration
+                    .vital()
+                    .any(|need| &need.endpoint.component == component)
+        })
         .map(|(other, _)| name_of(*other))
+        .find(|name| dependents.contains(name))
 }
 
 /// Labels for the members that are lost, at the places that put them there.
@@ -402,5 +413,29 @@ fn joined(names: &[impl Display], word: &str) -> String {
     match names.split_last() {
         Some((last, rest)) if !rest.is_empty() => format!("{} {word} {last}", rest.join(", ")),
         Some(_) | None => names.concat(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::check::check;
+    use crate::fixture::{NODES, cluster};
+    use crate::model::ImageRef;
+    use crate::prelude::{Loss, Redis, Service};
+
+    #[test]
+    fn optional_is_proposed_to_the_service_that_breaks_the_claim() {
+        let mut cluster = cluster();
+        let cache = cluster.add(Redis::new("cache").on([NODES[0]]));
+        let service = |name: &'static str| Service::new(name, ImageRef::new("app")).on(NODES);
+        cluster.add(service("copes").env("CACHE", cache.url().optional()));
+        let excepted = cluster.add(service("excepted").env("CACHE", cache.url()));
+        cluster.add(service("needs").env("CACHE", cache.url()));
+        let cluster = cluster.survives(Loss::of(1).hosts().except(&cache).except(&excepted));
+        let report = format!("{:?}", check(&cluster).err().unwrap());
+        assert!(
+            report.contains("if `needs` can work without it"),
+            "{report}"
+        );
     }
 }
