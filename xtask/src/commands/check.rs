@@ -24,8 +24,8 @@ Examples:
   cargo xtask check --accepted
   cargo xtask check --message-format json
 
-rust-analyzer can show findings on the lines of spec/ that cause them; .vscode/settings.json
-sets this command. If spec/ does not compile, cargo run prints its errors; --rustc adds the
+rust-analyzer can show findings on the lines of spec/ that cause them: set its
+`check.overrideCommand` to the command below. If spec/ does not compile, cargo run prints its errors; --rustc adds the
 messages of all other crates:
   cargo run --quiet --bin xtask --message-format=json -- check --message-format json --rustc")]
 pub(crate) struct Arguments {

@@ -20,7 +20,7 @@ use crate::workspace::Workspace;
 Examples:
   cargo xtask diff                                 as much as fits on a screen
   cargo xtask diff --full | less
-  cargo xtask diff --cluster minimal --summary
+  cargo xtask diff --cluster shop --summary
   cargo xtask diff --base origin/main              what a branch changes, even if gen has already written it
   cargo xtask diff --base origin/main --markdown   the same, as a comment for its pull request
 

@@ -23,12 +23,12 @@ pub use self::files::{Files, Refusal};
 #[command(after_help = "\
 Examples:
   cargo xtask e2e
-  cargo xtask e2e minimal
-  cargo xtask e2e minimal --hosts
-  cargo xtask e2e minimal --hosts --only etcd,pg,haproxy -- --no-faults
-  cargo xtask e2e minimal --hosts --from ../last-release/generated
-  cargo xtask e2e minimal -- --keep --bound-up 600
-  cargo xtask e2e minimal -- --recovery
+  cargo xtask e2e shop
+  cargo xtask e2e shop --hosts
+  cargo xtask e2e shop --hosts --only etcd,pg,haproxy -- --no-faults
+  cargo xtask e2e shop --hosts --from ../last-release/generated
+  cargo xtask e2e shop -- --keep --bound-up 600
+  cargo xtask e2e shop -- --recovery
 
 Real clients write to every store, send requests through the edge and read event streams while members are killed:
 leaders, followers, monitoring, and then each layer that a request passes through. Tables at the end show the downtime of
@@ -48,7 +48,7 @@ the runbook's commands, and a table compares the data loss and the restore time 
 Images that have a generated Dockerfile are built first, so the test runs what hosts run.
 
 The test uses its own secrets, and a compose project and volumes of its own, lurus-e2e-<cluster>, which it deletes before
-and after the run. It needs the same ports as `cargo xtask up`, so run `cargo xtask down` first. A second run on the same
+and after the run. It needs the same ports as `cargo xtask up`, so run `cargo xtask down shop` first. A second run on the same
 Docker host is refused.")]
 pub struct Arguments {
     /// The cluster's name; without it, all clusters that are described for `local` are tested

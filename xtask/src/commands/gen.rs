@@ -24,7 +24,7 @@ use crate::workspace::Workspace;
 #[command(after_help = "\
 Examples:
   cargo xtask gen                      write the files of every cluster
-  cargo xtask gen --cluster minimal    write only the files of minimal
+  cargo xtask gen --cluster shop       write only the files of shop
   cargo xtask gen --check              write nothing; the exit code is 1 if a file does not match spec/
   cargo xtask gen --allow-danger=shop  also write changes that lose data of shop; read `cargo xtask diff` first
 

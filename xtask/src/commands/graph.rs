@@ -17,7 +17,7 @@ use crate::workspace::Workspace;
 #[derive(Args)]
 #[command(after_help = "\
 Example:
-  cargo xtask graph minimal > minimal.mmd
+  cargo xtask graph shop > shop.mmd
 
 GitHub, GitLab and many editors draw the text if it is in a code block of the language `mermaid`.")]
 pub(crate) struct Arguments {

@@ -26,9 +26,9 @@ use crate::workspace::Workspace;
 #[derive(Args)]
 #[command(after_help = "\
 Examples:
-  cargo xtask images minimal                 every image, including those built from a Dockerfile
-  cargo xtask images minimal --save images   save them in the folder `images`
-  cargo xtask rollout minimal --images images
+  cargo xtask images shop                    every image, including those built from a Dockerfile
+  cargo xtask images shop --save images      save them in the folder `images`
+  cargo xtask rollout shop --images images
   cargo xtask images --pin                   write the digest behind each tag into spec/images.toml
 
 Sizes are as on this machine; for an image that is not here, the download size is shown.")]

@@ -19,7 +19,8 @@ use crate::workspace::Workspace;
 
 /// Reboot hosts one at a time, while the cluster serves
 #[derive(Args)]
-#[command(group = ArgGroup::new("which").required(true), after_help = "\
+#[command(group = ArgGroup::new("which").required(true),
+    override_usage = "cargo xtask reboot [OPTIONS] <CLUSTER> <HOST...|--all|--needed>", after_help = "\
 Examples:
   cargo xtask reboot shop node-2
   cargo xtask reboot shop --needed --plan   which hosts have updates, and what would be unavailable

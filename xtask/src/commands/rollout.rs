@@ -16,12 +16,12 @@ use crate::workspace::Workspace;
 #[derive(Args)]
 #[command(after_help = "\
 Examples:
-  cargo xtask rollout minimal                      show the steps, ask, and carry them out
-  cargo xtask rollout minimal --plan rollout.sh    write the steps as a script, and change nothing
-  cargo xtask rollout minimal --images images      copy the images too, from `cargo xtask images`
-  cargo xtask rollout minimal --without node-2     node-2 is down: change the others
-  cargo xtask rollout minimal --on k3s             install K3S on the hosts, and apply the manifests
-  cargo xtask rollout minimal --on local           the same as `cargo xtask up minimal`
+  cargo xtask rollout shop                         show the steps, ask, and carry them out
+  cargo xtask rollout shop --plan rollout.sh       write the steps as a script, and change nothing
+  cargo xtask rollout shop --images images         copy the images too, from `cargo xtask images`
+  cargo xtask rollout shop --without node-2        node-2 is down: change the others
+  cargo xtask rollout shop --on k3s                install K3S on the hosts, and apply the manifests
+  cargo xtask rollout shop --on local              the same as `cargo xtask up shop`
 
 The first start of fresh hosts, a changed setting, one more host and a newer image take the same
 command. Hosts need SSH with a key, and a user who may become root by `sudo` without a password.

@@ -24,9 +24,9 @@ use crate::workspace::Workspace;
 #[derive(Args)]
 #[command(after_help = "\
 Examples:
-  cargo xtask status minimal               on the local Docker host
-  cargo xtask status minimal --on hosts    on its hosts, by ssh
-  cargo xtask status minimal --on k3s      on Kubernetes, by kubectl
+  cargo xtask status shop                  on the local Docker host
+  cargo xtask status shop --on hosts       on its hosts, by ssh
+  cargo xtask status shop --on k3s         on Kubernetes, by kubectl
 
 First come dead hosts, an unfinished rollout, restore or rotation, and what does not serve. On
 hosts, firing alerts follow, and a table: primaries, versions, backups, disks and certificates.

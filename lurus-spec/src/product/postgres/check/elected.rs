@@ -54,9 +54,8 @@ lock. When etcd does not respond, it retries for `retry_timeout`, up to twice pe
 is more than `ttl`, one slow response is enough for a healthy primary to lose its lock and stop accepting writes.
 
 Patroni accepts whole seconds only, and at least 20 for `ttl`, 1 for `loop_wait` and 3 for `retry_timeout`. It silently
-corrects other values. A shorter `ttl` makes failover faster: with `ttl`, `loop_wait` and `retry_timeout` of
-30/10/10 it took 23 to 27 s, with 20/5/5 it took 19 to 20 s.",
-    source: "Patroni 3.2, dynamic configuration; patroni/config.py and patroni/validator.py of v3.2.0; measured",
+corrects other values. A shorter `ttl` makes failover faster.",
+    source: "Patroni 3.2, dynamic configuration; patroni/config.py and patroni/validator.py of v3.2.0",
     check: Check::Described(timing),
 };
 
