@@ -74,12 +74,12 @@ pub(super) fn configuration(
             .with_some("protocol", of_store.is_used().then_some("https"))
             .with_some("cacert", of_store.is_served().then_some(Tls::AUTHORITY))
     });
-    // Without a certificate of its own, a member does not verify that of another.
-    let as_client = map([
-        ("cacert", Tls::AUTHORITY),
-        ("certfile", Tls::CHAIN),
-        ("keyfile", Tls::KEY),
-    ]);
+    // A member verifies its peers only if it has a client certificate. But then its plain HTTP requests fail (Patroni passes
+    // `assert_hostname` to them), and standbys that cannot ask each other elect no primary. So it waits until all peers serve HTTPS.
+    let required = |value: &'static str| (!state.allows_plain()).then_some(value);
+    let as_client = map([("cacert", Tls::AUTHORITY)])
+        .with_some("certfile", required(Tls::CHAIN))
+        .with_some("keyfile", required(Tls::KEY));
     let verifying = |name| {
         user(name)
             .with_some("sslmode", used("verify-full"))
