@@ -6,7 +6,7 @@ use crate::fixture::{
     with_images,
 };
 use crate::literal::Name;
-use crate::model::{Described as _, Inventory, Manual, OptionCost, Settings as _};
+use crate::model::{Described as _, Encryption, Inventory, Manual, OptionCost, Settings as _};
 use crate::plan::{Act, Body, Plan, ProcedureKind, checked};
 use crate::product::etcd::Etcd;
 use crate::product::haproxy::HaProxy;
@@ -544,5 +544,21 @@ fn quorum_commit_needs_three_members_and_patroni_4_and_comes_after_the_restarts(
         assert!(
             matches!(cost, crate::plan::Cost::Steps(steps) if steps.first.is_some() == (mode == "true"))
         );
+    }
+}
+
+#[test]
+fn a_member_has_no_client_certificate_while_a_peer_may_serve_plain_http() {
+    let has = |state, section: &str| {
+        let cluster = database(|pg| pg).encryption(state);
+        let text = file(&cluster, "hosts/node-1/config/pg-1/patroni/patroni.yml");
+        let lines = text.lines().skip_while(|line| *line != section).skip(1);
+        let mut keys = lines.take_while(|line| line.starts_with(' '));
+        keys.any(|line| line.contains("certfile"))
+    };
+    for pass in Encryption::ALL.windows(2) {
+        let all_serve_https = pass.iter().all(|state| has(*state, "restapi:"));
+        let any_needs_https = pass.iter().any(|state| has(*state, "ctl:"));
+        assert_eq!(any_needs_https, all_serve_https, "{pass:?}");
     }
 }
