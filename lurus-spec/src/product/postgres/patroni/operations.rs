@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::component::Lowering;
+use crate::model::Encryption;
 use crate::plan::{Details, Procedure, runbook, runbook_words};
 use crate::product::postgres::common::copy;
 use crate::product::postgres::common::image::{POSTGRES, installed};
@@ -39,6 +40,12 @@ pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Proc
         "pauses": super::proxies::pauses_clients(patroni, &lowering.site),
         "members": members,
         "scheme": configuration::scheme(patroni.encryption(&lowering.site)),
+        // During the pass between these two states, a member that has not restarted yet serves the other scheme.
+        "other_scheme": match patroni.encryption(&lowering.site) {
+            Encryption::Offered => Some("https"),
+            Encryption::Accepted => Some("http"),
+            Encryption::Off | Encryption::Required => None,
+        },
         "first": first,
         "other": others.first(),
         "further": others.get(1..).unwrap_or_default(),

@@ -562,3 +562,19 @@ fn a_member_has_no_client_certificate_while_a_peer_may_serve_plain_http() {
         assert_eq!(any_needs_https, all_serve_https, "{pass:?}");
     }
 }
+
+#[test]
+fn the_standby_gate_asks_by_both_schemes_while_members_change_theirs() {
+    for state in [Encryption::Offered, Encryption::Accepted] {
+        let cluster = database(|pg| pg).encryption(state);
+        let page = file(&cluster, "book/hosts/components/pg.md");
+        let gate = page
+            .lines()
+            .find(|line| line.contains("-c _standby"))
+            .unwrap();
+        assert!(
+            gate.contains("http://") && gate.contains("https://"),
+            "{gate}"
+        );
+    }
+}
