@@ -270,7 +270,8 @@ tls() {
     start_client
     describe STAGE=pods-4
     lurus secrets pods >/dev/null
-    "${rollout[@]}" --yes
+    "${rollout[@]}" --yes | tee "$work/said"
+    if grep 'required →' "$work/said"; then fail "a pass is summarised as a step back"; fi
     if PGSSLMODE=disable ask 'SELECT 1' 2>/dev/null; then fail "PostgreSQL serves a plaintext client"; fi
     # The rotation ends by comparing the certificate that each port serves with its file.
     pods=$(kube get pods pg-1 pg-2 pg-3 -o 'jsonpath={.items[*].metadata.uid}')

@@ -7,7 +7,7 @@ use lurus_spec::file_tree::digest;
 use lurus_spec::record::{NAME, Record, Subject};
 
 use super::facts::HostFacts;
-use super::{Options, Rollout};
+use super::{Options, Pass, Rollout};
 use crate::outcome::Failure;
 use crate::target::On;
 
@@ -44,8 +44,15 @@ impl Rollout<'_> {
                     .collect()
             }
         };
+        // All passes deploy one commit, so its settings do not tell which state the stores are in.
+        if self.pass.moves() {
+            lines.push(format!("encryption of {}", self.pass.text()));
+        }
         for text in settings {
-            let changes = Record::parse(&text).changes(&self.compiled.record);
+            let mut changes = Record::parse(&text).changes(&self.compiled.record);
+            if *self.pass != Pass::default() {
+                changes.retain(|change| change.option != "encryption");
+            }
             lines.extend(changes.iter().map(|change| {
                 match (&change.subject, &change.before, &change.after) {
                     (Subject::Image(name), Some(old), Some(new)) => release(name, old, new),
