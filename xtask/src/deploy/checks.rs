@@ -252,6 +252,25 @@ mod tests {
     }
 
     #[test]
+    fn patroni_is_settled_only_if_it_says_so() {
+        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
+        let (plan, pg) = (&compiled.plans["hosts"], "pg".parse().unwrap());
+        let mut gates = health_check(&Hosts, plan, &pg, When::SETTLED).into_iter();
+        let gate = gates.find(|gate| gate.contains("pending_restart")).unwrap();
+        let member = r#"curl() { cat answer; }; sudo() { shift $(($# - 1)); eval "$1"; }; ssh() { eval "$2"; }"#;
+        for (answer, is_settled) in [
+            (r#"{"members": [{}], "scope": "pause-pg"}"#, true),
+            (r#"{"members": [{"pending_restart": true}]}"#, false),
+            (r#"{"members": [{}], "pause": true}"#, false),
+            ("Service Unavailable", false),
+            ("", false),
+        ] {
+            let line = format!("{member}; time_limit=0; {gate}");
+            assert_eq!(run(&line, &[("answer", answer)]).0, is_settled, "{answer}");
+        }
+    }
+
+    #[test]
     fn a_member_that_stays_unwell_is_left_to_the_engine() {
         assert!(run("sleep() { :; }; soon 'test -e well || ! touch well'", &[]).0);
         assert!(!run("sleep() { :; }; soon false", &[]).0);

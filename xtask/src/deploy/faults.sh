@@ -75,8 +75,7 @@ ssh() {
         switchover) [ "$member" != "$primary" ] || echo "pg-$((number % 3 + 1))" >primary ;;
         alerts) : >is.unwatched ;;
         replicas) : >is.lagging && printf '| pg-1 | a | %s |\n' 'Leader | running | 1 |' 'Sync Standby | streaming | 1 | 0' 'Replica | streaming | 1 | 0' ;;
-        settings) echo 0 ;;
-        standby) echo 1 ;;
+        settings | standby) echo 1 ;;
         drain) echo 1 >"is.drained.$member.$1" ;;
         enable)
             [ ! -s "is.starting.$member" ] || unsafe "$member gets requests before it is ready"

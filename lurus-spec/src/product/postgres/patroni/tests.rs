@@ -564,17 +564,16 @@ fn a_member_has_no_client_certificate_while_a_peer_may_serve_plain_http() {
 }
 
 #[test]
-fn the_standby_gate_asks_by_both_schemes_while_members_change_theirs() {
+fn gates_ask_by_both_schemes_while_members_change_theirs() {
     for state in [Encryption::Offered, Encryption::Accepted] {
         let cluster = database(|pg| pg).encryption(state);
         let page = file(&cluster, "book/hosts/components/pg.md");
-        let gate = page
-            .lines()
-            .find(|line| line.contains("-c _standby"))
-            .unwrap();
-        assert!(
-            gate.contains("http://") && gate.contains("https://"),
-            "{gate}"
-        );
+        for filter in ["-c _standby", "-e pending_restart"] {
+            let gate = page.lines().find(|line| line.contains(filter)).unwrap();
+            assert!(
+                gate.contains("http://") && gate.contains("https://"),
+                "{gate}"
+            );
+        }
     }
 }
