@@ -25,12 +25,12 @@ pub(super) struct Request<'a> {
     pub(super) valid: [i64; 2],
 }
 
-/// Only `openssl ca` can set the first day in all versions, and it wants a database.
+/// Only `openssl ca` can set the first day in all versions, and it wants a database. The default digest of LibreSSL is SHA-1.
 const CONFIG: &str = "\
 [req]\ndistinguished_name = policy\n\
 [policy]\norganizationName = optional\ncommonName = supplied\n\
 [ca]\ndefault_ca = own\n\
-[own]\ndatabase = index\nserial = serial\nnew_certs_dir = .\ndefault_md = default\npolicy = policy\nx509_extensions = extensions\n\
+[own]\ndatabase = index\nserial = serial\nnew_certs_dir = .\ndefault_md = sha256\npolicy = policy\nx509_extensions = extensions\n\
 [extensions]\nsubjectKeyIdentifier = hash\nauthorityKeyIdentifier = keyid\n";
 
 impl Request<'_> {
