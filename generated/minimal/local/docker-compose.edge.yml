@@ -152,7 +152,7 @@ services:
       lurus.host: node-3
       lurus.config: "f347586c868e1946"
   nginx-1:
-    image: "nginx:1.30.9-alpine"
+    image: "nginx:1.30.8-alpine"
     user: "101:101"
     command:
       - sh
@@ -211,7 +211,7 @@ services:
       lurus.host: node-1
       lurus.config: "caf78d1e2fbd31c6"
   nginx-2:
-    image: "nginx:1.30.9-alpine"
+    image: "nginx:1.30.8-alpine"
     user: "101:101"
     command:
       - sh
@@ -270,7 +270,7 @@ services:
       lurus.host: node-2
       lurus.config: "caf78d1e2fbd31c6"
   nginx-3:
-    image: "nginx:1.30.9-alpine"
+    image: "nginx:1.30.8-alpine"
     user: "101:101"
     command:
       - sh

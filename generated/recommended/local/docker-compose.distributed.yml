@@ -11,7 +11,7 @@ include:
   - docker-compose.redis-cluster.yml
 services:
   nginx_ready:
-    image: "nginx:1.30.9-alpine"
+    image: "nginx:1.30.8-alpine"
     user: "101:101"
     volumes:
       - "./config/nginx-1/nginx:/etc/nginx:ro"
@@ -63,7 +63,7 @@ services:
         serves new-api-2 sh -c 'at=$$1 probe=$$2; shift 2; exec nc -w 4 "$${at%:*}" "$${at##*:}" -e sh -c "$$probe" sh "$$@"' sh 10.0.0.137:3000 'path=$$1; shift; printf '\''%s\r\n'\'' "GET $$path HTTP/1.1" "$$@" '\''Connection: close'\'' '\'''\''; IFS=$$(printf '\'' \r'\''); next() { read -r -t 4 name value _; }; next || { echo "GET $$path got no answer" >&2 && exit 1; }; case $$value in [23]??) ;; *) echo "GET $$path returned $$value" >&2 && exit 1 ;; esac; while next && [ -n "$$name" ]; do case $$name$$value in [Ll]ocation:https://*) to=/$${value#https://*/} ;; esac; done; [ "$${to:-}" != "$$path" ] || { echo "GET $$path redirects to HTTPS: let the application trust X-Forwarded-Proto" >&2 && exit 1; }' /api/status 'Host: api.lurus.cn' 'X-Forwarded-Proto: https'
         serves new-api-3 sh -c 'at=$$1 probe=$$2; shift 2; exec nc -w 4 "$${at%:*}" "$${at##*:}" -e sh -c "$$probe" sh "$$@"' sh 10.0.0.178:3000 'path=$$1; shift; printf '\''%s\r\n'\'' "GET $$path HTTP/1.1" "$$@" '\''Connection: close'\'' '\'''\''; IFS=$$(printf '\'' \r'\''); next() { read -r -t 4 name value _; }; next || { echo "GET $$path got no answer" >&2 && exit 1; }; case $$value in [23]??) ;; *) echo "GET $$path returned $$value" >&2 && exit 1 ;; esac; while next && [ -n "$$name" ]; do case $$name$$value in [Ll]ocation:https://*) to=/$${value#https://*/} ;; esac; done; [ "$${to:-}" != "$$path" ] || { echo "GET $$path redirects to HTTPS: let the application trust X-Forwarded-Proto" >&2 && exit 1; }' /api/status 'Host: api.lurus.cn' 'X-Forwarded-Proto: https'
   distributed_wait:
-    image: "nginx:1.30.9-alpine"
+    image: "nginx:1.30.8-alpine"
     pull_policy: never
     scale: 0
     network_mode: none

@@ -152,7 +152,7 @@ services:
       lurus.host: app-3
       lurus.config: "a08f64256094d681"
   nginx-1:
-    image: "nginx:1.30.9-alpine"
+    image: "nginx:1.30.8-alpine"
     user: "101:101"
     command:
       - sh
@@ -211,7 +211,7 @@ services:
       lurus.host: app-1
       lurus.config: "033b8e04a3f1426f"
   nginx-2:
-    image: "nginx:1.30.9-alpine"
+    image: "nginx:1.30.8-alpine"
     user: "101:101"
     command:
       - sh
@@ -270,7 +270,7 @@ services:
       lurus.host: app-2
       lurus.config: "033b8e04a3f1426f"
   nginx-3:
-    image: "nginx:1.30.9-alpine"
+    image: "nginx:1.30.8-alpine"
     user: "101:101"
     command:
       - sh

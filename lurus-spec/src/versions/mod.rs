@@ -176,7 +176,7 @@ impl Program {
         self.faults.iter().filter(|fault| fault.is_in(version))
     }
 
-    /// Whether a release is so much newer than all known ones that it is probably a typing error: `1.309` for `1.30.9`. A few
+    /// Whether a release is so much newer than all known ones that it is probably a typing error: `1.308` for `1.30.8`. A few
     /// years of new releases are not.
     pub fn doubts(&self, version: &Version) -> bool {
         let faults = self.faults.iter().flat_map(|fault| fault.fixed);

@@ -269,7 +269,7 @@ pub const PROGRAMS: &[Program] = &[
     Program {
         name: "Nginx",
         repositories: &["nginx", "nginx-unprivileged"],
-        good: "1.30.9-alpine",
+        good: "1.30.8-alpine",
         support: "nginx.org: a stable branch ends when the next one begins, in April",
         lines: &[
             line("1.30", "2027-04"),
@@ -291,11 +291,15 @@ pub const PROGRAMS: &[Program] = &[
                 &["1.30.7", "1.31.9"],
                 "nginx.org/en/security_advisories.html",
             ),
-            fault(
-                "can be made to crash by a request whose body it does not want (CVE-2026-137663, CVE-2026-141128)",
-                &["1.30.9", "1.31.11"],
-                "nginx.org/en/security_advisories.html",
-            ),
+            Fault {
+                // A warning would advise a tag that is not known to be published.
+                warned: false,
+                ..fault(
+                    "can be made to crash by a request whose body it does not want (CVE-2026-137663, CVE-2026-141128)",
+                    &["1.30.9", "1.31.11"],
+                    "nginx.org/en/security_advisories.html",
+                )
+            },
         ],
     },
     Program {

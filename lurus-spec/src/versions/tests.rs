@@ -113,7 +113,7 @@ fn the_first_good_release_is_the_nearest_one_without_a_fault() {
         first.map(|first| first.to_string())
     };
     assert_eq!(first("nats:2.10.18-alpine").as_deref(), Some("2.10.23"));
-    assert_eq!(first("nginx:1.26.2-alpine").as_deref(), Some("1.30.9"));
+    assert_eq!(first("nginx:1.26.2-alpine").as_deref(), Some("1.30.7"));
     assert_eq!(first("postgres:15.4").as_deref(), Some("15.20"));
     assert_eq!(first("postgres:16.9").as_deref(), Some("16.16"));
 }

@@ -619,7 +619,7 @@ services:
       lurus.component: new-api
       lurus.host: node-1
   nginx-1:
-    image: "nginx:1.30.9-alpine"
+    image: "nginx:1.30.8-alpine"
     user: "101:101"
     command:
       - sh

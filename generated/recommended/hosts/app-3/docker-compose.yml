@@ -396,7 +396,7 @@ services:
       lurus.component: new-api
       lurus.host: app-3
   nginx-3:
-    image: "nginx:1.30.9-alpine"
+    image: "nginx:1.30.8-alpine"
     user: "101:101"
     command:
       - sh
