@@ -40,9 +40,9 @@ pgbench -U app -n -M prepared -R 20 -T 9999 -f client.sql >client.log 2>&1 &
 client=$!
 says 0 'The live table does not change' restore check-table '' "$name" "$good"
 says 0 'has the 100 rows' restore table '' "$name" "$good"
-merge=$(grep 'INSERT INTO' said)
+if grep INSERT said; then exit 1; fi
 gives 11 'TABLE report'
-PGUSER=app gives 101 BEGIN "$merge" 'TABLE report' ROLLBACK
+PGUSER=app gives 100 "SELECT count(*) FROM ${table%?}_restored\""
 sh "$PWD/post_bootstrap.sh"
 PGUSER=monitor gives 0 "SELECT count(*) FROM ${table%?}_restored\""
 says 1 'foreign key items_of_fkey' restore swap-table '' "$name"
