@@ -270,7 +270,7 @@ killed_restore() {
 }
 
 site_lost() {
-    refuses "is not empty" lurus restore shop --site --confirm shop
+    refuses "do not erase or replace a host that has data" lurus restore shop --site --confirm shop
     add_to_others
     lurus backup shop
     # This row is only in the WAL archive.

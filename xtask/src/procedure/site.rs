@@ -33,13 +33,22 @@ pub(super) fn must_be_empty(run: &Run<'_>, journals: &Journals) -> Result<(), Fa
     let problems = each(&journals.remote_hosts(), |host| {
         let list = "! command -v docker >/dev/null || sudo docker volume ls --quiet";
         match run.cluster.ask(&quoted(&["ssh", host, list])) {
-            Ok(listed) => listed.lines().find(|name| volumes.contains(*name)).map(|volume| {
-                format!("{host} is not empty, it has the volume {volume}: restore one store at a time, or replace the host")
-            }),
+            Ok(listed) => listed
+                .lines()
+                .find(|name| volumes.contains(*name))
+                .map(|volume| format!("{host} is not empty, it has the volume {volume}")),
             Err(why) => Some(format!("cannot tell whether {host} is empty: {why}")),
         }
     });
-    refuse(problems.into_iter().flatten().collect())?;
+    let advice = format!(
+        "do not erase or replace a host that has data: it may have the only copy, and newer writes than any backup
+`--site` is for the loss of all hosts; the runbook in generated/{0}/README.md has the other cases:
+  a minority of the hosts is lost: replace only those, and run `cargo xtask rollout {0}`
+  most hosts are lost: recover each store from its surviving member, beginning with \"Quorum is lost permanently\" if the runbook has it
+  the hosts work, but data is wrong: `cargo xtask restore {0} STORE`",
+        plan.folder
+    );
+    refuse(problems.into_iter().flatten().collect()).map_err(|failure| failure.then(&advice))?;
     // A rollout would generate new secrets, which open no backup.
     let secrets = run
         .workspace

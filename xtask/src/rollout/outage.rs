@@ -38,7 +38,7 @@ pub(super) fn too_risky(
             true => return None,
         };
         Some(format!(
-            "this change restarts {}, which {why} while {} is down: repair or replace the host first, take that part out of the commit, or add `--anyway` to accept an outage",
+            "this change restarts {}, which {why} while {} is down: bring the host back first, take that part out of the commit, or add `--anyway` to accept an outage",
             workload.name,
             without.join(", ")
         ))
