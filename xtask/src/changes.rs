@@ -8,6 +8,7 @@ pub(crate) mod key;
 mod lost;
 mod moved;
 mod objects;
+pub(crate) mod relocated;
 pub(crate) mod renamed;
 mod resized;
 pub(crate) mod rounds;

@@ -14,6 +14,7 @@ mod kubernetes;
 mod left;
 pub(crate) mod local;
 mod membership;
+mod namesakes;
 mod outage;
 mod passes;
 mod preflight;
@@ -100,6 +101,7 @@ impl Rollout<'_> {
         let (_copies, hosts) = self.gather_facts(options.on)?;
         self.check_procedures(options, &hosts)?;
         self.check_commits(options, &hosts)?;
+        self.check_namesakes(options, &hosts)?;
         self.check_hosts(&hosts, options.anyway)?;
         self.warn_of_small_hosts(&hosts);
         let passes = self.plan_passes(options, &hosts)?;

@@ -147,7 +147,7 @@ impl Rollout<'_> {
             .any(|turn| matches!(turn.action, Action::Move(_)))
         {
             return Err(Failure::Machine(format!(
-                "hosts get other addresses, which their members remember: generated/{}/README.md has the steps, under “move”",
+                "hosts get other addresses, which their members remember: follow \"Change host addresses\" in the runbook, generated/{}/README.md",
                 self.plan.folder
             )));
         }

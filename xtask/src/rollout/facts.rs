@@ -10,6 +10,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 use lurus_spec::ir::Plan;
+use lurus_spec::record;
 use lurus_spec::targets::compose::{ComposeFile, ObservedContainer, ServiceKind, answers, digests};
 use lurus_spec::targets::encryption;
 use lurus_spec::targets::hosts::{Hosts, quoted};
@@ -70,6 +71,8 @@ pub(super) struct HostFacts {
     pub(super) done: BTreeSet<String>,
     /// The folder with copies of the files that its members were made from.
     pub(super) runs: Utf8PathBuf,
+    /// The settings that it was deployed with: two during an unfinished rollout, and none if other tools have copied its files.
+    pub(super) settings: BTreeSet<String>,
     /// Whether an earlier rollout was not done.
     pub(super) is_unfinished: bool,
     /// The services that its members were made from.
@@ -159,8 +162,11 @@ impl HostFacts {
         facts.described = read(&now)?;
         facts.runs = match facts.is_unfinished {
             true => copy("before")?,
-            false => now,
+            false => now.clone(),
         };
+        let settings =
+            [&now, &facts.runs].map(|folder| fs::read_to_string(folder.join(record::NAME)));
+        facts.settings = settings.into_iter().flatten().collect();
         facts.before = read(&facts.runs)?;
         if facts.has_engine {
             facts.encryption = states?;

@@ -27,7 +27,7 @@ impl Rollout<'_> {
         if let Some(other) = self
             .without
             .iter()
-            .find(|host| !names.contains(host.as_str()))
+            .find(|host| self.plan.inventory.find_host(host).is_none())
         {
             let names: Vec<&str> = names.into_iter().collect();
             return Err(Failure::Usage(format!(

@@ -19,6 +19,7 @@ use lurus_spec::targets::local::Local;
 use self::host::Host;
 use super::filter;
 use crate::changes::Compose;
+use crate::changes::relocated::{alternatives, relocations};
 use crate::changes::rounds::Round;
 use crate::description::Description;
 use crate::sync::Comparison;
@@ -116,6 +117,17 @@ pub(in crate::changes) fn orders(
                 compiled.name
             );
         }
+        let before = comparison.before(&format!("{}/{NAME}", compiled.name));
+        let before = Record::parse(&before.unwrap_or_default());
+        let mut relocated = relocations(plan, &before, &compiled.record);
+        relocated.retain(|moved| !moved.keeps_host_name());
+        if let Some(first) = relocated.first() {
+            out += &format!(
+                "{HEADING}{place}{HEADING:#} moves members without their data, such as {first}: do not copy these files by hand; `rollout` refuses them, unless all hosts are new\n{}\n",
+                alternatives(plan, &relocated)
+            );
+            continue;
+        }
         // Its passes have files that no commit has, and commands that members get together.
         if changes.iter().any(changes_encryption) {
             out += &format!(
@@ -128,9 +140,12 @@ pub(in crate::changes) fn orders(
         if steps.is_empty() {
             continue;
         }
+        let how = match get_other_addresses(&changes) {
+            true => "`rollout` refuses new addresses: if the machines stay the same, follow \"Change host addresses\" in the runbook".to_owned(),
+            false => format!("`cargo xtask rollout {}` does it", compiled.name),
+        };
         out += &format!(
-            "{HEADING}{place}{HEADING:#} is updated in this order, one host at a time; `cargo xtask rollout {}` does it\n",
-            compiled.name
+            "{HEADING}{place}{HEADING:#} is updated in this order, one host at a time; {how}\n"
         );
         let mut migrations: Vec<_> = plan.migrations().map(|(workload, _)| workload).collect();
         migrations.retain(|own| {

@@ -12,6 +12,15 @@ use crate::sync::{Before, Scope};
 /// The order for a cluster whose files on hosts had other texts, and which had one more host. `older` gets the path of a file below
 /// their folder, and its text.
 fn order(cluster: &str, older: impl Fn(&str, &str) -> String) -> String {
+    order_after(cluster, str::to_owned, older)
+}
+
+/// The same for one whose settings had another text too.
+fn order_after(
+    cluster: &str,
+    settings: impl Fn(&str) -> String,
+    older: impl Fn(&str, &str) -> String,
+) -> String {
     let mut clusters = released::clusters();
     clusters.retain(|described| described.name.value.as_str() == cluster);
     let description = Description {
@@ -24,6 +33,7 @@ fn order(cluster: &str, older: impl Fn(&str, &str) -> String) -> String {
     let files = tree.iter().map(|(path, file)| {
         let text = match path.as_str().strip_prefix(&place) {
             Some(path) => older(path, &file.text),
+            None if path.as_str().ends_with("/settings.txt") => settings(&file.text),
             None => file.text.clone(),
         };
         (path.clone(), text.into_bytes(), file.executable)
@@ -190,4 +200,20 @@ fn members_that_restart_let_a_new_one_in_first() {
     });
     assert!(at(&order, "exec -T pg-1") < at(&order, "pg: node-1 (pg-1)"));
     assert!(!order.contains("exec -T pg-3"), "{order}");
+}
+
+#[test]
+fn no_rollout_is_promised_for_a_new_machine_or_a_new_address() {
+    for (name, expected) in [
+        ("old", "from old to node-3"),
+        ("node-3", "refuses new addresses"),
+    ] {
+        let older = |text: &str| {
+            text.replace("node-3", name)
+                .replace("10.0.1.13", "10.0.1.99")
+        };
+        let order = order_after("minimal", older, |_, text| older(text));
+        at(&order, expected);
+        assert!(!order.contains("does it"), "{order}");
+    }
 }
