@@ -501,3 +501,42 @@ fn the_hosts_of_a_large_cluster_get_their_names_from_one_file() {
     assert!(names.starts_with("127.0.0.1 localhost\n# BEGIN test\n"));
     assert_eq!(names.matches("-lan\n").count(), 51);
 }
+
+#[test]
+fn a_host_sets_modes_itself_and_repairs_only_its_own_files() {
+    let home = Home::new(DOCKER);
+    let chmod = |path: String, mode| {
+        fs::set_permissions(home.path().join(path), fs::Permissions::from_mode(mode)).unwrap()
+    };
+    let mode_of = |path: String| {
+        fs::metadata(home.path().join(path))
+            .unwrap()
+            .permissions()
+            .mode()
+            & 0o777
+    };
+    let expected = [
+        ("config/web-1/a b.conf", 0o644),
+        ("config/web-1", 0o755),
+        (".env", 0o600),
+    ];
+    home.write(&format!("{NEXT}/config/web-1/a b.conf"), "text");
+    home.write(&format!("{NEXT}/.env"), "A=1");
+    home.write(&format!("{HOME}/config/notes"), "not ours");
+    chmod(format!("{HOME}/config/notes"), 0o600);
+    for (folder, word) in [(NEXT, "take"), (HOME, "take"), (HOME, "set-up")] {
+        for (path, _) in expected {
+            chmod(format!("{folder}/{path}"), 0o750);
+        }
+        assert_eq!(
+            home.says("drift").contains(".env and 2 more"),
+            folder == HOME
+        );
+        home.says(word);
+        for (path, mode) in expected {
+            assert_eq!(mode_of(format!("{HOME}/{path}")), mode, "{word}: {path}");
+        }
+        assert!(!home.says("drift").contains("wrong mode"));
+    }
+    assert_eq!(mode_of(format!("{HOME}/config/notes")), 0o600);
+}

@@ -21,6 +21,7 @@ pub(super) const SCRIPT: &str = "rollout.sh";
 const TEMPLATE: &str = concat!(
     include_str!("rollout/head.sh.hbs"),
     include_str!("../other_firewalls.sh.hbs"),
+    include_str!("rollout/modes.sh.hbs"),
     include_str!("rollout/survey.sh.hbs"),
     include_str!("rollout/system.sh.hbs"),
     include_str!("rollout/files.sh.hbs"),
@@ -28,8 +29,9 @@ const TEMPLATE: &str = concat!(
     include_str!("rollout/main.sh.hbs"),
 );
 
-/// Unpacks an archive from a laptop as root's files, without those in which macOS keeps attributes.
-pub(super) const UNPACK: &str = "tar --no-same-owner --exclude=._* -xpf -";
+/// Unpacks an archive from a laptop without its owners, its modes, and the files in which macOS keeps attributes. Any user of a container
+/// can read the files, so the folder above them has to keep other users out.
+pub(super) const UNPACK: &str = "tar --no-same-owner --exclude=._* -xf -; chmod -R a=r,u+w,a+X .; test ! -e .env || chmod 600 .env";
 
 /// The image that runs and two earlier ones, so that a rollback needs no registry.
 const KEPT_IMAGES: usize = 3;
