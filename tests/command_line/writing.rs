@@ -1,6 +1,7 @@
 //! What is written, what would be, and what is left alone.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
 
 use crate::place::{CONFIG, Place, as_if_said};
 
@@ -142,4 +143,30 @@ fn one_cluster_leaves_the_others_alone() {
     // It is still known as written by gen, so that a run for all clusters removes it.
     place.run("gen", 0).says("  removed other/local/x.conf\n");
     assert!(!place.path("other").exists());
+}
+
+#[test]
+fn gen_lets_containers_read_a_checkout_with_a_strict_umask() {
+    let place = Place::fresh();
+    let (folder, _) = CONFIG.rsplit_once('/').unwrap();
+    let notes = format!("{folder}/notes");
+    place.write(&notes, "private");
+    let modes = [
+        (CONFIG, 0o644),
+        (folder, 0o755),
+        (&notes, 0o600),
+        ("minimal", 0o700),
+    ];
+    for outcome in ["fresh: ", "written: "] {
+        for (path, mode) in modes {
+            fs::set_permissions(place.path(path), fs::Permissions::from_mode(mode & 0o700))
+                .unwrap();
+        }
+        place.run("gen", 0).says(outcome);
+        for (path, mode) in modes {
+            let found = fs::metadata(place.path(path)).unwrap().permissions();
+            assert_eq!(found.mode() & 0o777, mode, "{outcome}{path}");
+        }
+        fs::remove_file(place.path("minimal/local/clients.json")).unwrap();
+    }
 }

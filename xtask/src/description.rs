@@ -11,7 +11,7 @@ use lurus_spec::model::Setting;
 use lurus_spec::report::{Diagnostic, Origin, Report, nearest};
 
 use crate::outcome::Failure;
-use crate::sync::{Mode, Outcome, Scope, sync};
+use crate::sync::{Mode, Outcome, Scope, make_mounts_readable, sync};
 use crate::terminal::{ERROR, WARNING, count, eprint};
 use crate::threads;
 use crate::workspace::Workspace;
@@ -186,7 +186,8 @@ impl Description {
     /// Fails if the generated files do not match the description.
     pub(crate) fn must_be_fresh(&self, workspace: &Workspace) -> Result<(), Failure> {
         match sync(&self.tree(), &workspace.generated, &self.scope, Mode::Check)? {
-            Outcome::Fresh => Ok(()),
+            // Git may have written them since the last `gen`.
+            Outcome::Fresh => Ok(make_mounts_readable(&workspace.generated)?),
             Outcome::Stale(_) | Outcome::Written(_) => Err(Failure::Machine(format!(
                 "{} is not what spec/ says now: run `cargo xtask diff` to see how it differs, and `cargo xtask gen` to write it",
                 workspace.shown(&workspace.generated)

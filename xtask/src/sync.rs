@@ -33,6 +33,7 @@ use lurus_spec::file_tree::{File, FileTree, TreeError, TreePath};
 pub use self::before::{Before, Comparison};
 pub use self::compare::{Changes, FileDiff, Kind};
 use self::compare::{OnDisk, compare};
+pub(crate) use self::modes::make_mounts_readable;
 pub use self::replace::Lock;
 use self::replace::Swap;
 use crate::manifest::{self, Manifest};
@@ -41,6 +42,7 @@ mod before;
 mod belongings;
 mod compare;
 mod digests;
+mod modes;
 mod mounted;
 mod replace;
 
@@ -163,6 +165,7 @@ fn sync_by(
     digests::record(dir, &written, || {
         lock.replace(&whole, &disk, &changes, swap)
     })?;
+    make_mounts_readable(dir)?;
     Ok(Outcome::Written(changes))
 }
 

@@ -15,7 +15,7 @@ use crate::changes::danger::{allow, dangers};
 use crate::changes::renamed::{Renamed, follow};
 use crate::description::{self, Description, Warnings};
 use crate::outcome::{Failure, Verdict};
-use crate::sync::{Before, Changes, Lock, Mode, Outcome, sync};
+use crate::sync::{Before, Changes, Lock, Mode, Outcome, make_mounts_readable, sync};
 use crate::terminal::{ERROR, GOOD, WARNING, count, print};
 use crate::workspace::Workspace;
 
@@ -70,7 +70,10 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     };
     let mode = if check { Mode::Check } else { Mode::Write };
     let outcome = match known {
-        Known::Fresh => Outcome::Fresh,
+        Known::Fresh => {
+            make_mounts_readable(&workspace.generated)?;
+            Outcome::Fresh
+        }
         Known::Danger(dangers) => {
             let clusters = dangers.iter().map(|(cluster, _)| cluster.as_str());
             let allowed = allowed.unwrap_or_default().iter().map(String::as_str);

@@ -7,6 +7,7 @@ mod service;
 mod trial;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::fs::PermissionsExt as _;
 use std::sync::Mutex;
 use std::thread;
 use std::time::Instant;
@@ -22,6 +23,7 @@ use self::place::{Places, Source};
 use self::service::Project;
 use crate::outcome::{Failure, Verdict};
 use crate::secrets::tls;
+use crate::sync::make_mounts_readable;
 use crate::terminal::{ERROR, GOOD, HEADING, WARNING, count, eprint, print};
 use crate::workspace::Workspace;
 
@@ -52,6 +54,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         .filter(|file| is_compose_file(file.as_str()))
         .map(|file| Project::read(file))
         .collect::<Result<Vec<_>, _>>()?;
+    make_mounts_readable(&workspace.generated)?;
     let mut places = Places::look(&projects)?;
     stand_in(&mut projects, places.scratch())?;
     if arguments.fetch {
@@ -98,6 +101,7 @@ fn stand_in(projects: &mut [Project], scratch: &Utf8Path) -> Result<(), Failure>
         }
         if !made.exists() {
             fs::create_dir(&made)?;
+            fs::set_permissions(&made, std::fs::Permissions::from_mode(0o755))?;
             // If this fails, the check of a program that needs the certificate fails too.
             if let Err(Failure::Machine(why)) = tls::make(&made) {
                 eprint(&format!("{WARNING}warning:{WARNING:#} {why}\n"));
