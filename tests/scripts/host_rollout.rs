@@ -79,7 +79,14 @@ impl Home {
             self.write(&format!("{NEXT}/{path}"), &file.text);
         }
         let mut script = read(&compiled, "test/hosts/node-1/rollout.sh").to_owned();
-        for top in ["/opt/", "/etc/", "/run/", "/var/", "/proc/cpuinfo"] {
+        for top in [
+            "/opt/",
+            "/etc/",
+            "/run/",
+            "/var/",
+            "/proc/cpuinfo",
+            "/proc/sys/fs/",
+        ] {
             script = script.replace(top, &format!("{root}{top}"));
         }
         self.write(&format!("{NEXT}/rollout.sh"), &script);
@@ -539,4 +546,30 @@ fn a_host_sets_modes_itself_and_repairs_only_its_own_files() {
         assert!(!home.says("drift").contains("wrong mode"));
     }
     assert_eq!(mode_of(format!("{HOME}/config/notes")), 0o600);
+}
+
+#[test]
+fn an_image_of_another_architecture_is_refused_unless_it_can_run() {
+    let home = Home::new(
+        r#"case $1 in version) echo amd64 ;; compose) echo web:1 ;; *) cat "$ROOT/docker-$1" ;; esac"#,
+    );
+    let check = ["check-architecture", "web-1"];
+    home.write("docker-image", "amd64");
+    assert!(home.does(&check));
+    home.write("docker-image", "arm64");
+    let output = home.run(&check);
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        !output.status.success()
+            && error.contains("web:1 is built for arm64, and node-1 needs amd64"),
+        "{error}"
+    );
+    for (file, text) in [
+        ("docker-ps", "1f"),
+        ("proc/sys/fs/binfmt_misc/qemu-aarch64", "enabled"),
+    ] {
+        home.write(file, text);
+        assert!(home.does(&check), "{file}");
+        home.write(file, "");
+    }
 }

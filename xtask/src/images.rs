@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::process::{Command, Stdio};
 
-use camino::{Utf8Path, Utf8PathBuf};
+use camino::{Utf8DirEntry, Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 use serde_json::json;
 
@@ -49,29 +49,48 @@ pub(crate) fn build(recipes: &BTreeMap<&str, &str>, platform: Option<&str>) -> R
     }
 }
 
-/// Images in the files of a folder: each by its name, with its identifier.
+/// The files of a folder, by the name of their image: one for each architecture.
 #[derive(Debug, Default)]
-pub(crate) struct SavedImages(pub(crate) BTreeMap<String, (String, Utf8PathBuf)>);
+pub(crate) struct SavedImages(pub(crate) BTreeMap<String, Vec<SavedImage>>);
+
+#[derive(Debug)]
+pub(crate) struct SavedImage {
+    pub(crate) id: String,
+    pub(crate) file: Utf8PathBuf,
+    /// As Docker names it: `amd64`. Release 0.2 did not record it.
+    architecture: Option<String>,
+}
 
 impl SavedImages {
     pub(crate) fn read(folder: &Utf8Path) -> Result<Self, Failure> {
-        let mut kept = BTreeMap::new();
-        for entry in folder.read_dir_utf8()? {
-            let path = entry?.into_path();
-            if let Some((image, id, _)) = path.file_name().and_then(named) {
-                kept.insert(image, (id.to_owned(), path.clone()));
-            }
-        }
-        Ok(Self(kept))
+        let entries: Result<Vec<_>, _> = folder.read_dir_utf8()?.collect();
+        Ok(Self::of(entries?.into_iter().map(Utf8DirEntry::into_path)))
     }
 
-    /// The processor that the images are for, as Docker names it: `amd64`. `None` if they are for several, or if no file says it, as
-    /// in the folders of release 0.2.
-    pub(crate) fn architecture(&self) -> Option<&str> {
-        let files = self.0.values().filter_map(|(_, path)| path.file_name());
-        let mut all = files.filter_map(|file| named(file)?.2);
-        let first = all.next()?;
-        all.all(|other| other == first).then_some(first)
+    /// Those of these files that [`file_name`] has named.
+    pub(crate) fn of(files: impl IntoIterator<Item = Utf8PathBuf>) -> Self {
+        let mut saved = Self::default();
+        for file in files {
+            if let Some((image, id, architecture)) = file.file_name().and_then(named) {
+                saved.0.entry(image).or_default().push(SavedImage {
+                    id: id.to_owned(),
+                    architecture: architecture.map(str::to_owned),
+                    file,
+                });
+            }
+        }
+        saved
+    }
+
+    /// The file for this architecture, or else one whose architecture is unknown.
+    pub(crate) fn get(&self, image: &str, architecture: &str) -> Option<&SavedImage> {
+        let files = self.0.get(image)?;
+        let find = |wanted| {
+            files
+                .iter()
+                .find(|saved| saved.architecture.as_deref() == wanted)
+        };
+        find(Some(architecture)).or_else(|| find(None))
     }
 }
 
@@ -111,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_says_which_processor_its_images_are_for() {
+    fn a_folder_has_a_file_for_each_architecture() {
         let directory = tempfile::tempdir().unwrap();
         let folder = Utf8Path::from_path(directory.path()).unwrap();
         let with = |file: &str| {
@@ -119,10 +138,14 @@ mod tests {
             SavedImages::read(folder).unwrap()
         };
         let old = with("a=1.2@0123456789ab.tar");
-        assert_eq!(old.0["a:1.2"].0, "0123456789ab");
-        assert_eq!(old.architecture(), None);
-        let one = with(&file_name("b:1", "1f", "amd64"));
-        assert_eq!(one.architecture(), Some("amd64"));
-        assert_eq!(with(&file_name("c:1", "2f", "arm64")).architecture(), None);
+        assert_eq!(old.get("a:1.2", "arm64").unwrap().id, "0123456789ab");
+        assert!(
+            with(&file_name("b:1", "1f", "amd64"))
+                .get("b:1", "arm64")
+                .is_none()
+        );
+        let both = with(&file_name("b:1", "2f", "arm64"));
+        assert_eq!(both.get("b:1", "amd64").unwrap().id, "1f");
+        assert_eq!(both.get("b:1", "arm64").unwrap().id, "2f");
     }
 }

@@ -19,7 +19,7 @@ use crate::engine::{must_answer, query};
 use crate::images::{SavedImages, build, file_name, short};
 use crate::outcome::{Failure, Verdict};
 use crate::remote::each;
-use crate::terminal::{ERROR, GOOD, HEADING, WARNING, count, eprint, print};
+use crate::terminal::{ERROR, GOOD, HEADING, count, eprint, print};
 use crate::workspace::Workspace;
 
 /// List the images of a cluster with their platforms and sizes, pin their digests, or save them for hosts that cannot reach a registry
@@ -42,7 +42,7 @@ pub(crate) struct Arguments {
     /// Pull or build every image, and write each to a file in this folder
     #[arg(long, value_name = "FOLDER")]
     save: Option<Utf8PathBuf>,
-    /// The platform of the hosts, if it is not that of this machine
+    /// The platform of the hosts, if it is not that of this machine; one folder can hold several
     #[arg(long, value_name = "PLATFORM", value_parser = platform)]
     platform: Option<String>,
 }
@@ -278,10 +278,10 @@ fn save(
             )));
         };
         let file = folder.join(file_name(image, short(&found.id), architecture));
-        let before = kept.0.get(image);
-        if let Some((_, before)) = before.filter(|(id, _)| id == short(&found.id)) {
+        let before = kept.get(image, architecture);
+        if let Some(before) = before.filter(|before| before.id == short(&found.id)) {
             // Release 0.2 left the processor out of the name.
-            fs::rename(before, &file)?;
+            fs::rename(&before.file, &file)?;
             continue;
         }
         eprint(&format!("saving {image}\n"));
@@ -298,19 +298,13 @@ fn save(
             )));
         }
         fs::rename(&part, &file)?;
-        if let Some((_, before)) = before {
-            fs::remove_file(before)?;
+        if let Some(before) = before {
+            fs::remove_file(&before.file)?;
         }
     }
-    let is_mixed = !images.is_empty() && SavedImages::read(folder)?.architecture().is_none();
     let folder = workspace.shown(folder);
-    if is_mixed {
-        eprint(&format!(
-            "{WARNING}warning:{WARNING:#} {folder} also has images for an architecture other than {architecture}, so `rollout` cannot compare it with the hosts: use one folder for each platform\n"
-        ));
-    }
     print(&format!(
-        "{GOOD}saved:{GOOD:#} {} in {folder}; `cargo xtask rollout {cluster} --images {folder}` copies them to the hosts\n",
+        "{GOOD}saved:{GOOD:#} {} for {platform} in {folder}; `cargo xtask rollout {cluster} --images {folder}` copies them to the hosts\n",
         count(images.len(), "image")
     ))?;
     Ok(Verdict::Fine)

@@ -97,6 +97,8 @@ fn advice(line: &str) -> Option<String> {
         )
     } else if has(&["only run as pid 1", "must be run as pid 1"]) {
         "brings its own init: add `.own_init()`".to_owned()
+    } else if has(&["exec format error"]) {
+        "has a program for another architecture, or a script without `#!`: build its image with `docker buildx build --platform linux/amd64,linux/arm64`".to_owned()
     } else if has(&["no new privileges"]) {
         "runs a setuid program: add `.allow_setuid().capabilities([\"SETUID\", \"SETGID\"])`"
             .to_owned()
@@ -157,6 +159,7 @@ mod tests {
     #[test]
     fn a_start_error_gets_its_line_once() {
         for (log, line) in [
+            ("exec /app/server: exec format error", "--platform"),
             (
                 "/start.sh: line 3: can't create /app/tmp/pid: Read-only file system",
                 ".writes(\"/app/tmp\")",

@@ -34,8 +34,9 @@ pub(crate) fn on_host(plan: &Plan, host: &str, starting: &[&str]) -> Option<Step
         "ssh {host} sudo sh {}/next/{CHECK_IMAGES} {members}",
         Hosts::state_folder(plan)
     );
+    let architecture = Hosts::roll(plan, host, &format!("check-architecture {members}"));
     let title = format!("{host} compares its images with the description");
-    (!members.is_empty()).then(|| Step::new(StepKind::Prepare, title, vec![line]))
+    (!members.is_empty()).then(|| Step::new(StepKind::Prepare, title, vec![architecture, line]))
 }
 
 /// The stage for this machine, which also pulls the images. `file` is the compose file of the cluster.

@@ -289,12 +289,15 @@ impl HostFacts {
         })
     }
 
-    /// Its processor, as Docker names it; `None` for an unusual one.
-    pub(super) fn architecture(&self) -> Option<&'static str> {
+    /// Its architecture, as Docker names it.
+    pub(super) fn architecture(&self) -> &str {
         match self.machine.as_str() {
-            "x86_64" => Some("amd64"),
-            "aarch64" => Some("arm64"),
-            _ => None,
+            "x86_64" => "amd64",
+            "aarch64" => "arm64",
+            "i686" => "386",
+            "armv6l" | "armv7l" | "armv8l" => "arm",
+            "loongarch64" => "loong64",
+            same => same,
         }
     }
 

@@ -83,12 +83,7 @@ impl Rollout<'_> {
                     self.plan.folder
                 ));
             }
-            found.extend(problems::processor(
-                self.plan,
-                host,
-                facts,
-                self.images.architecture(),
-            ));
+            found.extend(problems::processor(self.plan, host, facts, self.images));
             if !facts.lock.is_empty() && !lock::is_abandoned(&facts.lock) {
                 locks.insert(facts.lock.clone());
             }

@@ -12,6 +12,7 @@ use lurus_spec::targets::compose::ComposeFile;
 use lurus_spec::targets::hosts::Hosts;
 
 use super::facts::HostFacts;
+use crate::images::SavedImages;
 
 /// More seconds than these between two clocks are no measuring error, and certificates and elections depend on them.
 const OFF: i64 = 30;
@@ -86,17 +87,23 @@ pub(super) fn problems(plan: &Plan, host: &str, facts: &HostFacts, secrets: &str
     problems
 }
 
-/// Why a host cannot run images that were saved for this architecture.
+/// Why a host cannot run the saved images.
 pub(super) fn processor(
     plan: &Plan,
     host: &str,
     facts: &HostFacts,
-    saved: Option<&str>,
+    saved: &SavedImages,
 ) -> Option<String> {
-    let own = facts.architecture()?;
-    saved.filter(|saved| *saved != own).map(|saved| {
+    let architecture = Some(facts.architecture()).filter(|name| !name.is_empty())?;
+    let members = plan
+        .members()
+        .filter(|(_, member)| member.host.as_str() == host);
+    let mut images = members.map(|(workload, _)| workload.image.to_string());
+    let missing = images
+        .find(|image| saved.0.contains_key(image) && saved.get(image, architecture).is_none());
+    missing.map(|image| {
         format!(
-            "{host} is an {own} machine, and the saved images are for {saved}: `cargo xtask images {} --platform linux/{own} --save FOLDER` saves the right ones",
+            "{host} needs images for {architecture}, and {image} was saved for another architecture: `cargo xtask images {} --platform linux/{architecture} --save FOLDER` adds them to the folder",
             plan.folder
         )
     })
@@ -247,13 +254,24 @@ mod tests {
             machine: "x86_64".to_owned(),
             ..HostFacts::default()
         };
-        let found = |saved| processor(&compiled.plans["hosts"], "node-1", &facts, saved);
+        let plan = &compiled.plans["hosts"];
+        let image = plan
+            .workload(&"pg".parse().unwrap())
+            .unwrap()
+            .image
+            .to_string();
+        let found = |architectures: &[&str]| {
+            let files = architectures
+                .iter()
+                .map(|name| crate::images::file_name(&image, "1f", name).into());
+            processor(plan, "node-1", &facts, &SavedImages::of(files))
+        };
         assert!(
-            found(Some("arm64"))
+            found(&["arm64"])
                 .unwrap()
                 .contains("--platform linux/amd64")
         );
-        assert_eq!([found(Some("amd64")), found(None)], [None, None]);
+        assert_eq!([found(&["arm64", "amd64"]), found(&[])], [None, None]);
     }
 
     #[test]

@@ -96,6 +96,9 @@ struct Common {
     store: String,
     /// The format in which Docker prints the ID of an image.
     id: &'static str,
+    /// The formats for its own architecture, and for that of an image.
+    engine_architecture: &'static str,
+    image_architecture: &'static str,
     /// How many images of each repository stay.
     kept: usize,
 }
@@ -197,6 +200,8 @@ fn common(plan: &Plan, names: &str) -> Common {
         },
         store: format!("generated/{}/.env", plan.folder),
         id: "{{.Id}}",
+        engine_architecture: "{{.Server.Arch}}",
+        image_architecture: "{{.Architecture}}",
         kept: KEPT_IMAGES,
         states: Container::STATES,
         ready: ready_pattern(),

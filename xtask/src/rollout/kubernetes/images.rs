@@ -24,8 +24,7 @@ pub(super) fn stages(
 ) -> Vec<Stage> {
     let mut processors: BTreeMap<&str, Vec<(&str, &HostFacts)>> = BTreeMap::new();
     for (host, facts) in hosts {
-        let architecture = facts.architecture().unwrap_or(&facts.machine);
-        let alike = processors.entry(architecture).or_default();
+        let alike = processors.entry(facts.architecture()).or_default();
         alike.push((host.as_str(), facts));
     }
     let mut stages = Vec::new();
@@ -37,14 +36,18 @@ pub(super) fn stages(
             let mut lines = Vec::new();
             for (image, (group, note)) in lacking(plan, groups, (host, facts), saved) {
                 let import = K3s::import(host);
-                lines.push(match (saved.0.get(&image), recipes.get(&image)) {
-                    (Some((_, file)), _) => format!("{import} < {}", quoted(&[file.as_str()])),
-                    (None, Some(build)) => {
-                        builds.insert(image.clone(), build.clone());
-                        format!("docker save {image} | {import}")
-                    }
-                    (None, None) => K3s::pull(plan, host, &group.image),
-                });
+                lines.push(
+                    match (saved.get(&image, architecture), recipes.get(&image)) {
+                        (Some(saved), _) => {
+                            format!("{import} < {}", quoted(&[saved.file.as_str()]))
+                        }
+                        (None, Some(build)) => {
+                            builds.insert(image.clone(), build.clone());
+                            format!("docker save {image} | {import}")
+                        }
+                        (None, None) => K3s::pull(plan, host, &group.image),
+                    },
+                );
                 lines.extend(note.map(|note| note.line(plan, host)));
             }
             let pin = K3s::pin(plan, host);
@@ -117,8 +120,7 @@ mod tests {
             let plan = &compiled.plans["k3s"];
             let web = plan.workload(&"web".parse().unwrap()).unwrap();
             let image = web.image.to_string();
-            let file = ("id".to_owned(), "web.tar".into());
-            let saved = SavedImages([(image.clone(), file)].into());
+            let saved = SavedImages::of([crate::images::file_name(&image, "1f", "amd64").into()]);
             lacking(plan, &[], ("node-2", &HostFacts::default()), &saved).contains_key(&image)
         };
         assert!(node_2_gets_it(true) && !node_2_gets_it(false));

@@ -8,6 +8,7 @@ use super::Builder;
 use crate::changes::Action;
 use crate::deploy::image_check;
 use crate::deploy::stage::{Stage, Step, StepKind};
+use crate::rollout::facts::HostFacts;
 
 /// An image with a Dockerfile.
 #[derive(Default)]
@@ -20,12 +21,13 @@ struct Built<'d> {
 
 impl Builder<'_, '_> {
     /// Brings the images of members that restart to the hosts that lack them: those that had Docker before, or the others. What
-    /// has a Dockerfile is built on one host, and the others get it from there: the same Dockerfile gives something else an hour later.
+    /// has a Dockerfile is built on one host of each architecture, and the others get it from there:
+    /// the same Dockerfile gives something else an hour later.
     pub(super) fn images(&mut self, actions: &[Action<'_>], had_engine: bool) {
         // By host and image, one member that has it.
         let mut pulled: BTreeMap<&str, BTreeMap<String, &str>> = BTreeMap::new();
         let mut loaded: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
-        let mut built: BTreeMap<String, Built<'_>> = BTreeMap::new();
+        let mut built: BTreeMap<(String, &str), Built<'_>> = BTreeMap::new();
         let mut starting: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         for action in actions {
             let (Action::Start(_, round, rebuilds) | Action::Exchange(_, round, rebuilds)) = action
@@ -37,6 +39,7 @@ impl Builder<'_, '_> {
                 if facts.is_some_and(|facts| facts.has_engine) != had_engine {
                     continue;
                 }
+                let architecture = facts.map_or("", HostFacts::architecture);
                 for name in members {
                     starting.entry(host).or_default().push(name);
                     let Some((workload, _)) = self.member(name) else {
@@ -46,18 +49,18 @@ impl Builder<'_, '_> {
                     if !rebuilds && facts.is_some_and(|facts| facts.has(&image)) {
                         continue;
                     }
-                    if let Some((id, file)) = self.known.images.0.get(&image) {
+                    if let Some(saved) = self.known.images.get(&image, architecture) {
                         let line = quoted(&[
                             "loaded",
                             &image,
-                            id,
-                            file.as_str(),
+                            &saved.id,
+                            saved.file.as_str(),
                             host,
                             &self.note(host, &image),
                         ]);
                         loaded.entry(host).or_default().insert(line);
                     } else if workload.build.is_some() {
-                        let built = built.entry(image).or_default();
+                        let built = built.entry((image, architecture)).or_default();
                         built.is_new |= rebuilds;
                         built.members.push((host, name));
                     } else {
@@ -86,9 +89,11 @@ impl Builder<'_, '_> {
         });
         let mut steps: Vec<Step> = loaded.chain(pulled).collect();
         let mut copies = Vec::new();
-        for (image, Built { is_new, members }) in built {
+        for ((image, architecture), Built { is_new, members }) in built {
             let mut hosts = self.hosts.iter();
-            let owner = hosts.find(|(_, facts)| !is_new && facts.has(&image));
+            let owner = hosts.find(|(_, facts)| {
+                !is_new && facts.architecture() == architecture && facts.has(&image)
+            });
             let source = match (owner, members.first()) {
                 (Some((host, _)), _) => *host,
                 (None, Some((host, member))) => {

@@ -38,6 +38,7 @@ fn facts(running: &[&str], image: &str) -> HostFacts {
     });
     HostFacts {
         has_engine: true,
+        machine: "x86_64".to_owned(),
         containers: made.collect(),
         ..HostFacts::default()
     }
@@ -284,7 +285,7 @@ fn an_image_with_a_recipe_is_built_once() {
 fn a_saved_image_comes_from_its_file() {
     let compiled = compiled();
     let image = image(&compiled.plans[Hosts.name()]);
-    let kept = SavedImages([(image, ("1f".to_owned(), "/i.tar".into()))].into());
+    let kept = SavedImages::of([crate::images::file_name(&image, "1f", "amd64").into()]);
     let expected = noted("loaded IMAGE 1f /i.tar");
     assert_eq!(images(false, true, &kept), expected);
 }
@@ -435,4 +436,40 @@ fn only_the_migration_of_a_moving_database_asks_its_members_first() {
         let (before, _) = lines.rsplit_once(&format!("migrate-{service}.sh")).unwrap();
         assert_eq!(before.matches("move.py idle shop").count(), asked);
     }
+}
+
+#[test]
+fn an_image_is_copied_only_between_hosts_of_one_architecture() {
+    let compiled = compiled();
+    let (plan, pg) = (&compiled.plans[Hosts.name()], "pg".parse().unwrap());
+    let image = plan.workload(&pg).unwrap().image.to_string();
+    let x86 = facts(&["pg-1"], &image);
+    let arm = HostFacts {
+        machine: "aarch64".to_owned(),
+        ..facts(&[], "")
+    };
+    let hosts = [("node-1", &x86), ("node-2", &arm), ("node-3", &arm)].into();
+    for (rebuilds, build) in [(false, "images pg-2"), (true, "build pg-2")] {
+        let start = Action::Start(&pg, Round::of(plan, &pg, |_, _| true).unwrap(), rebuilds);
+        let stages = stages(plan, &hosts, &[start], &known(&[], &SavedImages::default()));
+        in_order(&stages, &[build, &format!("copied {image} node-2 node-3")]);
+        let mut steps = stages.iter().flat_map(|stage| &stage.steps);
+        assert!(!steps.any(|step| step.title.ends_with("from node-1")));
+    }
+}
+
+#[test]
+fn the_architecture_of_an_application_is_checked_before_files_are_installed() {
+    let stages = staged(
+        "billing",
+        &["billing-1"],
+        &known(&[], &SavedImages::default()),
+    );
+    in_order(
+        &stages,
+        &[
+            "check-architecture billing-3",
+            "node-1 sudo sh /opt/lurus/minimal.state/next/rollout.sh take",
+        ],
+    );
 }
