@@ -1,6 +1,8 @@
 //! How commands reach hosts, many of them at the same time, and the reason that a failed one gives.
 
 mod ask;
+#[cfg(test)]
+mod login_tests;
 pub(crate) mod process;
 
 use std::process::Command;
@@ -62,9 +64,11 @@ pub(crate) fn ssh_function(plan: &Plan) -> String {
     // Two clusters may have different hosts of one name.
     let inventory = &digest(said.as_bytes())[..6];
     let script = host_script(plan);
+    let login = include_str!("remote/login.sh");
     let connect = include_str!("remote/ssh.sh");
     format!(
-        r#"{kubeconfig}{script}{connect}ssh() {{
+        r#"{kubeconfig}{script}inventory_id={inventory}
+{connect}{login}plain_ssh() {{
     is_shared=yes
     for word; do
         case $word in
@@ -74,7 +78,7 @@ pub(crate) fn ssh_function(plan: &Plan) -> String {
 {said}        esac
         break
     done
-    connect "${{is_shared:+{inventory}.$word}}" "$@"
+    connect "${{is_shared:+$inventory_id.$word}}" "$@"
 }}
 "#
     )
@@ -140,7 +144,7 @@ mod tests {
     fn calls_share_a_connection_unless_they_test_a_login_or_the_user_has_one() {
         let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
         let functions = ssh_function(&compiled.plans["hosts"]);
-        let double = r#"command() { case $* in *'-G bastion') echo controlpath /x ;; *) echo "$@" ;; esac; }"#;
+        let double = r#"command() { case $* in *'-G bastion') echo controlpath /x ;; *lurus-login*) ;; *) echo "$@" ;; esac; }"#;
         let socket = |line: &str| {
             let said = ask(
                 &format!("{functions}{double}; {line}"),

@@ -213,7 +213,7 @@ once() {
         rm "$printed"
     fi
     label=label=com.docker.compose
-    ssh "$2" "sudo docker ps -q -f $label.project=$1 -f $label.service=$3 -f $label.oneoff=True | xargs -r sudo docker stop" || return
+    ssh "$2" "sudo docker ps -q -f $label.project=$1 -f $label.service=$3 -f $label.oneoff=True | sudo xargs -r docker stop" || return
     [ $# != 5 ] || wait $! || true
     return $code
 }

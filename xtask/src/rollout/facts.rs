@@ -102,7 +102,7 @@ impl HostFacts {
     /// Asks a host about its system. `look` is a file with the [`script`](Self::script).
     pub(super) fn look(host: &str, look: &Utf8Path, shell: &Shell<'_>) -> Result<Self, String> {
         // Only the exit code tells: sudo also prints warnings.
-        let typed = r#"if said=$(sudo -n true 2>&1); then exec sudo sh -s look "$SSH_CONNECTION"; fi; printf '@sudo\n%s\n@end\n' "${said:-sudo fails}""#;
+        let typed = r#"if said=$(sudo -n true 2>&1); then sudo sh -s look "$SSH_CONNECTION"; exit; fi; printf '@sudo\n%s\n@end\n' "${said:-sudo fails}""#;
         let (ssh, look) = (quoted(&["ssh", host, typed]), quoted(&[look.as_str()]));
         Self::read(&shell.ask(&format!("{ssh} < {look}"))?)
     }
@@ -210,7 +210,7 @@ impl HostFacts {
             }
         }
         if part != "end" {
-            return Err("its shell has ended early".to_owned());
+            return Err("its shell has ended early; if a startup file such as ~/.bashrc starts another shell or exits, let it do so only in interactive logins".to_owned());
         }
         let part = |name: &str| parts.get(name).map_or("", |text| text.trim());
         let now = SystemTime::now().duration_since(UNIX_EPOCH);

@@ -24,7 +24,7 @@ pub(super) fn problems(plan: &Plan, host: &str, facts: &HostFacts, secrets: &str
     // Nothing else is known of such a host.
     if !facts.sudo.is_empty() {
         return vec![format!(
-            "{host} does not let this user be root without a password: {}; see `ssh {host} sudo -n true`",
+            "{host} does not let this user be root without a password: {}; as root there, install sudo and write `USER ALL=(ALL) NOPASSWD: ALL` into /etc/sudoers.d/USER, or set `ssh_user = \"root\"` under [hosts.{host}] in spec/; `ssh {host} sudo -n true` tests it",
             facts.sudo
         )];
     }
