@@ -8,6 +8,9 @@
 #
 # MACHINES gives a run another name than the script's, so that two can run side by side.
 # shellcheck disable=SC2034,SC2154
+
+# A colleague who is not root reads the repository and the programs.
+umask 022
 export MACHINES=${MACHINES:-$(basename "$0" .sh)}
 machines=$PWD/tests/rollout/machines.sh
 work=/var/lib/lurus-machines-$MACHINES.work

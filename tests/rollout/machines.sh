@@ -11,6 +11,7 @@
 #   exec NAME COMMAND…          runs a command on a host, as root and without ssh
 #   client NAME COMMAND…        runs a program of this machine in the network namespace of a host; `any` is the first one that is up
 #   laptop USER COMMAND…        runs a program of this machine on the hosts' network, where `ssh NAME` logs in as USER; ~/.ssh/options adds to that
+#   user-laptop USER COMMAND…   the same, not as root but as user 2000, in a home folder of its own
 #   add-user USER NAME…         adds an account with sudo
 #   reboot|kill|start NAME…     `kill` is a power cut, except that writes survive without fsync. `systemctl reboot` on a host works too
 #   replace NAME…               the same name and address with an empty disk and a new host key
@@ -21,6 +22,8 @@
 # Needs root, cgroup2 (hybrid will do), loop devices, Docker, e2fsprogs, iproute2 and ssh; `image` also needs mmdebstrap and apt-utils.
 set -euo pipefail
 shopt -s inherit_errexit nullglob
+# Users other than root read the hosts' files.
+umask 022
 
 self=$(realpath "$0")
 set_name=lurus-machines-${MACHINES:-default}
@@ -371,20 +374,30 @@ up() {
     all install_host "${@%=*}"
 }
 
+# laptop UID USER COMMAND…
 laptop() {
-    local home=$state/laptops/$1
+    local uid=$1 home=$state/laptops/$2 docker_config=${DOCKER_CONFIG:-$HOME/.docker} as_user=()
     [ -e "$state/key" ] || fail "no hosts are up"
+    if [ "$uid" != 0 ]; then
+        home+=.$uid docker_config=$home/.docker
+        as_user=(setpriv --reuid "$uid" --regid "$uid" --clear-groups env --chdir "$home" --unset TMPDIR "USER=$2" "LOGNAME=$2")
+    fi
     if [ ! -e "$home/passwd" ]; then
         mkdir -p "$home/.ssh"
+        cp "$state/key" "$home/.ssh/key"
         # The default key exchange costs several times the CPU time of all else in a login.
-        printf '%s\n' "KexAlgorithms curve25519-sha256" "Include $home/.ssh/options" "User $1" "IdentityFile $state/key" "Include $state/hosts/*/ssh_config" >"$home/.ssh/config"
+        printf '%s\n' "KexAlgorithms curve25519-sha256" "Include $home/.ssh/options" "User $2" "IdentityFile $home/.ssh/key" "Include $state/hosts/*/ssh_config" >"$home/.ssh/config"
+        chown --recursive "$uid:$uid" "$home"
         # ssh takes the home folder from here, not from HOME.
-        awk -F : -v OFS=: -v "home=$home" '$3 == 0 { $6 = home } 1' /etc/passwd >"$home/passwd"
+        {
+            [ "$uid" = 0 ] || echo "$2:x:$uid:$uid::$home:/bin/sh"
+            awk -F : -v OFS=: -v "home=$home" '$3 == 0 { $6 = home } 1' /etc/passwd
+        } >"$home/passwd"
     fi
     join clients
     # shellcheck disable=SC2016
-    exec env --unset SSH_AUTH_SOCK "HOME=$home" "DOCKER_CONFIG=${DOCKER_CONFIG:-$HOME/.docker}" \
-        ip netns exec "$set_name" sh -c 'mount --bind "$HOME/passwd" /etc/passwd && exec "$@"' sh "${@:2}"
+    exec env --unset SSH_AUTH_SOCK "HOME=$home" "DOCKER_CONFIG=$docker_config" \
+        ip netns exec "$set_name" sh -c 'mount --bind "$HOME/passwd" /etc/passwd && exec "$@"' sh "${as_user[@]}" "${@:3}"
 }
 
 client() {
@@ -420,7 +433,8 @@ case $command in
     up) up "$@" ;;
     exec) inside "$@" ;;
     client) client "$@" ;;
-    laptop) laptop "$@" ;;
+    laptop) laptop 0 "$@" ;;
+    user-laptop) laptop 2000 "$@" ;;
     add-user) for name in "${@:2}"; do add_user "$1" "$name"; done ;;
     reboot) all reboot_host "$@" ;;
     kill) all power_off "$@" ;;

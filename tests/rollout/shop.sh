@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Takes the cluster of `lurus new` from three hosts to serving requests, and then through bad days while a client writes. node-3 is in use
 # already, and has to keep all that it has. No acknowledged write may be lost.
-# `hosts.sh` describes the arguments. Needs what `machines.sh` needs, psql, curl, openssl and micromamba.
+# `hosts.sh` describes the arguments. Needs what `machines.sh` and `laptop-path.sh` need, psql, curl, openssl and micromamba.
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "$0")/../.."
@@ -15,6 +15,10 @@ cd "$(dirname "$0")/../.."
 . tests/rollout/application/releases.sh
 # shellcheck source=tests/rollout/application/uploads.sh
 . tests/rollout/application/uploads.sh
+# shellcheck source=tests/rollout/colleague.sh
+. tests/rollout/colleague.sh
+# shellcheck source=tests/rollout/moved.sh
+. tests/rollout/moved.sh
 # shellcheck source=tests/rollout/daily.sh
 . tests/rollout/daily.sh
 # shellcheck source=tests/rollout/reboots.sh
@@ -187,17 +191,13 @@ first_start() {
 # The colleague has a fresh clone, and comes through a jump host.
 second_account() {
     writing
-    "$machines" add-user colleague "${hosts[@]}"
-    # `lurus` reads both.
-    # shellcheck disable=SC2034
-    local clone=$work/clone via=("$machines" laptop colleague)
-    # shellcheck disable=SC2016
-    "${via[@]}" sh -c 'printf "%s\n" "Host node-2 node-3" "ProxyJump node-1" "Host *" >"$HOME/.ssh/options"'
-    rm -rf "$clone"
-    git clone --quiet "$work" "$clone"
-    refuses "secrets fetch" lurus rollout shop --yes
-    [ -z "$(find "$clone" -name .env -o -name '*.key')" ] || fail "a refused rollout has made new secrets"
-    lurus secrets fetch shop
+    new_colleague "${hosts[@]}"
+    printf '%s\n' "Host node-2 node-3" "ProxyJump node-1" "Host *" | as_colleague tee .ssh/options >/dev/null
+    refuses "secrets fetch" colleague rollout shop --yes
+    [ -z "$(find "$work/clone" -name .env -o -name '*.key')" ] || fail "a refused rollout has made new secrets"
+    colleague secrets fetch shop
+    colleague_changes_cache shop node-1
+    colleague_renews_certificates shop node-1
     says "nothing to do" lurus rollout shop
 }
 

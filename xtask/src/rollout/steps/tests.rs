@@ -285,8 +285,9 @@ fn an_image_with_a_recipe_is_built_once() {
 fn a_saved_image_comes_from_its_file() {
     let compiled = compiled();
     let image = image(&compiled.plans[Hosts.name()]);
-    let kept = SavedImages::of([crate::images::file_name(&image, "1f", "amd64").into()]);
-    let expected = noted("loaded IMAGE 1f /i.tar");
+    let [arm, x86] = ["arm64", "amd64"].map(|name| crate::images::file_name(&image, "1f", name));
+    let expected = noted(&format!("loaded IMAGE 1f {x86}"));
+    let kept = SavedImages::of([arm.into(), x86.into()]);
     assert_eq!(images(false, true, &kept), expected);
 }
 
