@@ -403,7 +403,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "6d9c80cc757af9ad"
+      lurus.config: "cb8a3adacadd5cc8"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:
@@ -473,7 +473,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "5b1acae9d1adf78a"
+      lurus.config: "8178fa4ef7bb5bd2"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:
@@ -543,7 +543,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "96ff8fc6f5db7467"
+      lurus.config: "61c5fc9bce12c226"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:

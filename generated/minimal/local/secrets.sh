@@ -184,6 +184,9 @@ if [ ! -e "$store" ]; then
 to delete the data instead: docker compose -p lurus-minimal down; docker volume rm \$(docker volume ls --quiet --filter $filter)"
 fi
 
+# Git writes files with this user's umask, and containers have other users.
+[ ! -d config ] || find config ! -perm -044 -exec chmod a+rX {} +
+
 mkdir -p provided secrets
 chmod 700 provided
 mkdir "$work" || fail "another run is in progress; if it is not, delete $folder/$work"

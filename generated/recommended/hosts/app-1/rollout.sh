@@ -11,6 +11,8 @@
 #   note-hashes            notes what the containers were made from, before secrets are replaced without `take`
 #   images MEMBER…         gets the images of these members
 #   build MEMBER           builds the image of this member, also if there is one already
+#   check-architecture MEMBER…
+#                          fails if this host cannot run the image of one of these members; changes nothing
 #   note-image IMAGE       notes that a rollout has loaded this image, so that it is removed once it is old
 #   healthy MEMBER…        names those that pass a health check now which Docker runs only seldom
 #   wait SECONDS MEMBER…   waits until these members are ready
@@ -82,6 +84,32 @@ other_ports() {
     # Ports of containers are forwarded past the firewall; the other programs are clients of DHCP, DNS and NTP.
     ss -Hlnptu | awk '$5 !~ /^(127\.|\[::1\]|\[::ffff:127\.)/ && $7 !~ /"(dockerd|docker-proxy|systemd-(resolve|network|timesyn)|dhclient|dhcpcd|NetworkManager|chronyd)"/ {
         n = split($5, address, ":"); split($7, program, "\""); print "port " address[n] "/" $1 " " program[2] }' | sort -u
+}
+
+# The files that rollouts have installed, and their folders inside the cluster's.
+installed_paths() {
+    [ ! -e "$state/brought" ] ||
+        awk -v home=$home 'BEGIN { print home } { do if (!seen[$0]++) print home "/" $0; while (sub(/\/[^\/]*$/, "")) }' "$state/brought"
+    for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/keepalived/keepalived.conf /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
+        if cmp -s "system$path" "$path" && ! grep -qsxF "$path" "$state/left-alone"; then echo "$path"; fi
+    done
+}
+
+# Prints the right mode and the path of each of these that has another mode or owner.
+wrong_modes() {
+    installed_paths | xargs -r -d '\n' stat -c '%A %a %u %n' 2> /dev/null | awk -v home=$home -v owner="$(id -u)" '
+        { path = $0; sub(/^[^\/]*/, "", path); mode = /^d/ ? 755 : 644 }
+        path == home || path == home "/provided" { mode = 700 }
+        path == home "/.env" { mode = 600 }
+        /^[-d]/ && ($2 % 1000 != mode || $3 != owner) { print mode, path }'
+}
+
+# In place, so that containers which have a file mounted can read it at once.
+repair_modes() {
+    wrong_modes | while read -r mode path; do
+        chown "$(id -u):$(id -g)" "$path"
+        chmod "$mode" "$path"
+    done
 }
 
 is_installed() { [ "$(dpkg-query --show --showformat '${db:Status-Status}' "$1" 2> /dev/null)" = installed ]; }
@@ -173,6 +201,7 @@ drift() {
     [ ! -e "$state/brought" ] || grep -v '^provided/tls\.d/' "$state/brought" | while IFS= read -r file; do
         [ -e "$home/$file" ] || echo "$home/$file is missing"
     done
+    wrong_modes | awk 'NR == 1 { first = substr($0, 5) } END { if (NR) print "wrong mode or owner of " first (NR > 1 ? " and " (NR - 1) " more" : "") }'
 }
 
 # A fresh server often installs updates during its first minutes.
@@ -289,7 +318,7 @@ copy_system() {
         # A timer that had no file is a new one, and not one that somebody has paused.
         [ -e "$path" ] || rm -f "/var/lib/systemd/timers/stamp-${path##*/}"
         mkdir -p "${path%/*}"
-        cp --preserve=mode "system$path" "$path.lurus-recommended-new" && mv "$path.lurus-recommended-new" "$path"
+        install -m 644 "system$path" "$path.lurus-recommended-new" && mv "$path.lurus-recommended-new" "$path"
     done
     name_hosts <<'NAMES'
 # BEGIN recommended
@@ -366,7 +395,7 @@ confirm_firewall() {
             systemctl daemon-reload
         fi
     fi
-    cmp -s system$firewall $firewall || { cp system$firewall $firewall.lurus-recommended-new && mv $firewall.lurus-recommended-new $firewall; }
+    cmp -s system$firewall $firewall || { install -m 644 system$firewall $firewall.lurus-recommended-new && mv $firewall.lurus-recommended-new $firewall; }
     systemctl enable --quiet nftables
     rm -f /run/lurus-recommended.trial /run/lurus-recommended.trial.before
 }
@@ -397,6 +426,7 @@ set_up() {
     remove_others 'chrony nftables keepalived lurus-recommended.differences.timer lurus-recommended.readiness.timer' '/etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/keepalived/keepalived.conf /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf'
     # Before the packages: Docker chooses the addresses of its bridge when it first starts.
     copy_system
+    repair_modes
     install_packages 9>&-
     nft -c -f system$firewall
     if [ -s "$state/pending" ]; then
@@ -520,8 +550,10 @@ take() {
     { find . -type f ! -path ./docker-compose.yml | cut -c 3-; echo docker-compose.yml; } | while IFS= read -r file; do
         if [ ! -e "$file" ] || cmp -s "$file" "$home/$file"; then continue; fi
         grep -qxF "$file" "$state/had" || keep_original "$home/$file"
-        cp -p "$file" "$state/file" && mv "$state/file" "$home/$file"
+        install -p -m 644 "$file" "$state/file"
+        mv "$state/file" "$home/$file"
     done
+    repair_modes
     # Members that still run may need their secrets and keys until the end.
     grep -v -e '^\.env$' -e '^provided/' "$state/brought" | while IFS= read -r file; do [ -e "$file" ] || rm -f "$home/$file"; done
     rm "$state/had"
@@ -535,6 +567,7 @@ revert() {
     if [ -d "$before/config/$1" ]; then
         mkdir -p "$home/config/$1"
         cp -a "$before/config/$1/." "$home/config/$1"
+        repair_modes
     fi
     rm -f "$state/renewed/$1"
     docker compose --project-directory $home --env-file "$secrets" --file "$before/docker-compose.yml" up -d --no-deps "$1"
@@ -618,7 +651,7 @@ images() {
             if docker image inspect "$image" > /dev/null 2>&1; then continue; fi
             # Compose reports success when it skips an image with `pull_policy: never`.
             { pull "$member" && image_id "$image" > /dev/null; } || compose build --quiet "$member"
-            note_image "$image" || fail "app-1 cannot pull $image: check its name, and that the registry lets this host read it"
+            note_image "$image" || fail "app-1 cannot pull $image: check its name, that it exists for $(uname -m), and that the registry lets this host read it"
         done
     done
 }
@@ -626,6 +659,23 @@ images() {
 build() {
     compose build --quiet "$@"
     for image in $(compose config --images "$@"); do note_image "$image"; done
+}
+
+# Docker pulls an image that has only one architecture to any host.
+check_architecture() {
+    native=$(docker version --format '{{.Server.Arch}}') status=0
+    images=$(compose config --images "$@")
+    for image in $images; do
+        built=$(docker image inspect --format '{{.Architecture}}' "$image")
+        case $native:$built in "$built:$native" | *: | amd64:386 | arm64:arm) continue ;; esac
+        case $built in amd64) emulator=x86_64 ;; arm64) emulator=aarch64 ;; *) emulator=$built ;; esac
+        if grep -qsx enabled "/proc/sys/fs/binfmt_misc/qemu-$emulator"; then continue; fi
+        # Cross-compiled images are sometimes mislabelled.
+        [ -z "$(docker ps --quiet --filter status=running --filter "ancestor=$image")" ] || continue
+        echo "$image is built for $built, and app-1 needs $native: push it under a new tag with \`docker buildx build --platform linux/$native,linux/$built --push\`" >&2
+        status=1
+    done
+    return $status
 }
 
 # Removes the images that have lost their name to a newer build. Docker refuses while a container uses one.
@@ -718,6 +768,7 @@ case $word in
     note-hashes) find_folder; note_hashes ;;
     images) images "$@" ;;
     build) build "$@" ;;
+    check-architecture) check_architecture "$@" ;;
     note-image) note_image "$1" ;;
     healthy) for member; do { are_healthy "$member" && echo "$member"; } & done; wait ;;
     wait) ready "$@" ;;

@@ -112,11 +112,9 @@ def insert(table: Table, copy: Table) -> str:
 
 
 def advise(table: Table) -> None:
-    copy = restored(table)
-    has_key = table.database.values(f"SELECT 1 FROM pg_constraint WHERE conrelid = {table.oid} AND contype = 'p' AND NOT condeferrable")
-    if has_key and set(table.definition()) == set(copy.definition()):
-        print(f"To add only the missing rows, run this in psql:\n  {insert(table, copy)} ON CONFLICT DO NOTHING;")
-    print("With --swap in place of --to, they replace all live rows. With --discard, the restored table is dropped.")
+    print("With --swap in place of --to, they replace all live rows: no trigger fires, and the replaced rows are kept in another table.")
+    print("If you copy single rows back yourself, the table's triggers fire and its sequences do not move: check both first.")
+    print(f"With --discard, {restored(table).sql} is dropped.")
 
 
 def family(table: Table) -> str:
