@@ -42,10 +42,10 @@ colleague_renews_certificates() {
     lurus secrets fetch "$1"
 }
 
-# has_right_modes CLUSTER HOST
+# has_right_modes CLUSTER HOST: certbot chooses those of its own files.
 has_right_modes() {
     local wrong
-    wrong=$(on "$2" find "/opt/lurus/$1" -mindepth 1 ! '(' -user root '(' -name .env -perm 600 -o -name provided -perm 700 \
+    wrong=$(on "$2" find "/opt/lurus/$1" -mindepth 1 -name certbot -prune -o ! '(' -user root '(' -name .env -perm 600 -o -name provided -perm 700 \
         -o -type d -perm 755 -o -type f ! -name .env -perm 644 ')' ')' -ls)
     [ -z "$wrong" ] || fail "wrong modes or owners on $2: $wrong"
 }

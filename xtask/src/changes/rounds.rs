@@ -13,7 +13,7 @@ pub(crate) struct Round {
 
 impl Round {
     /// The round of a component with those members that are meant, by host and name; `None` if there are none.
-    pub(super) fn of(
+    pub(crate) fn of(
         plan: &Plan,
         component: &Name,
         is_meant: impl Fn(&str, &str) -> bool,
