@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
 # Compares the public API with that of the last release. cargo-semver-checks would not do: it does not compare types.
+# With `--sample`, it only tests itself.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-release=46e084a9
+release=87ff35ca
+# The modules that the release both hides and calls unstable, and that the manual does not use.
+unstable=(lurus_spec::ir lurus_spec::plan::ir lurus_spec::plan::automation)
 here=$PWD/tests/api
 target=$(realpath --canonicalize-missing "${CARGO_TARGET_DIR:-target}")
 work=$target/api
@@ -19,8 +22,9 @@ document() {
 # The format of the JSON changes with Rust, so first see that each kind of break is still found.
 "$here/rustdoc.sh" --edition 2024 --out-dir "$work/sample" "$here/sample.rs"
 "$here/rustdoc.sh" --edition 2024 --out-dir "$work/sample-later" --cfg later "$here/sample.rs"
-if compare "$work/sample" "$work/sample-later" >"$work/sample.txt"; then echo "the breaks of sample.rs were accepted" && exit 1; fi
-grep -E '^(changed|removed)' "$work/sample.txt" | diff "$here/sample.txt" -
+if compare "$work/sample" "$work/sample-later" sample::unstable >"$work/sample.txt"; then echo "the breaks of sample.rs were accepted" && exit 1; fi
+grep -E '^(changed|removed|new)' "$work/sample.txt" | diff "$here/sample.txt" -
+[ "${1:-}" != --sample ] || exit 0
 
 released=$work/$release-$(rustc --version | cut -d ' ' -f 2)
 if [ ! -e "$released/lurus_yaml.json" ]; then
@@ -31,4 +35,4 @@ if [ ! -e "$released/lurus_yaml.json" ]; then
     (cd "$source" && document "$released")
 fi
 document "$work/current"
-compare "$released" "$work/current"
+compare "$released" "$work/current" "${unstable[@]}"

@@ -38,3 +38,75 @@ pub trait Provides {
     #[cfg(later)]
     fn added(&self) {}
 }
+
+/// Hidden, and called unstable: its types may grow, but nothing else may change.
+#[doc(hidden)]
+pub mod unstable {
+    pub enum Grows {
+        Variant {
+            #[cfg(later)]
+            added: u8,
+        },
+        #[cfg(later)]
+        Added,
+        #[cfg(not(later))]
+        Removed,
+    }
+
+    pub struct GetsField {
+        #[cfg(later)]
+        pub added: u8,
+    }
+
+    pub trait Requires {
+        #[cfg(later)]
+        fn added(&self);
+    }
+
+    pub fn retyped(#[cfg(not(later))] _a: u8, #[cfg(later)] _a: u16) {}
+
+    #[cfg(later)]
+    pub enum New {}
+}
+
+#[doc(hidden)]
+pub enum OnlyHidden {
+    #[cfg(later)]
+    Added,
+}
+
+#[doc(hidden)]
+pub mod __private {
+    #[cfg(not(later))]
+    pub fn removed() {}
+
+    #[cfg(later)]
+    pub enum New {}
+}
+
+pub struct Unchanged;
+
+#[cfg(later)]
+pub mod new {
+    pub use crate::Unchanged as SecondName;
+
+    pub enum Exhaustive {}
+
+    pub struct Literal(pub u8);
+
+    pub struct WithPrivateField(u8);
+
+    #[non_exhaustive]
+    pub enum Open {
+        Variant(u8),
+    }
+
+    pub trait Trait {}
+
+    #[doc(hidden)]
+    pub fn internal() {}
+
+    #[doc(hidden)]
+    #[deprecated]
+    pub fn former_name() {}
+}

@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Iterator
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -9,8 +10,21 @@ Json = Any
 Entry = tuple[str, str]
 
 AUTO_TRAITS = {"Send", "Sync"}
-# The entries that list everything a struct literal, a match or an implementation has to name.
+# The entries that list everything a struct literal or a match has to name, and an implementation of a trait.
 CLOSED = " (complete list)"
+REQUIRED = " (required items)"
+
+
+@dataclass
+class Surface:
+    # A name of a generic type may have several signatures.
+    signatures: dict[str, set[str]] = field(default_factory=dict)
+    # For each item, all paths that lead to it.
+    items: list[set[str]] = field(default_factory=list)
+    # The paths of the structs and enums that cannot grow.
+    exhaustive: set[str] = field(default_factory=set)
+    # The paths of the items with `#[doc(hidden)]`, other than deprecated names.
+    hidden: set[str] = field(default_factory=set)
 
 
 class Crate:
@@ -19,6 +33,8 @@ class Crate:
         self.index: dict[str, Json] = document["index"]
         self.paths: dict[str, Json] = document["paths"]
         self.root: Json = self.index[str(document["root"])]
+        # By the ID of an item, the paths at which `walk` has met it.
+        self.visited: dict[str, set[str]] = {}
 
     def items(self, ids: list[int | None]) -> list[Json]:
         return [self.index[str(id_)] for id_ in ids if str(id_) in self.index]
@@ -32,7 +48,7 @@ class Crate:
         if "path" in node and "id" in node:
             path = self.paths.get(str(node["id"]), {}).get("path", node["path"].split("::"))
             # The compiler's own types have the names of the released ones.
-            is_inner = "ir" in path or path[-2:] == ["compile", "Compiled"] and self.has_ir()
+            is_inner = "ir" in path or path[-2:] == ["compile", "Compiled"]
             return ("ir::" if is_inner else "") + str(path[-1]) + (self.text(node["args"]) if node["args"] else "")
         if "is_c_variadic" in node:
             inputs = [["self", type_] if name == "self" else type_ for name, type_ in node["inputs"]]
@@ -44,11 +60,9 @@ class Crate:
         fields = [(key, value) for key, value in node.items() if value and value not in ("none", "'_")]
         return " ".join(self.text(value) if key in quiet else f"{key}[{self.text(value)}]" for key, value in fields)
 
-    def has_ir(self) -> bool:
-        return any(one["path"][-2:] == ["released", "Compiled"] for one in self.paths.values())
-
     def walk(self, path: str, item: Json) -> Iterator[Entry]:
         [(kind, inner)] = item["inner"].items()
+        self.visited.setdefault(str(item["id"]), set()).add(path)
         is_open = "non_exhaustive" in item["attrs"]
         if kind == "module":
             for child in self.items(inner["items"]):
@@ -68,7 +82,7 @@ class Crate:
         elif kind == "trait":
             yield path, self.text([inner["generics"], inner["bounds"], inner["is_dyn_compatible"]])
             yield from self.members(path, inner["items"])
-            yield path + CLOSED, names([one for one in self.items(inner["items"]) if is_required(one)])
+            yield path + REQUIRED, names([one for one in self.items(inner["items"]) if is_required(one)])
         elif kind in ("macro", "proc_macro"):
             yield path + "!", ""
         else:
@@ -99,8 +113,8 @@ class Crate:
         body = next(iter(shape.values())) if isinstance(shape, dict) else []
         ids = body if isinstance(body, list) else body["fields"]
         has_private = None in ids if isinstance(body, list) else body["has_stripped_fields"]
-        for field in self.items(ids):
-            yield f"{path}.{field['name']}", self.text(field["inner"]["struct_field"])
+        for member in self.items(ids):
+            yield f"{path}.{member['name']}", self.text(member["inner"]["struct_field"])
         if not is_open and not has_private:
             yield path + CLOSED, names(self.items(ids))
 
@@ -124,11 +138,18 @@ def is_required(member: Json) -> bool:
     return not inner[{"function": "has_body", "assoc_const": "value", "assoc_type": "type"}[kind]]
 
 
-def surface(folder: Path) -> dict[str, set[str]]:
-    """The API of all crates in a folder. A name of a generic type may have several signatures."""
-    found: dict[str, set[str]] = {}
+def surface(folder: Path) -> Surface:
+    """The API of all crates in a folder."""
+    found = Surface()
     for file in sorted(folder.glob("*.json")):
         crate = Crate(file)
         for path, signature in crate.walk(crate.root["name"], crate.root):
-            found.setdefault(path, set()).add(signature)
+            found.signatures.setdefault(path, set()).add(signature)
+        for id_, paths in crate.visited.items():
+            item = crate.index[id_]
+            found.items.append(paths)
+            if item["inner"].keys() & {"struct", "enum"}:
+                found.exhaustive.update(path for path in paths if path + CLOSED in found.signatures)
+            if {"other": "#[doc(hidden)]"} in item["attrs"] and not item["deprecation"]:
+                found.hidden.update(paths)
     return found
