@@ -379,3 +379,26 @@ fn what_release_0_3_has_sealed_opens_without_loss() {
         );
     }
 }
+
+/// The archive has a repository of that release with its labels and its key. `MAIL_TOKEN` was set again; `older/` has its first version.
+#[test]
+#[ignore = "needs age"]
+fn what_release_0_4_has_sealed_opens_and_keeps_its_lineage() {
+    let first = Laptop::with_key();
+    first.ok("git init -q; xtask gen; tar -xzf \"$CARGO_MANIFEST_DIR/releases/87ff35ca-sealed.tar.gz\"; mv reader.key ~/.ssh/id_ed25519; mv older ~; commit");
+    let state = || {
+        let mut files = first.files("generated/shop/provided/tls.d");
+        files.retain(|path, _| path.ends_with("ca.key") || path.ends_with("ca.crt"));
+        (first.place.values(STORE), files)
+    };
+    let before = state();
+    assert_eq!((before.0.len(), before.1.len()), (3, 3));
+    first.ok("xtask check").hides("warning: secrets/");
+    first.ok("git clean -fdxq; xtask secrets shop --on hosts; xtask secrets seal shop");
+    assert!(state() == before);
+    // Only a member's certificate may be due for renewal by now.
+    first.ok("git diff --exit-code -- secrets ':!*/cache-1/*'");
+
+    first.ok("cp ~/older/* secrets/shop; commit; git clean -fdxq; xtask secrets seal shop; xtask secrets shop --on hosts");
+    assert_eq!(first.value("MAIL_TOKEN"), "token-2");
+}

@@ -1,0 +1,11 @@
+#!/bin/sh
+# `ssh` and `sudo` for upgrade.rs. The folder /opt/lurus of each host is a folder here, with the host's name.
+if [ "${0##*/}" = sudo ]; then
+    [ "$1" != -n ] || shift
+    exec "$@"
+fi
+case " $* " in *" -G "* | *" -O "*) exit 0 ;; esac
+while [ "${1#node-}" = "$1" ]; do shift; done
+host=$1
+shift
+exec sh -c "$(printf %s "$*" | sed "s|/opt/lurus|$HOSTS/$host|g")"
