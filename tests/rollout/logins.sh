@@ -45,7 +45,7 @@ greeting() {
 
 other_shells() {
     local file shell via memory=210 text=$'it\'s a \\\\ "$HOME" !x {a,b}\nsecond line'
-    (cd "$work" && apt-get -qq download fish fish-common tcsh)
+    (cd "$work" && apt-get -qq download fish fish-common libpcre2-32-0 tcsh)
     for file in "$work"/*.deb; do dpkg-deb --fsys-tarfile "$file" | on staging tar -C / --keep-directory-symlink -xf -; done
     for shell in fish tcsh; do
         "$machines" add-user $shell staging

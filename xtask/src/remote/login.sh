@@ -45,7 +45,7 @@ login_quirks() (
     plain_ssh "$1" 'sh -c '\''echo "@lurus-login $SHELL $(id -u):$(command -v sudo)"'\' </dev/null >"$reply" 2>&1 || status=$?
     if [ $status = 255 ]; then cat "$reply" >&2 && exit 255; fi
     # A login that runs no commands shows its reason to the caller.
-    login=$(grep -a '@lurus-login ' "$reply") || exit 0
+    login=$(grep -a '@lurus-login [^ ]* [0-9]*:' "$reply") || exit 0
     case $login in *'/sh '* | *'/bash '* | *'/dash '* | *'-login  '*) ;; *) quirks=shell ;; esac
     case $login in *' 0:') quirks="$quirks no-sudo" ;; esac
     if grep -qv '^@lurus-login ' "$reply"; then quirks="$quirks greeting"; fi
