@@ -129,8 +129,12 @@ fn built(dockerfile: &str) -> Row {
 
 fn containers(compiled: &Compiled) -> Vec<Container> {
     let mut containers = Vec::new();
+    let workloads = compiled.plans.values().flat_map(|plan| &plan.workloads);
+    let dockerfiles: BTreeMap<String, &str> = workloads
+        .filter_map(|it| Some((it.image.to_string(), it.build.as_ref()?.recipe.as_str())))
+        .collect();
     for (path, file) in compiled.tree.iter() {
-        let Some((folder, name)) = path.as_str().rsplit_once('/') else {
+        let Some((_, name)) = path.as_str().rsplit_once('/') else {
             continue;
         };
         if !(name.starts_with("docker-compose") && name.ends_with(".yml")) {
@@ -139,13 +143,12 @@ fn containers(compiled: &Compiled) -> Vec<Container> {
         let file: Value = serde_yaml::from_str(&file.text).expect("YAML");
         let services = file["services"].as_object().into_iter().flatten();
         // These never get a container.
-        for (name, service) in services.filter(|(name, _)| !name.ends_with("_wait")) {
+        for (name, service) in
+            services.filter(|(name, _)| !name.ends_with("_wait") && !name.ends_with("_image"))
+        {
             let image = service["image"].as_str().expect("an image");
-            let public = match service["build"]["context"].as_str() {
-                Some(context) => {
-                    let context = context.trim_start_matches("./");
-                    built(read(compiled, &format!("{folder}/{context}/Dockerfile")))
-                }
+            let public = match dockerfiles.get(image) {
+                Some(dockerfile) => built(&format!("\n{dockerfile}")),
                 None if is_own(image) => continue,
                 None => row(&image.parse().expect("an image")).clone(),
             };

@@ -15,6 +15,7 @@ use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::compose::{ComposeFile, Container};
 use lurus_spec::targets::local::Local;
 
+use crate::images;
 use crate::outcome::Failure;
 use crate::workspace::Workspace;
 
@@ -75,9 +76,57 @@ impl LocalProject {
         self.with_secrets(&up)
     }
 
-    /// Builds the images that have a recipe.
+    /// Builds the images that have a Dockerfile.
     pub(crate) fn build(&self) -> Result<ExitStatus, Failure> {
         self.with_secrets(&["build"])
+    }
+
+    /// Pulls or builds those of them that Docker lacks. Only one service can build each, and it may not be the first to start.
+    pub(crate) fn build_missing(&self) -> Result<ExitStatus, Failure> {
+        let config = self.config()?;
+        let services = config["services"].as_object().into_iter().flatten();
+        let mut missing = Vec::new();
+        for (name, service) in services.filter(|(_, service)| !service["build"].is_null()) {
+            let image = service["image"].as_str().unwrap_or_default();
+            let exists = || docker(["image", "inspect", image]).map(|it| it.status.success());
+            if service["pull_policy"] != "never" && !exists()? {
+                self.with_secrets(&["pull", "--quiet", name])?;
+            }
+            if !exists()? {
+                missing.push(name.as_str());
+            }
+        }
+        match missing.is_empty() {
+            true => Ok(ExitStatus::default()),
+            false => self.with_secrets(&[&["build"], &missing[..]].concat()),
+        }
+    }
+
+    /// Recreates the members whose image [is replaced](images::is_replaced).
+    pub(crate) fn recreate_replaced(&self, files: &ComposeFile) -> Result<ExitStatus, Failure> {
+        let format = "{{.Label \"com.docker.compose.service\"}} {{.Image}}";
+        let mut list = Container::list_as(files.name.as_deref(), format);
+        list.extend(
+            [
+                "--no-trunc",
+                "--filter=label=com.docker.compose.oneoff=False",
+            ]
+            .map(str::to_owned),
+        );
+        let text = docker(list)?.succeeded("docker ps")?;
+        let members: Vec<&str> = text
+            .lines()
+            .filter_map(|line| line.split_once(' '))
+            .filter(|(name, image)| {
+                files.services.contains_key(*name) && images::is_replaced(image)
+            })
+            .map(|(name, _)| name)
+            .collect();
+        let up = ["up", "--detach", "--no-deps", "--force-recreate"];
+        match members.is_empty() {
+            true => Ok(ExitStatus::default()),
+            false => self.with_secrets(&[&up, &members[..]].concat()),
+        }
     }
 
     /// Runs Compose, which reads the secrets from the `.env` next to its files. Variables of the shell would override them without
@@ -89,6 +138,7 @@ impl LocalProject {
         }
         // It forbids to remove what is not described any more.
         command.env_remove("COMPOSE_IGNORE_ORPHANS");
+        command.envs(images::REPRODUCIBLE);
         command.status().map_err(missing)
     }
 
@@ -121,15 +171,18 @@ impl LocalProject {
 
     /// The combined content of the compose files.
     pub(crate) fn files(&self) -> Result<ComposeFile, Failure> {
+        self.config().map(ComposeFile::of)
+    }
+
+    fn config(&self) -> Result<serde_json::Value, Failure> {
         let mut command = self.command(&["config", "--format", "json"]);
         let text = ask(&mut command)?.succeeded("docker compose config")?;
         // The text is not printed, because it may contain values of secrets.
-        let config = serde_json::from_str(&text).map_err(|_| {
+        serde_json::from_str(&text).map_err(|_| {
             let why =
                 "cannot read the output of `docker compose config`: install version 2.20 or later";
             Failure::Machine(why.to_owned())
-        })?;
-        Ok(ComposeFile::of(config))
+        })
     }
 
     /// Compose, with a made-up value for each secret, so that it also works if they are missing.

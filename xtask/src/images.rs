@@ -10,6 +10,15 @@ use serde_json::json;
 use crate::outcome::Failure;
 use crate::terminal::eprint;
 
+/// The environment of a build. With an attestation, each build of the same content would get a new image ID.
+pub(crate) const REPRODUCIBLE: [(&str, &str); 1] = [("BUILDX_NO_DEFAULT_ATTESTATIONS", "1")];
+
+/// Whether the image that `docker ps` shows has lost its name to another one. Compose 5.4 and later keep such a container if both have
+/// the same content, so its recreation has to be forced.
+pub(crate) fn is_replaced(image: &str) -> bool {
+    image.starts_with("sha256:")
+}
+
 /// Builds images from their recipes, by name. The engine keeps all steps that are the same.
 pub(crate) fn build(recipes: &BTreeMap<&str, &str>, platform: Option<&str>) -> Result<(), Failure> {
     if recipes.is_empty() {
@@ -39,6 +48,7 @@ pub(crate) fn build(recipes: &BTreeMap<&str, &str>, platform: Option<&str>) -> R
     let mut command = Command::new("docker");
     command.args(["compose", "--project-name", "lurus-images"]);
     command.args(["--file", file.as_str(), "build", "--quiet"]);
+    command.envs(REPRODUCIBLE);
     command.envs(platform.map(|platform| ("DOCKER_DEFAULT_PLATFORM", platform)));
     match command.stdin(Stdio::null()).status()?.success() {
         true => Ok(()),

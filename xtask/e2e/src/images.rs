@@ -37,6 +37,8 @@ pub fn build(folder: &Utf8Path) -> Result<()> {
     let mut command = Command::new("docker");
     command.args(["compose", "--project-name", "lurus-e2e-images", "--file"]);
     command.arg(file.path()).args(["build", "--quiet"]);
+    // With an attestation, each build of the same content would get a new image ID.
+    command.env("BUILDX_NO_DEFAULT_ATTESTATIONS", "1");
     if command.stdin(Stdio::null()).status()?.success() {
         return Ok(());
     }

@@ -208,8 +208,14 @@ impl Place<'_> {
                 }
             }
         }
-        let names: Vec<&str> = older.iter().map(|(name, _)| *name).collect();
-        let up = self.up(plan, &names, files);
+        let mut arguments: Vec<&str> = older.iter().map(|(name, _)| *name).collect();
+        let mut replaced = made
+            .iter()
+            .filter(|made| crate::images::is_replaced(&made.image));
+        if replaced.any(|made| arguments.contains(&made.container.service.as_str())) {
+            arguments.insert(0, "--force-recreate");
+        }
+        let up = self.up(plan, &arguments, files);
         let older = older.into_iter().map(|(_, says)| says);
         let differs = older.chain(others);
         findings.extend(differs.map(|says| finding(Kind::Differs, says, up.clone())));

@@ -311,6 +311,12 @@ impl HostFacts {
         self.containers.iter().any(|made| made.image == image)
     }
 
+    pub(super) fn has_replaced_image(&self, member: &str) -> bool {
+        let mut containers = self.containers.iter();
+        containers
+            .any(|made| made.container.service == member && crate::images::is_replaced(&made.image))
+    }
+
     pub(super) fn has_container(&self, member: &str) -> bool {
         let mut containers = self.containers.iter();
         containers.any(|own| own.container.service == member)

@@ -152,8 +152,14 @@ fn start(
     let files = project.files()?;
     let all = files.started().count();
     neighbours::warn(all);
-    if options.build && !options.only_shows && !project.build()?.success() {
-        return Err(project.failed(workspace, "build"));
+    if !options.only_shows {
+        let built = match options.build {
+            true => project.build()?,
+            false => project.build_missing()?,
+        };
+        if !built.success() {
+            return Err(project.failed(workspace, "build"));
+        }
     }
     let bound = Duration::from_secs(options.timeout);
     for plan in description
@@ -193,7 +199,7 @@ fn start(
         .plans
         .get(Local.name())
         .map(|plan| Advisor::of(plan));
-    if !project.up(&files)?.success() {
+    if !project.up(&files)?.success() || !project.recreate_replaced(&files)?.success() {
         explain(&files, &containers(&files)?, values, advisor.as_ref());
         return Err(project.failed(workspace, "up"));
     }

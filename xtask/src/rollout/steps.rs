@@ -323,7 +323,8 @@ impl<'p> Builder<'p, '_> {
         let restarts = members.iter().filter_map(|name| {
             let (workload, member) = self.member(name)?;
             let exists = facts.is_some_and(|facts| facts.has_container(name));
-            let is_forced = exists && self.known.forced.contains(name);
+            let is_forced = (exists && self.known.forced.contains(name))
+                || facts.is_some_and(|facts| facts.has_replaced_image(name));
             // Broken instances go first, so that the healthy ones serve meanwhile.
             let mut broken = facts.into_iter().flat_map(|facts| facts.broken());
             let is_down = workload.connections.is_some()

@@ -8,6 +8,8 @@ use crate::yaml::Node;
 
 #[derive(Clone, Copy, Debug)]
 pub(in crate::targets) enum Helper {
+    /// Has no container, and only builds an image.
+    Image,
     /// Runs the migration of a workload.
     Migration,
     /// Exits once a workload serves its clients.
@@ -23,12 +25,13 @@ impl Helper {
     }
 
     pub(super) fn is_one(service: &str) -> bool {
-        let all = [Self::Migration, Self::Ready, Self::Wait];
+        let all = [Self::Image, Self::Migration, Self::Ready, Self::Wait];
         all.iter().any(|helper| service.ends_with(helper.suffix()))
     }
 
     fn suffix(self) -> &'static str {
         match self {
+            Self::Image => "_image",
             Self::Migration => "_migration",
             Self::Ready => "_ready",
             Self::Wait => "_wait",
@@ -39,7 +42,8 @@ impl Helper {
 impl Deployed<'_> {
     /// A service with the member's image, variables and files that runs once. It has no command yet, and none of the keys `without`.
     pub(in crate::targets) fn one_off(&self, network: Node, without: &[&str]) -> Node {
-        const OF_MEMBERS: [&str; 6] = [
+        const OF_MEMBERS: [&str; 7] = [
+            "build",
             "command",
             "healthcheck",
             "depends_on",

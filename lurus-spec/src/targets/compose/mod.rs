@@ -3,6 +3,7 @@
 //! In: a workload, a member, and the value that the target gives each symbol. Out: a service as a YAML tree, and the member's
 //! files. It knows the compose format and no product.
 
+mod build;
 mod containers;
 mod helper;
 pub(super) mod migration;
@@ -21,8 +22,8 @@ use crate::plan::{
 use crate::targets::encryption::{CLIENT_AUTH, client_auth};
 use crate::targets::migration::{MIGRATION, command_digest};
 use crate::targets::numbers::{seconds, sized};
+use crate::targets::shell;
 use crate::targets::written::written;
-use crate::targets::{recipe, shell};
 use crate::yaml::{Form, Node, document, key, map, seq};
 
 pub use crate::former::compose::*;
@@ -347,11 +348,8 @@ impl Deployed<'_> {
         let logging = map([("driver", "json-file")]).with("options", options);
         let mut service = Node::empty_map()
             .with("image", workload.image.to_string())
-            .with_some("build", workload.build.as_ref().map(|_| self.build()))
-            .with_some(
-                "pull_policy",
-                (!self.plan.may_pull(workload)).then_some("never"),
-            )
+            .with_some("build", self.build())
+            .with_some("pull_policy", self.pull_policy())
             .with_some("user", workload.user.clone())
             .with_filled(
                 "group_add",
@@ -452,14 +450,6 @@ impl Deployed<'_> {
     /// Text with the symbols that [`Deployed::interpolated`] left open.
     fn filled(&self, text: &Text) -> String {
         text.resolve(|symbol| (self.fill)(self.member, symbol).replace('$', "$$"))
-    }
-
-    fn build_path(&self) -> String {
-        recipe::folder(self.plan, self.workload)
-    }
-
-    fn build(&self) -> Node {
-        map([("context", format!("./{}", self.build_path()))])
     }
 
     fn mounts(&self) -> Node {

@@ -15,7 +15,7 @@ use crate::yaml;
 pub struct ComposeFile {
     /// The project's name.
     pub name: Option<String>,
-    /// Services by name, without those that only help Compose to start them.
+    /// Services by name, without those that only help Compose to start them. All services of a built image have its `build`.
     pub services: BTreeMap<String, ComposeService>,
     /// Networks by name.
     pub networks: BTreeMap<String, Value>,
@@ -80,8 +80,10 @@ impl ComposeFile {
             | Value::String(_)
             | Value::Array(_) => BTreeMap::new(),
         };
+        let mut services = entries("services");
+        share_builds(&mut services);
         Self {
-            services: entries("services")
+            services: services
                 .into_iter()
                 .filter(|(name, _)| !Helper::is_one(name))
                 .map(|(name, service)| (name, ComposeService(service)))
@@ -116,6 +118,22 @@ impl ComposeFile {
             }
         }
         kept
+    }
+}
+
+/// A file has `build` on one service for each image, but a new Dockerfile affects all that run it.
+fn share_builds(services: &mut BTreeMap<String, Value>) {
+    let builds = services.values().filter_map(|service| {
+        Some((
+            service["image"].as_str()?.to_owned(),
+            service.get("build")?.clone(),
+        ))
+    });
+    let builds: BTreeMap<String, Value> = builds.collect();
+    for service in services.values_mut().filter(|it| it["build"].is_null()) {
+        if let Some(build) = service["image"].as_str().and_then(|it| builds.get(it)) {
+            service["build"] = build.clone();
+        }
     }
 }
 

@@ -38,7 +38,7 @@ pub(super) fn render(plan: &ir::Plan) -> FileTree {
     }
     let whole = map([("name", plan.identity().project())])
         .with("include", seq(include))
-        .with_filled("services", startup::helpers(&engine, plan, WHOLE));
+        .with_filled("services", map(startup::helpers(&engine, plan, WHOLE)));
     let whole = document(&header(&plan.cluster), &whole);
     tree.put(file_name(WHOLE), File::text(whole));
     tree.put(secrets::SCRIPT, secrets::script(plan));
@@ -76,6 +76,7 @@ impl<'a> Engine<'a> {
         let fill = |member: &Member, symbol: &Symbol| self.fill(member, symbol);
         let beside = |member: &Member| &self.index.named(&member.name).0.stack == stack;
         let (mut members, mut networks) = (Vec::new(), BTreeSet::new());
+        let mut builders = BTreeMap::new();
         for workload in workloads {
             let joined = self.networks(workload);
             for member in &workload.members {
@@ -88,6 +89,7 @@ impl<'a> Engine<'a> {
                     delivery: Delivery::Replaced,
                 };
                 scripts.add(&deployed);
+                builders.extend(deployed.shared_builder());
                 members.push((deployed, self.connection(workload, member, &joined)));
             }
             networks.extend(joined);
@@ -95,9 +97,10 @@ impl<'a> Engine<'a> {
         let networks = networks.iter();
         let networks = map(networks.map(|name| (name.to_string(), self.network(name))));
         let file = file_name(stack.as_str());
+        let helpers = startup::helpers(self, plan, stack.as_str());
         let more = Node::empty_map()
             .with_filled("networks", networks)
-            .with_filled("services", startup::helpers(self, plan, stack.as_str()));
+            .with_filled("services", map(helpers.into_iter().chain(builders)));
         write(tree, &file, plan, members, more, None);
     }
 

@@ -18,7 +18,7 @@ const PATIENCE: u64 = 300;
 const COMPLETED: &str = "service_completed_successfully";
 
 /// The helpers in the file of a stack, or of the whole cluster.
-pub(super) fn helpers(engine: &Engine<'_>, plan: &Plan, file: &str) -> Node {
+pub(super) fn helpers(engine: &Engine<'_>, plan: &Plan, file: &str) -> Vec<(String, Node)> {
     let (mut services, mut awaited) = (Vec::new(), Vec::new());
     for workload in &plan.workloads {
         if matches!(workload.kind, Kind::Task { .. }) && workload.stack.as_str() == file {
@@ -48,7 +48,7 @@ pub(super) fn helpers(engine: &Engine<'_>, plan: &Plan, file: &str) -> Node {
             .with("depends_on", depends_on(needs));
         services.push((Helper::Wait.of(file), service));
     }
-    map(services)
+    services
 }
 
 /// The override with which the members of a stack wait for their migrations; `None` if none does.

@@ -77,7 +77,6 @@ impl Places {
 
     /// Pulls or builds missing images. If an image is not available, its checks are skipped later.
     pub(super) fn fetch(&mut self, projects: &[Project]) -> Result<(), Failure> {
-        let env_file = self.env_file();
         let Some(images) = &mut self.images else {
             return Err(Failure::Machine(format!(
                 "Docker does not answer: {ENGINE}"
@@ -88,16 +87,19 @@ impl Places {
             if images.contains(&service.image) || !tried.insert(&service.image) {
                 continue;
             }
-            let mut command = Command::new("docker");
-            if service.is_built {
-                command.args(["compose", "--env-file", env_file.as_str()]);
-                command.args(["-f", service.file.as_str(), "build", &service.name]);
-            } else {
-                command.args(["pull", &service.image]);
-            }
-            eprint(&format!("fetching {}\n", service.image));
-            let status = command.stdin(Stdio::null()).status();
-            if status.is_ok_and(|status| status.success()) {
+            let is_fetched = match &service.dockerfile {
+                Some(path) => {
+                    let dockerfile = fs::read_to_string(path)?;
+                    crate::images::build(&[(&*service.image, &*dockerfile)].into(), None).is_ok()
+                }
+                None => {
+                    eprint(&format!("fetching {}\n", service.image));
+                    let mut pull = Command::new("docker");
+                    pull.args(["pull", &service.image]).stdin(Stdio::null());
+                    pull.status().is_ok_and(|status| status.success())
+                }
+            };
+            if is_fetched {
                 images.insert(service.image.clone());
             }
         }

@@ -25,7 +25,8 @@ pub(super) struct Service {
     pub(super) file: Utf8PathBuf,
     pub(super) name: String,
     pub(super) image: String,
-    pub(super) is_built: bool,
+    /// The Dockerfile of its image, if that is built.
+    pub(super) dockerfile: Option<Utf8PathBuf>,
     pub(super) user: Option<String>,
     pub(super) command: Vec<String>,
     pub(super) environment: BTreeMap<String, String>,
@@ -53,7 +54,9 @@ impl Project {
             file: file.to_owned(),
             name: name.clone(),
             image: filled(service.image()),
-            is_built: service.is_built(),
+            dockerfile: service.0["build"]["context"]
+                .as_str()
+                .map(|context| folder.join(context).join("Dockerfile")),
             user: service.user().map(str::to_owned),
             command: service.command().into_iter().map(filled).collect(),
             environment: service
@@ -198,7 +201,7 @@ mod tests {
         assert_eq!(project.variables, BTreeSet::from(["ONE".to_owned()]));
         assert_eq!(project.services.len(), 1);
         let service = &project.services[0];
-        assert!(service.is_built);
+        assert!(service.dockerfile.is_some());
         assert_eq!(service.environment["SECRET"], "made-up.ONE");
         assert_eq!(service.program(), Some("a"));
         assert_eq!(service.flag(&["-f"]), Some("/etc/a/a.conf"));

@@ -85,8 +85,19 @@ impl Runtime for OnLocal<'_> {
 
     fn restart(&self, members: &[Restart<'_>]) -> Vec<String> {
         let lines = with_container(members).filter_map(|one| {
-            let up = ["up", "-d", "--no-deps", one.name()];
-            let up = quoted(&[&["docker", "compose", "-f", &self.file], &up[..]].concat());
+            let mut up = vec![
+                "docker",
+                "compose",
+                "-f",
+                &self.file,
+                "up",
+                "-d",
+                "--no-deps",
+            ];
+            // Compose may see no change in a member that is outdated for Lurus.
+            up.extend((one.reason != Reason::Secrets).then_some("--force-recreate"));
+            up.push(one.name());
+            let up = quoted(&up);
             match one.reason {
                 Reason::Changed | Reason::Forced | Reason::Replacement | Reason::Secrets => {
                     Some(twice(&up))
