@@ -217,10 +217,23 @@ fn backups(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> BackupsRe
 /// Makes `root` the owner of an instance of new-api, with the password of its secret, and checks the result.
 const NEW_API_SETUP: &str = r#"page=http://127.0.0.1:$PORT/api/setup; wget -q -O /dev/null --header "Content-Type: application/json" --post-data "{\"username\":\"root\",\"password\":\"$ROOT_PASSWORD\",\"confirmPassword\":\"$ROOT_PASSWORD\"}" $page; wget -q -O - $page | grep -q status.:true"#;
 
+/// A service that runs its image's own command, or a placeholder as long as `spec/images.toml` has BusyBox for it.
+fn real_or_placeholder(inventory: &Inventory, name: &'static str, image: ImageRef) -> Service {
+    let service = Service::new(name, image);
+    match inventory.image(image.name()) {
+        Some(pin) if pin.written.repository() == "busybox" => service
+            .file("/app/placeholder.sh", include_str!("placeholder.sh"))
+            .writes_programs("/tmp")
+            .command(["sh", "/app/placeholder.sh"]),
+        _ => service,
+    }
+}
+
 /// The services, each on every application host.
 fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Applications {
+    let inventory = cluster.inventory.clone();
     let service = |name: &'static str, image, port: u16, database: &'static str| {
-        Service::new(name, image)
+        real_or_placeholder(&inventory, name, image)
             .stack("app-cluster")
             .network(layout.app_network)
             .on(layout.app.iter().copied())
@@ -233,8 +246,8 @@ fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Appl
             .env("REDIS_ADDRS", data.redis.addresses())
             .env("REDIS_PASSWORD", data.redis.password())
             .env("NATS_URL", data.nats.url())
-            .readiness(Check::http("/readyz"))
-            .liveness(Check::http("/livez"))
+            .readiness(Check::http("/health"))
+            .liveness(Check::tcp())
             .probe_with(ProbeTool::Wget)
             .metrics("/metrics")
             .memory("256MiB")

@@ -15,7 +15,7 @@ use lurus_spec::size;
 use serde_json::Value;
 
 use self::table::{Row, row};
-use crate::compiled::{RELEASED, compiled, read};
+use crate::compiled::{RELEASED, compiled};
 use crate::compiler::programs::is_own;
 use crate::rules::site::{DATA, NODES, data, hosts, images};
 
@@ -274,4 +274,14 @@ fn no_health_check_leaves_zombies() {
         let leaks = has_busybox && orphans && !has_init;
         Vec::from_iter(leaks.then(|| format!("no init reaps the children of `{check}`")))
     });
+}
+
+#[test]
+fn the_example_and_the_template_pull_nothing_from_the_placeholder_namespace() {
+    let example = include_str!("../../spec/images.toml");
+    let template = include_str!("../../xtask/lurus/template/spec/images.toml");
+    for line in example.lines().chain(template.lines()) {
+        let is_built = line.starts_with("patroni =") || line.starts_with("citus =");
+        assert!(is_built || !line.contains("ghcr.io/lurus/"), "{line}");
+    }
 }
