@@ -91,4 +91,6 @@ pub mod ir {
 pub mod __private {
     pub use std::string::{String, ToString};
     pub use std::vec::Vec;
+
+    pub use crate::targets::local::machine::{CHECK_MACHINE, PORT_OFFSET, PORT_PREFIX};
 }

@@ -277,6 +277,9 @@ impl Record {
                 let origin = Some(network.cidr_origin.clone());
                 self.say(subject(), "routed", range.to_string(), origin);
             }
+            if let Some(Setting { value, origin }) = inventory.local_range(&network.name) {
+                self.say(subject(), "local", value.to_string(), Some(origin.clone()));
+            }
             if let Some(gateway) = network.router() {
                 let origin = Some(network.gateway_origin.clone());
                 self.say(subject(), "gateway", gateway.to_string(), origin);

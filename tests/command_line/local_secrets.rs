@@ -9,6 +9,7 @@ use std::process::Command;
 use crate::place::{End, Place};
 
 const STORE: &str = "keys/local/secrets/.env";
+const OFFSET: &str = "LURUS_PORT_OFFSET";
 const SECRETS: &str = "secrets keys --on local";
 
 /// The generated files, and a double of Docker that has no volumes.
@@ -71,7 +72,7 @@ fn changes_nothing(place: &Place, run: impl FnOnce() -> End) {
 fn the_command_keeps_what_the_script_has_created() {
     let place = generated();
     script(&place, 1).says("PG_APP_PASSWORD: ");
-    for value in ["plain", "$HOME `id`#1 密码%s", "it's \"$x\"\\n", "ends\\"] {
+    for value in ["ordinary", "$HOME `id`#1 密码%s", "it's \"$x\"\\n", "ends\\"] {
         enter(&place, "PG_APP_PASSWORD", Some(value));
         script(&place, 0).says("0 created").hides(value);
         assert_eq!(place.mode("keys/local/provided"), 0o700);
@@ -103,4 +104,56 @@ fn the_script_never_replaces_a_password_that_data_may_need() {
         place.write("../docker", &format!("#!/bin/sh\n{docker}\n"));
         changes_nothing(&place, || script(&place, 1).says(why));
     }
+}
+
+fn complete() -> Place {
+    let place = generated();
+    script(&place, 1);
+    enter(&place, "PG_APP_PASSWORD", Some("a token"));
+    place
+}
+
+#[test]
+fn both_move_the_ports_alike() {
+    let place = complete();
+    enter(&place, OFFSET, Some("10000"));
+    script(&place, 0).says("add 10000");
+    assert!(
+        place
+            .read("keys/local/.env")
+            .contains("\nLURUS_PORT_443=10443\n")
+    );
+    changes_nothing(&place, || xtask(&place, SECRETS, 0).hides("warning"));
+    xtask(&place, "gen --check", 0);
+    for wrong in ["-1", "+1", "010", "1e3", "60000", "99999999999999999999"] {
+        enter(&place, OFFSET, Some(wrong));
+        let why = "has to be one number from 0 to 56445";
+        changes_nothing(&place, || script(&place, 1).says(why));
+        changes_nothing(&place, || xtask(&place, SECRETS, 1).says(why));
+    }
+    enter(&place, OFFSET, None);
+    xtask(&place, SECRETS, 0);
+    assert!(!place.read("keys/local/.env").contains("LURUS_PORT"));
+}
+
+#[test]
+fn the_script_names_a_port_that_another_program_has() {
+    let place = complete();
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = listener.local_addr().unwrap().port();
+    enter(&place, OFFSET, Some(&(port - 9090).to_string()));
+    let needed = format!("port {port}/tcp, which prometheus-1 needs");
+    script(&place, 0).says(&format!("{needed}, is taken by another program"));
+
+    let published_by = |labels: &str| {
+        let container = format!("container c {labels} 127.0.0.1:{port}->9090/tcp");
+        place.write(
+            "../docker",
+            &format!("#!/bin/sh\n[ $1 != ps ] || echo '{container}'\n"),
+        );
+        script(&place, 0)
+    };
+    published_by("= =").says("is taken by the container c");
+    published_by("=lurus-keys =edge-1").says("is still published by edge-1");
+    published_by("=lurus-keys =prometheus-1").hides(&needed);
 }

@@ -87,6 +87,25 @@ fn a_new_pull_policy_restarts_nothing() {
 }
 
 #[test]
+fn movable_ports_and_a_single_build_restart_nothing() {
+    let place = Place::fresh();
+    let compose = "minimal/local/docker-compose.pg-ha.yml";
+    let mut former = place.read(compose);
+    for (now, before) in [
+        ("${LURUS_PORT_5000:-5000}", "5000"),
+        (
+            "\n  pg-2:\n",
+            "\n  pg-2:\n    build: {context: ./build/patroni}\n",
+        ),
+    ] {
+        assert!(former.contains(now), "{now}");
+        former = former.replace(now, before);
+    }
+    place.write(compose, &former);
+    place.run("diff --summary", 1).hides("recreate");
+}
+
+#[test]
 fn a_change_is_told_with_its_cause() {
     let place = Place::fresh();
     let memory = as_if_said(&place, "component redis max_memory", "1MiB");

@@ -1,6 +1,8 @@
 //! Which built images a registry may supply. `servers/pipeline.rs` tries it with a real one.
 
-use lurus_spec::model::{ImagePin, Mirrors, Setting};
+use std::collections::BTreeMap;
+
+use lurus_spec::model::{Described as _, ImagePin, Mirrors, Setting};
 use lurus_spec::prelude::*;
 use lurus_spec::report::Origin;
 use lurus_spec::targets::compose::ComposeFile;
@@ -100,4 +102,48 @@ fn the_template_compiles_with_digests_and_builds_on_them() {
             );
         }
     }
+}
+
+/// The services with a `build` in the files that begin like this. Compose merges those that several files define alike.
+fn builders(cluster: &Cluster, start: &str) -> Vec<String> {
+    let compiled = compiled(cluster);
+    let files = compiled.tree.iter();
+    let mut builders = BTreeMap::new();
+    for (_, file) in files.filter(|(path, _)| path.as_str().starts_with(start)) {
+        let file: serde_json::Value = serde_yaml::from_str(&file.text).unwrap();
+        let services = file["services"].as_object().into_iter().flatten();
+        for (name, service) in services.filter(|(_, it)| !it["build"].is_null()) {
+            assert_eq!(
+                builders.entry(name.clone()).or_insert(service.clone()),
+                service
+            );
+        }
+    }
+    builders.into_keys().collect()
+}
+
+#[test]
+fn one_service_builds_each_image() {
+    let mut cluster = built_as("ghcr.io/lurus/patroni", None);
+    for start in [
+        "test/local/docker-compose.",
+        "test/hosts/node-1/docker-compose.",
+    ] {
+        assert_eq!(builders(&cluster, start), ["backups-1", "pg-1"]);
+    }
+
+    let other = Patroni::new("reports")
+        .on(NODES)
+        .database("reports")
+        .port(5433)
+        .rest_port(8009);
+    cluster.add(other.etcd(&Etcd::new("etcd").reference()));
+    assert_eq!(
+        builders(&cluster, "test/local/docker-compose."),
+        ["backups-1", "pg_image"]
+    );
+    assert_eq!(
+        builders(&cluster, "test/local/docker-compose.reports."),
+        ["pg_image"]
+    );
 }

@@ -202,6 +202,7 @@ const CASES: &[(&str, Case)] = &[
     ("L0908", Case::Compiled(platform::l0908)),
     ("L0909", Case::Compiled(k3s::l0909)),
     ("L0910", Case::Planned(hosts::l0910)),
+    ("L0911", Case::Planned(local::l0911)),
     ("L0920", Case::Compiled(plan_unsupported::l0920)),
     ("L0921", Case::Planned(plan_unsupported::l0921)),
     ("L0922", Case::Described(target::l0922)),

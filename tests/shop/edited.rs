@@ -4,6 +4,7 @@
 //! `NATS_IMAGE` adds the applications for drivers that the template has no values for.
 //! `STORE_IMAGE` adds a Django application, and `GALLERY_IMAGE` two services with a volume.
 //! `CACHE_MEMORY` and `RELEASE` make the edits of the tutorial, and `NGINX_EXPORTER_IMAGE` replaces that image.
+//! `WITHOUT_LOCAL_RANGE` removes `local` from the network, as in repositories before 0.5.0.
 //! With `WORKER_CRASHES=yes`, the worker of that application exits some seconds after each start.
 //! `MAILER` adds a service with a third-party secret. `BUCKET_URL` replaces both clusters with those of the test of restores.
 //! `SECOND_HOST=node-4` puts that machine in the place of node-2, and leaves the other edits out.
@@ -108,6 +109,7 @@ fn with_drivers(mut shop: Cluster, nats: &Image) -> [Cluster; 2] {
 }
 
 fn edited(mut cluster: Cluster) -> Cluster {
+    let local = cluster.inventory.local_range(&name!("lan")).cloned();
     if let Some(image) = variable("STORE_IMAGE").filter(|_| !cluster.development) {
         cluster = store::with_store(cluster, image);
     }
@@ -137,7 +139,11 @@ fn edited(mut cluster: Cluster) -> Cluster {
     let before = &cluster.inventory;
     let hosts = before.hosts().iter().cloned().map(host).collect();
     let images = before.images().iter().cloned().map(image).collect();
-    cluster.inventory = Inventory::new(before.networks().to_vec(), hosts, images);
+    let mut inventory = Inventory::new(before.networks().to_vec(), hosts, images);
+    if let Some(range) = local.filter(|_| std::env::var("WITHOUT_LOCAL_RANGE").is_err()) {
+        inventory = inventory.with_local_range(name!("lan"), range);
+    }
+    cluster.inventory = inventory;
     cluster
 }
 

@@ -11,12 +11,14 @@ use std::time::{Duration, Instant};
 
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
+use lurus_spec::__private::CHECK_MACHINE;
 use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::compose::{ComposeFile, Container};
 use lurus_spec::targets::local::Local;
 
 use crate::images;
 use crate::outcome::Failure;
+use crate::terminal::eprint;
 use crate::workspace::Workspace;
 
 /// The compose project of a cluster.
@@ -60,6 +62,19 @@ impl LocalProject {
         Failure::Machine(format!(
             "`docker compose -f {file} {command}` failed; its output is above"
         ))
+    }
+
+    /// Fails if a port or an address range of the cluster is taken. The generated script prints which, and its warnings.
+    pub(crate) fn must_have_room(&self) -> Result<(), Failure> {
+        let answer = ask(Command::new("sh").arg(self.file.with_file_name(CHECK_MACHINE)))?;
+        eprint(&answer.err);
+        match answer.status.success() {
+            true => Ok(()),
+            false => Err(Failure::Machine(
+                "no container was started or changed: fix the above, and run the command again"
+                    .to_owned(),
+            )),
+        }
     }
 
     /// Starts services that are not running, and recreates those that have changed. Compose prints its progress. The members

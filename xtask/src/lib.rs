@@ -23,6 +23,7 @@ mod neighbours;
 mod out_of_service;
 mod outcome;
 mod pin_file;
+mod ports;
 mod procedure;
 mod registry;
 mod remote;

@@ -60,9 +60,22 @@ fn site_module(name: &str, site: &Site) -> String {
             rows::{File, HostRow, MirrorRow, NetworkRow, inventory_of},
         };
     );
+    let mut value = quote!(inventory_of(
+        network_rows(),
+        host_rows(),
+        super::images::rows(),
+        mirror_rows()
+    ));
+    for network in &site.networks {
+        if let Some(range) = network.local.as_ref().map(placed) {
+            let name = &network.name.value;
+            value =
+                quote!(::lurus_spec::model::rows::with_local_range(#value, #path, #name, #range));
+        }
+    }
     let inventory = quote! {
         pub fn inventory() -> Inventory {
-            inventory_of(network_rows(), host_rows(), super::images::rows(), mirror_rows())
+            #value
         }
     };
     let network_rows = quote!(const fn network_rows() -> File<NetworkRow>);

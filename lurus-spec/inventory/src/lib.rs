@@ -16,6 +16,7 @@
 //! cidr = "10.0.1.0/24"
 //! gateway = "10.0.1.1"
 //! routed = { munich = "10.8.1.0/24" }
+//! local = "10.213.0.0/24"
 //!
 //! [hosts.node-1]
 //! addresses = { data = "10.0.1.11" }
@@ -49,6 +50,7 @@
 //! | `cidr` | yes | the IPv4 address range |
 //! | `gateway` | no | the address of its router |
 //! | `routed` | no | its address ranges at other locations, by name |
+//! | `local` | no | its address range on local Docker; without it, that is `cidr`, which hides the hosts from a Linux machine that runs the cluster |
 //!
 //! ## `[hosts.NAME]`
 //!

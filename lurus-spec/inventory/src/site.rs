@@ -36,6 +36,8 @@ pub(crate) struct Network {
     pub(crate) gateway: Option<Located<String>>,
     /// Its ranges at other places.
     pub(crate) routed: Vec<Located<String>>,
+    /// Its range on local Docker.
+    pub(crate) local: Option<Located<String>>,
 }
 
 /// `[hosts.<name>]`
@@ -124,6 +126,7 @@ const IMAGE_TABLES: Hint = (
 const CIDR: Key = required("cidr", "cidr = \"10.0.1.0/24\"");
 const GATEWAY: Key = optional("gateway", "gateway = \"10.0.1.1\"");
 const ROUTED: Key = optional("routed", "routed = { munich = \"10.8.1.0/24\" }");
+const LOCAL: Key = optional("local", "local = \"10.213.0.0/24\"");
 
 impl Reading<'_> {
     fn pins(&mut self, images: &Entry<'_>) -> Vec<Pin> {
@@ -156,8 +159,9 @@ impl Reading<'_> {
     fn network(&mut self, entry: &Entry<'_>) -> Option<Network> {
         let name = self.name::<Name>(entry);
         let what = format!("network {}", shown(entry.key));
-        let keys = [CIDR, GATEWAY, ROUTED];
-        let [cidr, gateway, routed] = self.fields(entry, &what, "[networks.data]", keys, &[])?;
+        let keys = [CIDR, GATEWAY, ROUTED, LOCAL];
+        let [cidr, gateway, routed, local] =
+            self.fields(entry, &what, "[networks.data]", keys, &[])?;
         let cidr = cidr.and_then(|field| self.range(&field, &what));
         let gateway = gateway.and_then(|field| self.text::<Ip>(&field, &what, GATEWAY.example));
         let routed = routed.and_then(|field| self.table(&field, ROUTED.example));
@@ -165,11 +169,13 @@ impl Reading<'_> {
         let routed = routed.iter();
         let routed = routed.filter_map(|range| self.range(range, &what));
         let routed = routed.collect();
+        let local = local.and_then(|field| self.text::<Cidr>(&field, &what, LOCAL.example));
         Some(Network {
             name: name?,
             cidr: cidr?,
             gateway,
             routed,
+            local,
         })
     }
 

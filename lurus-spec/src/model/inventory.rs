@@ -4,6 +4,8 @@
 //! [`Inventory`] for lookups, and small handles that `spec/` uses as names. This module does not check whether the
 //! values fit together (an address outside its network, a gateway that is also a host); the compiler's checks do.
 
+use std::collections::BTreeMap;
+
 use crate::literal::{
     Cidr, DiskKind, HostName, Image, InstanceType, Ip, Name, OpenPort, Port, Size, SshAddress,
     SshUser,
@@ -18,6 +20,8 @@ pub struct Inventory {
     hosts: Vec<Host>,
     images: Vec<ImagePin>,
     mirrors: Mirrors,
+    /// By network, its range on local Docker.
+    local_ranges: BTreeMap<Name, Setting<Cidr>>,
     /// Indices into `hosts`, sorted by [`search_key`] and then by name, because every member of every component looks up its host.
     hosts_by_name: Vec<(u128, usize)>,
 }
@@ -33,6 +37,7 @@ impl Inventory {
             hosts,
             images,
             mirrors: Mirrors::default(),
+            local_ranges: BTreeMap::new(),
             hosts_by_name,
         }
     }
@@ -48,6 +53,27 @@ impl Inventory {
         }
         self.mirrors = mirrors;
         self
+    }
+
+    /// Gives a network another range on local Docker, as `local` does in `spec/*.toml`.
+    #[must_use]
+    pub fn with_local_range(mut self, network: Name, range: Setting<Cidr>) -> Self {
+        self.local_ranges.insert(network, range);
+        self
+    }
+
+    /// The range of a network on local Docker, if one is set.
+    pub fn local_range(&self, network: &Name) -> Option<&Setting<Cidr>> {
+        self.local_ranges.get(network)
+    }
+
+    /// The range and the gateway of a network's bridge on local Docker.
+    pub(crate) fn bridge(&self, network: &Name) -> Option<(Cidr, Ip)> {
+        let declared = self.network_named(network)?;
+        Some(match self.local_range(network).map(|set| set.value) {
+            Some(range) => (range, range.nth(1).unwrap_or(range.network())),
+            None => (declared.cidr, declared.gateway),
+        })
     }
 
     /// The mirrors that replace the images' own registries.

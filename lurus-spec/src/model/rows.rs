@@ -99,6 +99,19 @@ pub fn inventory_of(
     .behind(mirrors_of(mirrors))
 }
 
+/// Adds `local = "10.213.0.0/24"` of a network.
+///
+/// # Panics
+/// As [`inventory_of`].
+pub fn with_local_range(
+    inventory: Inventory,
+    file: &'static str,
+    network: &str,
+    range: Located<&'static str>,
+) -> Inventory {
+    inventory.with_local_range(checked(network), setting(file, range))
+}
+
 fn values<R: 'static, T>(file: File<R>, read: fn(&'static str, &R) -> T) -> Vec<T> {
     let rows = file.rows.iter();
     rows.map(|row| read(file.path, row)).collect()

@@ -87,7 +87,7 @@ const DIGEST: &str = ".config";
 impl ProjectFiles {
     /// Reads a compose file. The error is the message of the parser.
     pub(crate) fn read(text: &str) -> Result<Self, String> {
-        let mut file = ComposeFile::read(&without_hints(text))?;
+        let mut file = ComposeFile::read(&without_hints(&crate::ports::unmoved(text)))?;
         // Compose keeps a container whose pull policy changes.
         for service in file.services.values_mut() {
             if let Some(keys) = service.0.as_object_mut() {

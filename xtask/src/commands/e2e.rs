@@ -5,6 +5,7 @@ mod files;
 
 use camino::Utf8PathBuf;
 use clap::Args;
+use lurus_spec::__private::PORT_OFFSET;
 use lurus_spec::ir::Compiled;
 use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::local::Local;
@@ -14,7 +15,7 @@ use crate::engine::{LocalProject, containers};
 use crate::outcome::{Failure, Verdict};
 use crate::terminal::eprint;
 use crate::workspace::Workspace;
-use crate::{neighbours, tool};
+use crate::{neighbours, ports, tool};
 
 pub use self::files::{Files, Refusal};
 
@@ -114,6 +115,15 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         }
         if !workspace.tools.is_empty() {
             neighbours::warn(files.started().count());
+            if ports::offset(
+                &workspace.generated.join(name),
+                &compiled.plans[Local.name()],
+            )? > 0
+            {
+                eprint(&format!(
+                    "note: the test ignores {PORT_OFFSET}, and needs the ports that {name} has without it\n"
+                ));
+            }
         }
     }
     let Some(tool) = workspace.tools.first() else {

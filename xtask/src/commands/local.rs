@@ -17,6 +17,9 @@ The local cluster has its own passwords and CA: `up` creates them, and needs no 
 Enter third-party secrets, such as a mail server's password, in generated/shop/local/secrets/.env.
 If one is missing, the command names it and starts nothing.
 
+A taken port or address range stops it before anything starts. To move all ports on this
+machine, add a line such as LURUS_PORT_OFFSET=10000 to the same file.
+
 Running services that have not changed are left alone. Changed ones are recreated by a rolling
 restart: primary last, with the component's own check between two members.
 

@@ -4,7 +4,10 @@ use clap::{Args, ValueEnum};
 
 use crate::members::{Running, Where};
 use crate::outcome::{Failure, Verdict};
+use crate::ports;
 use crate::procedure::{Approval, Request, Run};
+use crate::target::On;
+use crate::terminal::eprint;
 use crate::workspace::Workspace;
 
 /// Move a live database into the cluster, from the server that its `.source(…)` names
@@ -96,6 +99,13 @@ fn name(text: &str) -> Result<String, &'static str> {
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
     let cluster = Running::open(workspace, &arguments.place)?;
+    if cluster.on == On::Local {
+        let folder = workspace.generated.join(cluster.plan.folder.as_str());
+        eprint(&ports::note(
+            ports::offset(&folder, &cluster.plan)?,
+            "the new connection string",
+        ));
+    }
     let step = arguments.step.to_possible_value().expect("none is hidden");
     let verb = format!("move-{}", step.get_name());
     let mut request = Request::new("move", &verb, &cluster, arguments.store.as_deref())

@@ -429,6 +429,14 @@ fn what_ends_a_difference_is_typed_once() {
     assert_eq!(findings[0].types[0], typed);
 }
 
+#[test]
+fn a_replaced_image_needs_a_forced_recreation() {
+    let answer = ANSWER.replace("redis:7.2.17-alpine", "sha256:a2b973892cf2");
+    let (findings, _) = place(Some("node-1")).judge(&plan(On::Hosts), &answer);
+    let typed = &findings[0].types[0];
+    assert!(typed.ends_with(" --force-recreate redis-1 redis-form"), "{typed}");
+}
+
 /// `up` could not remove it.
 #[test]
 fn what_is_left_here_of_a_cluster_that_has_only_hosts_is_taken_down() {

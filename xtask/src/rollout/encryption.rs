@@ -201,6 +201,7 @@ impl Pass {
         let secrets = plans.flat_map(|plan| &plan.secrets);
         let secrets: Vec<String> = secrets
             .map(|own| format!("{}=", own.name.env_name()))
+            .chain([format!("{}=", lurus_spec::__private::PORT_OFFSET)])
             .collect();
         let scope = Scope::of(on.name());
         let (store, copied) = (scope.store(&own), scope.store(&copy));

@@ -23,6 +23,7 @@ use crate::description::{self, Description, Warnings, clusters};
 use crate::engine::{LocalProject, containers, last_health, last_lines};
 use crate::neighbours;
 use crate::outcome::{Failure, Verdict};
+use crate::ports;
 use crate::rollout::encryption::{self, Pass};
 use crate::secrets::{self, Absent, Scope, Scratch};
 use crate::target::On;
@@ -94,6 +95,7 @@ pub(crate) fn up(
             &Shell::new(workspace.above_generated(), plan),
         )?;
     }
+    project.must_have_room()?;
     let passes = plan.map(|plan| states::passes(workspace, &project, plan));
     let mut passes = passes.transpose()?.unwrap_or_default();
     if !passes.is_empty() {
@@ -125,15 +127,17 @@ pub(crate) fn up(
     )?;
     if !options.only_shows {
         encryption::forget(workspace, cluster)?;
+        let mut addresses = String::new();
         if let Some(plan) = plan {
+            let offset = ports::offset(&workspace.generated.join(cluster), plan)?;
+            addresses = settle::addresses(plan, offset);
             let secrets: Vec<&str> = values.values().map(String::as_str).collect();
             settle::wait(workspace, &description.compiled[0], plan, options, &secrets)?;
         }
         print(&format!(
-            "{GOOD}up:{GOOD:#} {cluster}, {} ready after {} s\n{}",
+            "{GOOD}up:{GOOD:#} {cluster}, {} ready after {} s\n{addresses}",
             count(project.files()?.started().count(), "service"),
             begin.elapsed().as_secs(),
-            plan.map(settle::addresses).unwrap_or_default()
         ))?;
     }
     Ok(Verdict::Fine)

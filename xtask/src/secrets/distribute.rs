@@ -39,11 +39,14 @@ pub(super) fn copy(
             Scope::Deployed => "the .env of the cluster's folder",
             Scope::Local => "secrets/.env",
         };
-        let text = format!(
+        let mut text = format!(
             "# Made by `cargo xtask secrets {}` from {store}; do not edit.\n{}",
             compiled.name,
             wanted.text_after(&before, &known[target_of(&inside)], &is_held)
         );
+        if Scope::of(&inside) == Scope::Local {
+            text += &crate::ports::variables(folder, &compiled.plans[target_of(&inside)])?;
+        }
         fs::create_dir_all(parent(&copy))?;
         if put(&copy, &text)? {
             copies.push(copy);

@@ -61,10 +61,10 @@ pub(super) fn addresses(plan: &Plan) -> Addresses {
             if workload.stable_address {
                 let free = plan
                     .inventory
-                    .network_named(&member.network)
-                    .and_then(|network| {
-                        candidates(&network.cidr, &member.name).find(|ip| {
-                            *ip != network.gateway && taken.insert((member.network.clone(), *ip))
+                    .bridge(&member.network)
+                    .and_then(|(range, gateway)| {
+                        candidates(&range, &member.name).find(|ip| {
+                            *ip != gateway && taken.insert((member.network.clone(), *ip))
                         })
                     });
                 match free {

@@ -6,12 +6,13 @@ use std::collections::BTreeSet;
 
 use crate::component::{Check, Rule};
 use crate::literal::Name;
+use crate::model::{Network, Setting};
 use crate::plan::Plan;
 use crate::report::{Diagnostic, Report};
 use crate::targets::local::WHOLE;
-use crate::targets::local::address::addresses;
+use crate::targets::local::address::{addresses, dynamic_range};
 
-pub(super) const RULES: &[Rule] = &[NO_ROOM];
+pub(super) const RULES: &[Rule] = &[NO_ROOM, LOCAL_RANGE];
 
 const NO_ROOM: Rule = Rule {
 code: "L0901",
@@ -28,6 +29,72 @@ that has the same components, such as staging.",
 source: "the address pool of a Compose network (`ipam`, `ip_range`); the port numbers of TCP, RFC 9293",
 check: Check::Planned(room),
 };
+
+const LOCAL_RANGE: Rule = Rule {
+    code: "L0911",
+    ensures: "Ensure the `local` range of a network is private, large enough, and overlaps no other range.",
+    explain: r#"On Linux, Docker adds a route for each of its networks. While a cluster runs on `local`, that machine therefore cannot
+reach other machines with the same addresses. By default these are the cluster's own hosts. To avoid that, write an unused
+private range beside the network's `cidr`: `local = "10.213.0.0/24"`. Hosts are not affected.
+
+To change the range of an existing local cluster, run `cargo xtask down CLUSTER`, then `gen` and `up`. Its volumes stay.
+But a few stores keep the addresses of their peers on disk, and may not find them again: the manual names them under
+"Ports and networks on your machine". With those, keep the range until you can do without the local data, and then add
+`--volumes` to `down`."#,
+    source: "a bridge's connected route takes precedence over a wider route; private ranges, RFC 1918",
+    check: Check::Planned(local_ranges),
+};
+
+fn local_ranges(plan: &Plan, report: &mut Report) {
+    let networks = plan.inventory.networks();
+    let local = |network: &Network| plan.inventory.local_range(&network.name);
+    for (index, network) in networks.iter().enumerate() {
+        let Some(Setting {
+            value: range,
+            origin,
+        }) = local(network)
+        else {
+            continue;
+        };
+        let finding = |problem: &str| {
+            LOCAL_RANGE
+                .error(format!(
+                    "the `local` range of network {} {problem}",
+                    network.name
+                ))
+                .primary(origin.clone(), format!("it is {range}"))
+        };
+        let help = "write an unused private range, such as `10.213.7.0/24`";
+        let members = plan
+            .members()
+            .filter(|(_, it)| it.network == network.name)
+            .count();
+        let room = dynamic_range(range).map_or(0, |half| half.hosts().take(members + 1).count());
+        if !(range.network().addr().is_private() && range.broadcast().addr().is_private()) {
+            report.push(finding("is not private").help(help));
+        } else if room <= members {
+            let note = format!("half of it has to hold {members} members and a gateway");
+            report.push(
+                finding("is too small")
+                    .note(note)
+                    .help("write a shorter prefix"),
+            );
+        }
+        let of_hosts = networks
+            .iter()
+            .flat_map(|it| it.ranges().map(|range| (range, &it.cidr_origin)));
+        let earlier = networks[..index].iter().filter_map(local);
+        let mut others = of_hosts.chain(earlier.map(|set| (set.value, &set.origin)));
+        if let Some((other, at)) = others.find(|(other, _)| other.overlaps(range)) {
+            let finding = finding("overlaps another range");
+            report.push(
+                finding
+                    .secondary(at.clone(), format!("this is {other}"))
+                    .help(help),
+            );
+        }
+    }
+}
 
 fn room(plan: &Plan, report: &mut Report) {
     if let Some(finding) = overflow(plan) {

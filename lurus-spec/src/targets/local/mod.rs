@@ -5,6 +5,7 @@
 
 mod address;
 mod check;
+pub(crate) mod machine;
 mod migration;
 mod render;
 mod secrets;
@@ -52,10 +53,10 @@ impl Platform for Local {
 
     /// A container joins the networks of everything that it connects to, and gets any free address there.
     fn source(&self, inventory: &Inventory, _member: &Member, network: &Name) -> Cidr {
-        inventory
-            .network_named(network)
-            .expect("a member of a checked plan is on a declared network")
-            .cidr
+        let (range, _) = inventory
+            .bridge(network)
+            .expect("a member of a checked plan is on a declared network");
+        range
     }
 
     fn resolver(&self, _inventory: &Inventory) -> Option<&'static str> {
@@ -86,7 +87,12 @@ impl Target for Local {
         let alone: Vec<String> = stacks.into_iter().map(alone).collect();
         let secrets = compose::local_secrets(&plan.folder);
         let mut steps = vec![
-            BookStep::new("Create the missing secrets:", "生成缺少的密钥：", secrets),
+            BookStep::new(
+                "Create the missing secrets, and look for taken ports. If you move the ports with `LURUS_PORT_OFFSET`, add it to \
+                 each port of this machine in this runbook:",
+                "生成缺少的密钥，并检查端口是否被占用。如果用 `LURUS_PORT_OFFSET` 平移了端口，本手册中的本机端口都要加上该值：",
+                secrets,
+            ),
             BookStep::new(
                 "Start everything, migrations included:",
                 "启动全部服务，并运行迁移：",

@@ -8,7 +8,8 @@ use crate::plan::{Index, Member, Plan, PortName, Symbol, Workload, ir};
 use crate::targets::clients::{CLIENTS, clients};
 use crate::targets::compose::{Delivery, Deployed, Scripts, write};
 use crate::targets::local::address::{Addresses, addresses, dynamic_range, of_member};
-use crate::targets::local::{WHOLE, secrets, startup};
+use crate::targets::local::machine::PORT_PREFIX;
+use crate::targets::local::{WHOLE, machine, secrets, startup};
 use crate::targets::referred::port;
 use crate::yaml::{Node, document, map, seq};
 
@@ -41,7 +42,11 @@ pub(super) fn render(plan: &ir::Plan) -> FileTree {
         .with_filled("services", map(startup::helpers(&engine, plan, WHOLE)));
     let whole = document(&header(&plan.cluster), &whole);
     tree.put(file_name(WHOLE), File::text(whole));
-    tree.put(secrets::SCRIPT, secrets::script(plan));
+    tree.put(secrets::SCRIPT, secrets::script(plan, &engine.addresses));
+    tree.put(
+        machine::CHECK_MACHINE,
+        machine::script(plan, &engine.addresses),
+    );
     scripts.put(&mut tree);
     super::migration::put(&mut tree, plan);
     let fill = |member: &Member, symbol: &Symbol| engine.fill(member, symbol);
@@ -147,7 +152,10 @@ impl<'a> Engine<'a> {
         let published = ports.filter(|port| workload.published.contains(&port.name));
         let ports = published.filter_map(|port| {
             let outside = self.published(member, &port.name)?;
-            let tcp = format!("127.0.0.1:{outside}:{}", port.port);
+            let tcp = format!(
+                "127.0.0.1:${{{PORT_PREFIX}{outside}:-{outside}}}:{}",
+                port.port
+            );
             let udp = port.datagrams.then(|| format!("{tcp}/udp"));
             Some([tcp].into_iter().chain(udp))
         });
@@ -161,12 +169,12 @@ impl<'a> Engine<'a> {
     }
 
     fn network(&self, name: &Name) -> Node {
-        let Some(network) = self.plan.inventory.network_named(name) else {
+        let Some((subnet, gateway)) = self.plan.inventory.bridge(name) else {
             return Node::empty_map();
         };
-        let range = dynamic_range(&network.cidr);
-        let pool = map([("subnet", network.cidr.to_string())])
-            .with("gateway", network.gateway.to_string())
+        let range = dynamic_range(&subnet);
+        let pool = map([("subnet", subnet.to_string())])
+            .with("gateway", gateway.to_string())
             .with_some("ip_range", range.map(|range| range.to_string()));
         map([("ipam", map([("config", seq([pool]))]))])
     }

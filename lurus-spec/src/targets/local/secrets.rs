@@ -12,6 +12,7 @@ use crate::model::KeyForm;
 use crate::plan::ir::Plan;
 use crate::plan::{Content, Secret, Spelling};
 use crate::targets::local::Local;
+use crate::targets::local::address::Addresses;
 use crate::targets::shell::line;
 use crate::targets::{Holder, holders};
 use crate::template;
@@ -34,12 +35,15 @@ struct Script {
     /// The metric for the expiry of certificates, and its file.
     series: &'static str,
     metrics: &'static str,
+    /// The published ports, in ascending order.
+    ports: Vec<String>,
     /// Calls of the script's functions.
     passwords: Vec<String>,
     certificates: Vec<String>,
 }
 
-pub(super) fn script(plan: &Plan) -> File {
+pub(super) fn script(plan: &Plan, addresses: &Addresses) -> File {
+    let ports: BTreeSet<_> = addresses.published.values().collect();
     let script = Script {
         header: header(&plan.cluster),
         cluster: plan.folder.to_string(),
@@ -48,6 +52,7 @@ pub(super) fn script(plan: &Plan) -> File {
         file: Local::file(plan),
         series: Content::EXPIRY,
         metrics: Holder::ENDS,
+        ports: ports.iter().map(ToString::to_string).collect(),
         passwords: passwords(plan),
         certificates: members(plan).into_iter().chain(websites(plan)).collect(),
     };

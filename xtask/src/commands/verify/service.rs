@@ -46,7 +46,7 @@ pub(super) struct Mount {
 
 impl Project {
     pub(super) fn read(file: &Utf8Path) -> Result<Project, Failure> {
-        let text = fs::read_to_string(file)?;
+        let text = crate::ports::unmoved(&fs::read_to_string(file)?);
         let read = ComposeFile::read(&text)
             .map_err(|error| Failure::Machine(format!("{file} is not a compose file: {error}")))?;
         let folder = file.parent().unwrap_or(Utf8Path::new(""));

@@ -149,14 +149,16 @@ fn first_runs(plan: &Plan, findings: &[Finding]) -> Vec<Stage> {
 }
 
 /// The URLs of the sites, and the published ports of the first member of each group.
-pub(super) fn addresses(plan: &Plan) -> String {
+pub(super) fn addresses(plan: &Plan, offset: u16) -> String {
     let published = Local::published(plan);
     let (mut sites, mut ports) = (String::new(), String::new());
     for workload in &plan.workloads {
         let Some(first) = workload.members.first() else {
             continue;
         };
-        let number = |port: &PortName| published.get(&(first.name.clone(), port.clone()));
+        let number = |port: &PortName| {
+            Some(published.get(&(first.name.clone(), port.clone()))?.get() + offset)
+        };
         for (site, port) in &plan.details_of(workload).sites {
             let Some(number) = number(port) else { continue };
             let site = site.replace('*', "www");
@@ -171,5 +173,5 @@ pub(super) fn addresses(plan: &Plan) -> String {
             ports += &format!("  {}: {}\n", first.name, own.join(", "));
         }
     }
-    sites + &ports
+    sites + &ports + &crate::ports::note(offset, "clients.json and the runbook")
 }

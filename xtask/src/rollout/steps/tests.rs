@@ -282,6 +282,24 @@ fn an_image_with_a_recipe_is_built_once() {
 }
 
 #[test]
+fn a_member_whose_image_was_replaced_is_recreated_by_force() {
+    let (compiled, saved) = (compiled(), SavedImages::default());
+    let component: Name = "pg".parse().unwrap();
+    let round = Round {
+        component: component.to_string(),
+        hosts: vec![("node-1".to_owned(), vec!["pg-1".to_owned()])],
+    };
+    let facts = facts(&["pg-1"], "sha256:a2b973892cf2");
+    let stages = stages(
+        &compiled.plans[Hosts.name()],
+        &[("node-1", &facts)].into(),
+        &[Action::Start(&component, round, false)],
+        &known(&[], &saved),
+    );
+    in_order(&stages, &["--force-recreate pg-1"]);
+}
+
+#[test]
 fn a_saved_image_comes_from_its_file() {
     let compiled = compiled();
     let image = image(&compiled.plans[Hosts.name()]);

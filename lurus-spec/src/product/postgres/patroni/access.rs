@@ -118,10 +118,9 @@ fn mistakes(plan: &Plan, workload: &Workload, texts: &[&str]) -> Vec<String> {
         let mut addresses = host.iter().flat_map(|host| &host.addresses);
         addresses.any(|address| {
             // On one engine, members get addresses of the network itself, and not of the ranges that are routed to it.
-            let network = plan.inventory.network_named(&address.network);
+            let bridge = plan.inventory.bridge(&address.network);
             source.contains(address.ip)
-                || network.is_some_and(|network| {
-                    let range = &network.cidr;
+                || bridge.is_some_and(|(range, _)| {
                     source.contains(range.network()) && source.contains(range.broadcast())
                 })
         })
