@@ -52,6 +52,11 @@ RUN apt-get download pebble/sid && dpkg-deb --extract pebble_*.deb /pebble
 FROM scratch AS pebble
 COPY --from=pebble-package /pebble/usr/bin/pebble /app
 
+# Only the engine and Buildx: the test brings its own client.
+FROM programs AS dind
+RUN apt-get install --yes --no-install-recommends --target-release sid docker.io iptables mount
+RUN apt-get download docker-buildx/sid && dpkg-deb --extract docker-buildx_*.deb /buildx && cp -R /buildx/usr/libexec /usr/local/
+
 # As docker-library/postgres has it, which is without Python, curl and certificate authorities.
 FROM lurus-ci/debian:$SUITE AS server
 ARG MAJOR=15

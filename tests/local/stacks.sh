@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Starts each store stack of `minimal` alone, from the committed files and without Rust, and uses it as soon as `up --wait` returns.
-# GENERATED names a folder to take in place of the committed one, and WITHOUT a group whose image this machine cannot get.
+# GENERATED names a folder to take in place of the committed one, and WITHOUT the groups whose images this machine cannot get.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 # shellcheck source=tests/local/common.sh
@@ -13,11 +13,10 @@ without_rust sh secrets.sh
 
 # up STACK
 up() {
-    local compose=(docker compose -f "docker-compose.$1.yml") options=()
-    [ -z "${WITHOUT:-}" ] || mapfile -t options < <("${compose[@]}" config --services | sed -n "s/^$WITHOUT-[0-9]*\$/--scale=&=0/p")
-    [ ${#options[@]} = 0 ] || options+=(--pull=never)
+    local options
+    read -ra options <<<"$(left_out "docker-compose.$1.yml")"
     remove
-    expect '' without_rust "${compose[@]}" up --wait "${options[@]}"
+    expect '' without_rust docker compose -f "docker-compose.$1.yml" up --wait "${options[@]}"
 }
 
 # inside MEMBER LINE

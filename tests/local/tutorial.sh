@@ -34,7 +34,6 @@ types() {
     bash -ec "$(declare -f cargo); $commands" </dev/null 2>&1 | tee "$work/said" | { grep -v '^ *\(Container\|Volume\) ' || true; }
 }
 
-said() { grep -qF -- "$1" "$work/said" || fail "the step did not print '$1'"; }
 page() { curl --silent --show-error --fail --insecure --noproxy '*' --resolve shop.example.com:443:127.0.0.1 https://shop.example.com/; }
 members() { docker compose -p lurus-shop exec -T "$1" patronictl -c /etc/patroni/patroni.yml list; }
 leader() { members "$1" | awk '/Leader.*running/ { print $2 }'; }
@@ -45,6 +44,26 @@ first_start() {
     types 2.
     streams
     for text in https://shop.example.com/ 'as described' 'It runs.' PostgreSQL index.html; do said "$text"; done
+}
+
+# Only by name, as is `without_images`: both replace images that other tests on the same engine use.
+rebuild() {
+    local before
+    before=$(containers)
+    expect up: cargo xtask up shop --build
+    [ "$(containers)" = "$before" ] || fail "a rebuild of the same Dockerfiles has recreated containers"
+    expect 'as described' cargo xtask status shop
+    # This build has an attestation, so the same content gets a new ID.
+    expect '' docker compose -f generated/shop/local/docker-compose.distributed.yml build
+    refuses 'runs an image that is not' cargo xtask status shop
+    expect up: cargo xtask up shop
+    expect 'as described' cargo xtask status shop
+}
+
+# Leaves the builds to the colleague's Compose.
+without_images() {
+    expect down: cargo xtask down shop
+    docker image ls --format '{{.Repository}}:{{.Tag}}' | grep /patroni | xargs docker image rm
 }
 
 failover() {
