@@ -89,19 +89,16 @@ fn a_new_pull_policy_restarts_nothing() {
 #[test]
 fn movable_ports_and_a_single_build_restart_nothing() {
     let place = Place::fresh();
-    let compose = "minimal/local/docker-compose.pg-ha.yml";
-    let mut former = place.read(compose);
-    for (now, before) in [
-        ("${LURUS_PORT_5000:-5000}", "5000"),
-        (
-            "\n  pg-2:\n",
-            "\n  pg-2:\n    build: {context: ./build/patroni}\n",
-        ),
+    let built = "\n  pg-2:\n    build: {context: ./build/patroni}\n";
+    for (stack, now, before) in [
+        ("nats-cluster", "${LURUS_PORT_4222:-4222}", "4222"),
+        ("pg", "\n  pg-2:\n", built),
     ] {
-        assert!(former.contains(now), "{now}");
-        former = former.replace(now, before);
+        let compose = format!("minimal/local/docker-compose.{stack}.yml");
+        let text = place.read(&compose);
+        assert!(text.contains(now), "{now}");
+        place.write(&compose, &text.replace(now, before));
     }
-    place.write(compose, &former);
     place.run("diff --summary", 1).hides("recreate");
 }
 
