@@ -24,7 +24,7 @@ services:
         ipv4_address: "10.0.1.151"
       monitoring: {}
     ports:
-      - "127.0.0.1:8500:8500"
+      - "127.0.0.1:${LURUS_PORT_8500:-8500}:8500"
     healthcheck:
       test:
         - CMD
@@ -55,7 +55,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-1
-      lurus.config: "df9a22e7be9c5777"
+      lurus.config: "989a39f211078081"
   consul-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -79,7 +79,7 @@ services:
         ipv4_address: "10.0.1.237"
       monitoring: {}
     ports:
-      - "127.0.0.1:8600:8500"
+      - "127.0.0.1:${LURUS_PORT_8600:-8600}:8500"
     healthcheck:
       test:
         - CMD
@@ -110,7 +110,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-2
-      lurus.config: "520f5473fd76838d"
+      lurus.config: "f0ff26731e7e3cfb"
   consul-3:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -134,7 +134,7 @@ services:
         ipv4_address: "10.0.1.196"
       monitoring: {}
     ports:
-      - "127.0.0.1:8700:8500"
+      - "127.0.0.1:${LURUS_PORT_8700:-8700}:8500"
     healthcheck:
       test:
         - CMD
@@ -165,7 +165,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-3
-      lurus.config: "63f93b299923f548"
+      lurus.config: "68966024c126408f"
 networks:
   app:
     ipam:

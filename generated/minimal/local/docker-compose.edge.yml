@@ -50,7 +50,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: node-1
-      lurus.config: "407675c5efe081df"
+      lurus.config: "f16663dd0631b0b0"
   caddy-2:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -100,7 +100,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: node-2
-      lurus.config: "397f57601b2ab865"
+      lurus.config: "9da0f43793585239"
   caddy-3:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -150,7 +150,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: node-3
-      lurus.config: "f347586c868e1946"
+      lurus.config: "ea77849e295560fd"
   nginx-1:
     image: "nginx:1.30.8-alpine"
     user: "101:101"
@@ -170,8 +170,8 @@ services:
     networks:
       app: {}
     ports:
-      - "127.0.0.1:80:80"
-      - "127.0.0.1:443:443"
+      - "127.0.0.1:${LURUS_PORT_80:-80}:80"
+      - "127.0.0.1:${LURUS_PORT_443:-443}:443"
     sysctls:
       net.ipv4.ip_unprivileged_port_start: "80"
     healthcheck:
@@ -229,8 +229,8 @@ services:
     networks:
       app: {}
     ports:
-      - "127.0.0.1:180:80"
-      - "127.0.0.1:543:443"
+      - "127.0.0.1:${LURUS_PORT_180:-180}:80"
+      - "127.0.0.1:${LURUS_PORT_543:-543}:443"
     sysctls:
       net.ipv4.ip_unprivileged_port_start: "80"
     healthcheck:
@@ -288,8 +288,8 @@ services:
     networks:
       app: {}
     ports:
-      - "127.0.0.1:280:80"
-      - "127.0.0.1:643:443"
+      - "127.0.0.1:${LURUS_PORT_280:-280}:80"
+      - "127.0.0.1:${LURUS_PORT_643:-643}:443"
     sysctls:
       net.ipv4.ip_unprivileged_port_start: "80"
     healthcheck:

@@ -87,6 +87,20 @@ unchanged() {
         fail "$1 was changed or deleted in $folder/$store: put back the value from $folder/.env, or run \`cargo xtask secrets rotate minimal $1\`"
 }
 
+# ports NUMBER…: tells Compose where to publish them on this machine. The highest is last.
+ports() {
+    offset=$(value LURUS_PORT_OFFSET "$work/store") most=65535
+    for port; do most=$((65535 - port)); done
+    wrong="LURUS_PORT_OFFSET in $folder/$store has to be one number from 0 to $most, such as $((most < 10000 ? most : 10000))"
+    case $offset in
+        '' | 0) return ;;
+        0* | *[!0-9]* | ??????*) fail "$wrong" ;;
+    esac
+    [ "$offset" -le "$most" ] || fail "$wrong"
+    for port; do echo "LURUS_PORT_$port=$((port + offset))"; done >> "$work/copy"
+    echo "note: on this machine, add $offset to each port of 127.0.0.1 in clients.json and the runbook" >&2
+}
+
 # configure EXTENSION…
 configure() { printf '%s\n' '[req]' 'distinguished_name = subject' '[subject]' '[extensions]' "$@" > "$work/config"; }
 
@@ -269,6 +283,7 @@ unchanged PG_SUPERUSER_PASSWORD
 unchanged PG_SWITCHOVER_PASSWORD
 unchanged PGBOUNCER_LOOKUP_PASSWORD
 unchanged REDIS_PASSWORD
+ports 80 180 280 443 543 643 3001 4222 4322 4422 5000 5001 5100 5101 5200 5201 6432 6532 6632 7001 7002 7003 7004 7005 7006 8123 8404 8500 8504 8600 8604 8700 9090 9091 9093 9190 9193 9293
 put 600 "$work/store" "$store"
 put 600 "$work/copy" .env
 
@@ -277,5 +292,7 @@ website lurus-cn 'DNS:*.lurus.cn' '*.lurus.cn'
 [ -z "$missing" ] || fail "these secrets come from third parties:$missing
 write each value into $folder/$store after \`NAME=\`, and run this script again; if you only want to try the cluster, enter any text"
 [ ! -e fill-secrets.sh ] || sh fill-secrets.sh
+# A single stack may not need what is taken.
+sh check-machine.sh || echo 'warning: the whole cluster cannot start yet: fix the above, and run this script again' >&2
 echo "$folder/$store: $created created. Start the cluster with:"
 echo "  docker compose -f generated/minimal/local/docker-compose.distributed.yml up --wait"

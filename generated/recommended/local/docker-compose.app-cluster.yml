@@ -2,8 +2,11 @@
 name: lurus-recommended
 services:
   billing-1:
-    image: "ghcr.io/lurus/lurus-billing:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_billing?sslmode=disable"
@@ -12,6 +15,13 @@ services:
       PORT: "18120"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+    volumes:
+      - type: bind
+        source: "./config/billing-1/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: billing-1
     networks:
       app: {}
@@ -25,7 +35,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://billing-1:18120/readyz"
+        - "http://billing-1:18120/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -34,7 +44,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -51,9 +61,13 @@ services:
     labels:
       lurus.component: billing
       lurus.host: app-1
+      lurus.config: "9f5de10f3d130ed8"
   billing-2:
-    image: "ghcr.io/lurus/lurus-billing:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-2:6432/lurus_billing?sslmode=disable"
@@ -62,6 +76,13 @@ services:
       PORT: "18120"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+    volumes:
+      - type: bind
+        source: "./config/billing-2/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: billing-2
     networks:
       app: {}
@@ -75,7 +96,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://billing-2:18120/readyz"
+        - "http://billing-2:18120/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -84,7 +105,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -101,9 +122,13 @@ services:
     labels:
       lurus.component: billing
       lurus.host: app-2
+      lurus.config: "9f5de10f3d130ed8"
   billing-3:
-    image: "ghcr.io/lurus/lurus-billing:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-3:6432/lurus_billing?sslmode=disable"
@@ -112,6 +137,13 @@ services:
       PORT: "18120"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+    volumes:
+      - type: bind
+        source: "./config/billing-3/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: billing-3
     networks:
       app: {}
@@ -125,7 +157,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://billing-3:18120/readyz"
+        - "http://billing-3:18120/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -134,7 +166,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -151,9 +183,13 @@ services:
     labels:
       lurus.component: billing
       lurus.host: app-3
+      lurus.config: "9f5de10f3d130ed8"
   gateway-1:
-    image: "ghcr.io/lurus/lurus-gateway:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
@@ -161,6 +197,13 @@ services:
       PORT: "18100"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+    volumes:
+      - type: bind
+        source: "./config/gateway-1/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: gateway-1
     networks:
       app: {}
@@ -178,7 +221,7 @@ services:
         - "Host: ai.lurus.cn"
         - "--header"
         - "X-Forwarded-Proto: https"
-        - "http://gateway-1:18100/readyz"
+        - "http://gateway-1:18100/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -187,7 +230,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -204,9 +247,13 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: app-1
+      lurus.config: "9f5de10f3d130ed8"
   gateway-2:
-    image: "ghcr.io/lurus/lurus-gateway:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
@@ -214,6 +261,13 @@ services:
       PORT: "18101"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+    volumes:
+      - type: bind
+        source: "./config/gateway-2/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: gateway-2
     networks:
       app: {}
@@ -231,7 +285,7 @@ services:
         - "Host: ai.lurus.cn"
         - "--header"
         - "X-Forwarded-Proto: https"
-        - "http://gateway-2:18101/readyz"
+        - "http://gateway-2:18101/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -240,7 +294,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -257,9 +311,13 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: app-1
+      lurus.config: "9f5de10f3d130ed8"
   gateway-3:
-    image: "ghcr.io/lurus/lurus-gateway:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
@@ -267,6 +325,13 @@ services:
       PORT: "18100"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+    volumes:
+      - type: bind
+        source: "./config/gateway-3/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: gateway-3
     networks:
       app: {}
@@ -284,7 +349,7 @@ services:
         - "Host: ai.lurus.cn"
         - "--header"
         - "X-Forwarded-Proto: https"
-        - "http://gateway-3:18100/readyz"
+        - "http://gateway-3:18100/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -293,7 +358,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -310,9 +375,13 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: app-2
+      lurus.config: "9f5de10f3d130ed8"
   gateway-4:
-    image: "ghcr.io/lurus/lurus-gateway:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
@@ -320,6 +389,13 @@ services:
       PORT: "18101"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+    volumes:
+      - type: bind
+        source: "./config/gateway-4/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: gateway-4
     networks:
       app: {}
@@ -337,7 +413,7 @@ services:
         - "Host: ai.lurus.cn"
         - "--header"
         - "X-Forwarded-Proto: https"
-        - "http://gateway-4:18101/readyz"
+        - "http://gateway-4:18101/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -346,7 +422,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -363,9 +439,13 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: app-2
+      lurus.config: "9f5de10f3d130ed8"
   gateway-5:
-    image: "ghcr.io/lurus/lurus-gateway:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
@@ -373,6 +453,13 @@ services:
       PORT: "18100"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+    volumes:
+      - type: bind
+        source: "./config/gateway-5/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: gateway-5
     networks:
       app: {}
@@ -390,7 +477,7 @@ services:
         - "Host: ai.lurus.cn"
         - "--header"
         - "X-Forwarded-Proto: https"
-        - "http://gateway-5:18100/readyz"
+        - "http://gateway-5:18100/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -399,7 +486,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -416,9 +503,13 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: app-3
+      lurus.config: "9f5de10f3d130ed8"
   gateway-6:
-    image: "ghcr.io/lurus/lurus-gateway:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
@@ -426,6 +517,13 @@ services:
       PORT: "18101"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+    volumes:
+      - type: bind
+        source: "./config/gateway-6/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: gateway-6
     networks:
       app: {}
@@ -443,7 +541,7 @@ services:
         - "Host: ai.lurus.cn"
         - "--header"
         - "X-Forwarded-Proto: https"
-        - "http://gateway-6:18101/readyz"
+        - "http://gateway-6:18101/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -452,7 +550,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -469,9 +567,13 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: app-3
+      lurus.config: "9f5de10f3d130ed8"
   log-1:
-    image: "ghcr.io/lurus/lurus-log:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@clickhouse-1:9000/logs"
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
@@ -480,6 +582,13 @@ services:
       PORT: "18130"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+    volumes:
+      - type: bind
+        source: "./config/log-1/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: log-1
     networks:
       app: {}
@@ -494,7 +603,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://log-1:18130/readyz"
+        - "http://log-1:18130/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -503,7 +612,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -520,9 +629,13 @@ services:
     labels:
       lurus.component: log
       lurus.host: app-1
+      lurus.config: "9f5de10f3d130ed8"
   log-2:
-    image: "ghcr.io/lurus/lurus-log:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@clickhouse-1:9000/logs"
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
@@ -531,6 +644,13 @@ services:
       PORT: "18130"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+    volumes:
+      - type: bind
+        source: "./config/log-2/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: log-2
     networks:
       app: {}
@@ -545,7 +665,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://log-2:18130/readyz"
+        - "http://log-2:18130/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -554,7 +674,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -571,9 +691,13 @@ services:
     labels:
       lurus.component: log
       lurus.host: app-2
+      lurus.config: "9f5de10f3d130ed8"
   log-3:
-    image: "ghcr.io/lurus/lurus-log:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@clickhouse-1:9000/logs"
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
@@ -582,6 +706,13 @@ services:
       PORT: "18130"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+    volumes:
+      - type: bind
+        source: "./config/log-3/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: log-3
     networks:
       app: {}
@@ -596,7 +727,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://log-3:18130/readyz"
+        - "http://log-3:18130/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -605,7 +736,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -622,6 +753,7 @@ services:
     labels:
       lurus.component: log
       lurus.host: app-3
+      lurus.config: "9f5de10f3d130ed8"
   new-api-1:
     image: "calciumion/new-api:v1.0.0-rc.51"
     user: "1000:1000"
@@ -803,8 +935,11 @@ services:
       lurus.component: new-api
       lurus.host: app-3
   provider-1:
-    image: "ghcr.io/lurus/lurus-provider:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
@@ -813,6 +948,13 @@ services:
       PORT: "18110"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+    volumes:
+      - type: bind
+        source: "./config/provider-1/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: provider-1
     networks:
       app: {}
@@ -826,7 +968,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://provider-1:18110/readyz"
+        - "http://provider-1:18110/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -835,7 +977,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -852,9 +994,13 @@ services:
     labels:
       lurus.component: provider
       lurus.host: app-1
+      lurus.config: "9f5de10f3d130ed8"
   provider-2:
-    image: "ghcr.io/lurus/lurus-provider:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
@@ -863,6 +1009,13 @@ services:
       PORT: "18110"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+    volumes:
+      - type: bind
+        source: "./config/provider-2/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: provider-2
     networks:
       app: {}
@@ -876,7 +1029,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://provider-2:18110/readyz"
+        - "http://provider-2:18110/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -885,7 +1038,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -902,9 +1055,13 @@ services:
     labels:
       lurus.component: provider
       lurus.host: app-2
+      lurus.config: "9f5de10f3d130ed8"
   provider-3:
-    image: "ghcr.io/lurus/lurus-provider:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
@@ -913,6 +1070,13 @@ services:
       PORT: "18110"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+    volumes:
+      - type: bind
+        source: "./config/provider-3/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: provider-3
     networks:
       app: {}
@@ -926,7 +1090,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://provider-3:18110/readyz"
+        - "http://provider-3:18110/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -935,7 +1099,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -952,9 +1116,13 @@ services:
     labels:
       lurus.component: provider
       lurus.host: app-3
+      lurus.config: "9f5de10f3d130ed8"
   sync-1:
-    image: "ghcr.io/lurus/lurus-sync:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-3:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
@@ -962,6 +1130,13 @@ services:
       PORT: "18140"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+    volumes:
+      - type: bind
+        source: "./config/sync-1/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: sync-1
     networks:
       app: {}
@@ -975,7 +1150,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://sync-1:18140/readyz"
+        - "http://sync-1:18140/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -984,7 +1159,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -1001,6 +1176,7 @@ services:
     labels:
       lurus.component: sync
       lurus.host: app-1
+      lurus.config: "9f5de10f3d130ed8"
 networks:
   app:
     ipam:

@@ -59,8 +59,6 @@ services:
       lurus.config: "5675b67738064ad5"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
-    build:
-      context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
     command:
@@ -105,8 +103,6 @@ services:
       lurus.host: mon-1
   backups-nats-try:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
-    build:
-      context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
     command:
@@ -151,8 +147,6 @@ services:
       lurus.host: mon-1
   backups-pg:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
-    build:
-      context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
     command:
@@ -193,8 +187,6 @@ services:
       lurus.host: mon-1
   backups-pg-try:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
-    build:
-      context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
     command:
@@ -235,8 +227,6 @@ services:
       lurus.host: mon-1
   backups-redis:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
-    build:
-      context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
     command:
@@ -279,8 +269,6 @@ services:
       lurus.host: mon-1
   backups-redis-try:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
-    build:
-      context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
     command:

@@ -23,7 +23,7 @@ services:
         ipv4_address: "10.0.1.151"
       monitoring: {}
     ports:
-      - "127.0.0.1:8500:8500"
+      - "127.0.0.1:${LURUS_PORT_8500:-8500}:8500"
     healthcheck:
       test:
         - CMD
@@ -77,7 +77,7 @@ services:
         ipv4_address: "10.0.1.237"
       monitoring: {}
     ports:
-      - "127.0.0.1:8600:8500"
+      - "127.0.0.1:${LURUS_PORT_8600:-8600}:8500"
     healthcheck:
       test:
         - CMD
@@ -131,7 +131,7 @@ services:
         ipv4_address: "10.0.1.196"
       monitoring: {}
     ports:
-      - "127.0.0.1:8700:8500"
+      - "127.0.0.1:${LURUS_PORT_8700:-8700}:8500"
     healthcheck:
       test:
         - CMD
@@ -215,7 +215,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: app-1
-      lurus.config: "87e27bf496631835"
+      lurus.config: "fa3d99e5432aed9a"
   consul-agents-app-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -268,7 +268,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: app-2
-      lurus.config: "5b9bcf5cd9d63a80"
+      lurus.config: "c180c4fae69902a5"
   consul-agents-app-3:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -321,7 +321,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: app-3
-      lurus.config: "7094e2cb702cf42b"
+      lurus.config: "3dd77ba1e4a3e127"
   consul-agents-pg-1:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"

@@ -50,7 +50,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: app-1
-      lurus.config: "25ddac2889bbe3bc"
+      lurus.config: "e23b7df1a4552d6c"
   caddy-2:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -100,7 +100,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: app-2
-      lurus.config: "084d843dffaf4f94"
+      lurus.config: "0fe216c32c52640a"
   caddy-3:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -150,7 +150,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: app-3
-      lurus.config: "a08f64256094d681"
+      lurus.config: "bdee3e27f85c48bf"
   nginx-1:
     image: "nginx:1.30.8-alpine"
     user: "101:101"
@@ -170,8 +170,8 @@ services:
     networks:
       app: {}
     ports:
-      - "127.0.0.1:80:80"
-      - "127.0.0.1:443:443"
+      - "127.0.0.1:${LURUS_PORT_80:-80}:80"
+      - "127.0.0.1:${LURUS_PORT_443:-443}:443"
     sysctls:
       net.ipv4.ip_unprivileged_port_start: "80"
     healthcheck:
@@ -229,8 +229,8 @@ services:
     networks:
       app: {}
     ports:
-      - "127.0.0.1:180:80"
-      - "127.0.0.1:543:443"
+      - "127.0.0.1:${LURUS_PORT_180:-180}:80"
+      - "127.0.0.1:${LURUS_PORT_543:-543}:443"
     sysctls:
       net.ipv4.ip_unprivileged_port_start: "80"
     healthcheck:
@@ -288,8 +288,8 @@ services:
     networks:
       app: {}
     ports:
-      - "127.0.0.1:280:80"
-      - "127.0.0.1:643:443"
+      - "127.0.0.1:${LURUS_PORT_280:-280}:80"
+      - "127.0.0.1:${LURUS_PORT_643:-643}:443"
     sysctls:
       net.ipv4.ip_unprivileged_port_start: "80"
     healthcheck:

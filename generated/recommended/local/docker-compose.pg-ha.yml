@@ -181,9 +181,9 @@ services:
       data:
         ipv4_address: "10.0.1.139"
     ports:
-      - "127.0.0.1:5000:5000"
-      - "127.0.0.1:5001:5001"
-      - "127.0.0.1:8404:8404"
+      - "127.0.0.1:${LURUS_PORT_5000:-5000}:5000"
+      - "127.0.0.1:${LURUS_PORT_5001:-5001}:5001"
+      - "127.0.0.1:${LURUS_PORT_8404:-8404}:8404"
     healthcheck:
       test:
         - CMD
@@ -238,9 +238,9 @@ services:
       data:
         ipv4_address: "10.0.1.143"
     ports:
-      - "127.0.0.1:5100:5000"
-      - "127.0.0.1:5101:5001"
-      - "127.0.0.1:8504:8404"
+      - "127.0.0.1:${LURUS_PORT_5100:-5100}:5000"
+      - "127.0.0.1:${LURUS_PORT_5101:-5101}:5001"
+      - "127.0.0.1:${LURUS_PORT_8504:-8504}:8404"
     healthcheck:
       test:
         - CMD
@@ -295,9 +295,9 @@ services:
       data:
         ipv4_address: "10.0.1.184"
     ports:
-      - "127.0.0.1:5200:5000"
-      - "127.0.0.1:5201:5001"
-      - "127.0.0.1:8604:8404"
+      - "127.0.0.1:${LURUS_PORT_5200:-5200}:5000"
+      - "127.0.0.1:${LURUS_PORT_5201:-5201}:5001"
+      - "127.0.0.1:${LURUS_PORT_8604:-8604}:8404"
     healthcheck:
       test:
         - CMD
@@ -406,8 +406,6 @@ services:
       lurus.config: "c568b7bc50899423"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
-    build:
-      context: "./build/patroni"
     pull_policy: never
     user: postgres
     command:
@@ -476,8 +474,6 @@ services:
       lurus.config: "03104fe3f35cfd01"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
-    build:
-      context: "./build/patroni"
     pull_policy: never
     user: postgres
     command:
@@ -701,7 +697,7 @@ services:
     networks:
       data: {}
     ports:
-      - "127.0.0.1:6432:6432"
+      - "127.0.0.1:${LURUS_PORT_6432:-6432}:6432"
     healthcheck:
       test:
         - CMD
@@ -754,7 +750,7 @@ services:
     networks:
       data: {}
     ports:
-      - "127.0.0.1:6532:6432"
+      - "127.0.0.1:${LURUS_PORT_6532:-6532}:6432"
     healthcheck:
       test:
         - CMD
@@ -807,7 +803,7 @@ services:
     networks:
       data: {}
     ports:
-      - "127.0.0.1:6632:6432"
+      - "127.0.0.1:${LURUS_PORT_6632:-6632}:6432"
     healthcheck:
       test:
         - CMD
@@ -845,7 +841,7 @@ services:
       lurus.host: app-3
       lurus.config: "b5f59407db9dbce4"
   pgbouncer-exporter-1:
-    image: "quay.io/prometheuscommunity/pgbouncer-exporter:v0.10.2"
+    image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:
       - "--pgBouncer.connectionString=postgres://stats@pgbouncer-1:6432/pgbouncer?sslmode=disable"
       - "--web.listen-address=0.0.0.0:9127"
@@ -873,7 +869,7 @@ services:
       lurus.component: pgbouncer
       lurus.host: app-1
   pgbouncer-exporter-2:
-    image: "quay.io/prometheuscommunity/pgbouncer-exporter:v0.10.2"
+    image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:
       - "--pgBouncer.connectionString=postgres://stats@pgbouncer-2:6432/pgbouncer?sslmode=disable"
       - "--web.listen-address=0.0.0.0:9127"
@@ -901,7 +897,7 @@ services:
       lurus.component: pgbouncer
       lurus.host: app-2
   pgbouncer-exporter-3:
-    image: "quay.io/prometheuscommunity/pgbouncer-exporter:v0.10.2"
+    image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:
       - "--pgBouncer.connectionString=postgres://stats@pgbouncer-3:6432/pgbouncer?sslmode=disable"
       - "--web.listen-address=0.0.0.0:9127"
@@ -975,8 +971,6 @@ services:
         serves haproxy-3 sh -c "wget -q -T 4 -O - \$$0 | grep postgres_rw | grep -cE '(active_servers.*|server=.*L[47]OK..) 1\$$' | grep -qx 2" http://haproxy-3:8404/metrics
   pg_ready:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
-    build:
-      context: "./build/patroni"
     pull_policy: never
     user: postgres
     environment:

@@ -51,8 +51,11 @@ services:
       lurus.component: alertmanager
       lurus.host: node-1
   billing-1:
-    image: "ghcr.io/lurus/lurus-billing:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_billing?sslmode=disable"
@@ -61,6 +64,13 @@ services:
       PORT: "18120"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+    volumes:
+      - type: bind
+        source: "./config/billing-1/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -71,7 +81,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://10.0.0.11:18120/readyz"
+        - "http://10.0.0.11:18120/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -80,7 +90,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -97,6 +107,7 @@ services:
     labels:
       lurus.component: billing
       lurus.host: node-1
+      lurus.config: "9f5de10f3d130ed8"
   caddy-1:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -245,8 +256,11 @@ services:
       lurus.component: etcd
       lurus.host: node-1
   gateway-1:
-    image: "ghcr.io/lurus/lurus-gateway:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider?sslmode=disable"
@@ -254,6 +268,13 @@ services:
       PORT: "18100"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+    volumes:
+      - type: bind
+        source: "./config/gateway-1/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -268,7 +289,7 @@ services:
         - "Host: ai.lurus.cn"
         - "--header"
         - "X-Forwarded-Proto: https"
-        - "http://10.0.0.11:18100/readyz"
+        - "http://10.0.0.11:18100/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -277,7 +298,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -294,9 +315,13 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: node-1
+      lurus.config: "9f5de10f3d130ed8"
   gateway-2:
-    image: "ghcr.io/lurus/lurus-gateway:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider?sslmode=disable"
@@ -304,6 +329,13 @@ services:
       PORT: "18101"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+    volumes:
+      - type: bind
+        source: "./config/gateway-2/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -318,7 +350,7 @@ services:
         - "Host: ai.lurus.cn"
         - "--header"
         - "X-Forwarded-Proto: https"
-        - "http://10.0.0.11:18101/readyz"
+        - "http://10.0.0.11:18101/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -327,7 +359,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -344,6 +376,7 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: node-1
+      lurus.config: "9f5de10f3d130ed8"
   haproxy-1:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -394,8 +427,11 @@ services:
       lurus.component: haproxy
       lurus.host: node-1
   log-1:
-    image: "ghcr.io/lurus/lurus-log:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets minimal}@10.0.2.13:9000/logs"
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
@@ -404,6 +440,13 @@ services:
       PORT: "18130"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+    volumes:
+      - type: bind
+        source: "./config/log-1/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -414,7 +457,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://10.0.0.11:18130/readyz"
+        - "http://10.0.0.11:18130/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -423,7 +466,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -440,6 +483,7 @@ services:
     labels:
       lurus.component: log
       lurus.host: node-1
+      lurus.config: "9f5de10f3d130ed8"
   nats-1:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"
@@ -902,7 +946,7 @@ services:
       lurus.host: node-1
       lurus.config: "dfac076c7c4968e3"
   pgbouncer-exporter-1:
-    image: "quay.io/prometheuscommunity/pgbouncer-exporter:v0.10.2"
+    image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:
       - "--pgBouncer.connectionString=postgres://stats@10.0.1.11:6432/pgbouncer?sslmode=disable"
       - "--web.listen-address=10.0.1.11:9127"
@@ -976,8 +1020,11 @@ services:
       lurus.component: prometheus
       lurus.host: node-1
   provider-1:
-    image: "ghcr.io/lurus/lurus-provider:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider?sslmode=disable"
@@ -986,6 +1033,13 @@ services:
       PORT: "18110"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+    volumes:
+      - type: bind
+        source: "./config/provider-1/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -996,7 +1050,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://10.0.0.11:18110/readyz"
+        - "http://10.0.0.11:18110/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -1005,7 +1059,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -1022,6 +1076,7 @@ services:
     labels:
       lurus.component: provider
       lurus.host: node-1
+      lurus.config: "9f5de10f3d130ed8"
   redis-1:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -1176,8 +1231,11 @@ services:
       lurus.host: node-1
       lurus.config: "ec3f15bb3fe990c8"
   sync-1:
-    image: "ghcr.io/lurus/lurus-sync:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider?sslmode=disable"
@@ -1185,6 +1243,13 @@ services:
       PORT: "18140"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+    volumes:
+      - type: bind
+        source: "./config/sync-1/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -1195,7 +1260,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://10.0.0.11:18140/readyz"
+        - "http://10.0.0.11:18140/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -1204,7 +1269,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -1221,6 +1286,7 @@ services:
     labels:
       lurus.component: sync
       lurus.host: node-1
+      lurus.config: "9f5de10f3d130ed8"
 volumes:
   alertmanager-1-data: {}
   consul-1-data: {}

@@ -106,8 +106,6 @@ services:
       lurus.config: "154312b33cd7c85b"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
-    build:
-      context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
     command:
@@ -150,8 +148,6 @@ services:
       lurus.host: node-2
   backups-nats-try:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
-    build:
-      context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
     command:
@@ -194,8 +190,6 @@ services:
       lurus.host: node-2
   backups-pg:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
-    build:
-      context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
     command:
@@ -234,8 +228,6 @@ services:
       lurus.host: node-2
   backups-pg-try:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
-    build:
-      context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
     command:
@@ -274,8 +266,6 @@ services:
       lurus.host: node-2
   backups-redis:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
-    build:
-      context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
     command:
@@ -316,8 +306,6 @@ services:
       lurus.host: node-2
   backups-redis-try:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
-    build:
-      context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
     command:
@@ -357,8 +345,11 @@ services:
       lurus.component: backups
       lurus.host: node-2
   billing-2:
-    image: "ghcr.io/lurus/lurus-billing:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_billing?sslmode=disable"
@@ -367,6 +358,13 @@ services:
       PORT: "18120"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+    volumes:
+      - type: bind
+        source: "./config/billing-2/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -377,7 +375,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://10.0.0.12:18120/readyz"
+        - "http://10.0.0.12:18120/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -386,7 +384,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -403,6 +401,7 @@ services:
     labels:
       lurus.component: billing
       lurus.host: node-2
+      lurus.config: "9f5de10f3d130ed8"
   caddy-2:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -551,8 +550,11 @@ services:
       lurus.component: etcd
       lurus.host: node-2
   gateway-3:
-    image: "ghcr.io/lurus/lurus-gateway:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider?sslmode=disable"
@@ -560,6 +562,13 @@ services:
       PORT: "18100"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+    volumes:
+      - type: bind
+        source: "./config/gateway-3/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -574,7 +583,7 @@ services:
         - "Host: ai.lurus.cn"
         - "--header"
         - "X-Forwarded-Proto: https"
-        - "http://10.0.0.12:18100/readyz"
+        - "http://10.0.0.12:18100/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -583,7 +592,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -600,9 +609,13 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: node-2
+      lurus.config: "9f5de10f3d130ed8"
   gateway-4:
-    image: "ghcr.io/lurus/lurus-gateway:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider?sslmode=disable"
@@ -610,6 +623,13 @@ services:
       PORT: "18101"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+    volumes:
+      - type: bind
+        source: "./config/gateway-4/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -624,7 +644,7 @@ services:
         - "Host: ai.lurus.cn"
         - "--header"
         - "X-Forwarded-Proto: https"
-        - "http://10.0.0.12:18101/readyz"
+        - "http://10.0.0.12:18101/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -633,7 +653,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -650,6 +670,7 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: node-2
+      lurus.config: "9f5de10f3d130ed8"
   haproxy-2:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -700,8 +721,11 @@ services:
       lurus.component: haproxy
       lurus.host: node-2
   log-2:
-    image: "ghcr.io/lurus/lurus-log:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets minimal}@10.0.2.13:9000/logs"
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
@@ -710,6 +734,13 @@ services:
       PORT: "18130"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+    volumes:
+      - type: bind
+        source: "./config/log-2/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -720,7 +751,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://10.0.0.12:18130/readyz"
+        - "http://10.0.0.12:18130/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -729,7 +760,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -746,6 +777,7 @@ services:
     labels:
       lurus.component: log
       lurus.host: node-2
+      lurus.config: "9f5de10f3d130ed8"
   nats-2:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"
@@ -1170,7 +1202,7 @@ services:
       lurus.host: node-2
       lurus.config: "2bc5aa53f0a57010"
   pgbouncer-exporter-2:
-    image: "quay.io/prometheuscommunity/pgbouncer-exporter:v0.10.2"
+    image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:
       - "--pgBouncer.connectionString=postgres://stats@10.0.1.12:6432/pgbouncer?sslmode=disable"
       - "--web.listen-address=10.0.1.12:9127"
@@ -1244,8 +1276,11 @@ services:
       lurus.component: prometheus
       lurus.host: node-2
   provider-2:
-    image: "ghcr.io/lurus/lurus-provider:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider?sslmode=disable"
@@ -1254,6 +1289,13 @@ services:
       PORT: "18110"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+    volumes:
+      - type: bind
+        source: "./config/provider-2/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -1264,7 +1306,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://10.0.0.12:18110/readyz"
+        - "http://10.0.0.12:18110/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -1273,7 +1315,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -1290,6 +1332,7 @@ services:
     labels:
       lurus.component: provider
       lurus.host: node-2
+      lurus.config: "9f5de10f3d130ed8"
   redis-2:
     image: "redis:7.2.17-alpine"
     user: "999:999"

@@ -51,8 +51,11 @@ services:
       lurus.component: alertmanager
       lurus.host: node-3
   billing-3:
-    image: "ghcr.io/lurus/lurus-billing:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_billing?sslmode=disable"
@@ -61,6 +64,13 @@ services:
       PORT: "18120"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+    volumes:
+      - type: bind
+        source: "./config/billing-3/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -71,7 +81,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://10.0.0.13:18120/readyz"
+        - "http://10.0.0.13:18120/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -80,7 +90,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -97,6 +107,7 @@ services:
     labels:
       lurus.component: billing
       lurus.host: node-3
+      lurus.config: "9f5de10f3d130ed8"
   caddy-3:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -380,8 +391,11 @@ services:
       lurus.component: federation
       lurus.host: node-3
   gateway-5:
-    image: "ghcr.io/lurus/lurus-gateway:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider?sslmode=disable"
@@ -389,6 +403,13 @@ services:
       PORT: "18100"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+    volumes:
+      - type: bind
+        source: "./config/gateway-5/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -403,7 +424,7 @@ services:
         - "Host: ai.lurus.cn"
         - "--header"
         - "X-Forwarded-Proto: https"
-        - "http://10.0.0.13:18100/readyz"
+        - "http://10.0.0.13:18100/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -412,7 +433,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -429,9 +450,13 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: node-3
+      lurus.config: "9f5de10f3d130ed8"
   gateway-6:
-    image: "ghcr.io/lurus/lurus-gateway:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider?sslmode=disable"
@@ -439,6 +464,13 @@ services:
       PORT: "18101"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+    volumes:
+      - type: bind
+        source: "./config/gateway-6/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -453,7 +485,7 @@ services:
         - "Host: ai.lurus.cn"
         - "--header"
         - "X-Forwarded-Proto: https"
-        - "http://10.0.0.13:18101/readyz"
+        - "http://10.0.0.13:18101/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -462,7 +494,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -479,6 +511,7 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: node-3
+      lurus.config: "9f5de10f3d130ed8"
   grafana-1:
     image: "grafana/grafana:12.4.15"
     user: "472:0"
@@ -589,8 +622,11 @@ services:
       lurus.component: haproxy
       lurus.host: node-3
   log-3:
-    image: "ghcr.io/lurus/lurus-log:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets minimal}@10.0.2.13:9000/logs"
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
@@ -599,6 +635,13 @@ services:
       PORT: "18130"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+    volumes:
+      - type: bind
+        source: "./config/log-3/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -609,7 +652,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://10.0.0.13:18130/readyz"
+        - "http://10.0.0.13:18130/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -618,7 +661,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -635,6 +678,7 @@ services:
     labels:
       lurus.component: log
       lurus.host: node-3
+      lurus.config: "9f5de10f3d130ed8"
   nats-3:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"
@@ -1059,7 +1103,7 @@ services:
       lurus.host: node-3
       lurus.config: "6f30631a46fdbe48"
   pgbouncer-exporter-3:
-    image: "quay.io/prometheuscommunity/pgbouncer-exporter:v0.10.2"
+    image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:
       - "--pgBouncer.connectionString=postgres://stats@10.0.1.13:6432/pgbouncer?sslmode=disable"
       - "--web.listen-address=10.0.1.13:9127"
@@ -1085,8 +1129,11 @@ services:
       lurus.component: pgbouncer
       lurus.host: node-3
   provider-3:
-    image: "ghcr.io/lurus/lurus-provider:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider?sslmode=disable"
@@ -1095,6 +1142,13 @@ services:
       PORT: "18110"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+    volumes:
+      - type: bind
+        source: "./config/provider-3/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -1105,7 +1159,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://10.0.0.13:18110/readyz"
+        - "http://10.0.0.13:18110/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -1114,7 +1168,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -1131,6 +1185,7 @@ services:
     labels:
       lurus.component: provider
       lurus.host: node-3
+      lurus.config: "9f5de10f3d130ed8"
   redis-3:
     image: "redis:7.2.17-alpine"
     user: "999:999"

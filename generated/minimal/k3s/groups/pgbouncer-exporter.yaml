@@ -109,7 +109,7 @@ spec:
               app.kubernetes.io/instance: minimal
       containers:
         - name: pgbouncer-exporter
-          image: "quay.io/prometheuscommunity/pgbouncer-exporter:v0.10.2"
+          image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
           imagePullPolicy: IfNotPresent
           args:
             - "--pgBouncer.connectionString=postgres://stats@pgbouncer-$(LURUS_INDEX).pgbouncer.lurus-minimal.svc.cluster.local:6432/pgbouncer?sslmode=disable"

@@ -13,6 +13,46 @@ metadata:
 automountServiceAccountToken: false
 ---
 apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: sync-config
+  namespace: lurus-minimal
+  labels:
+    app.kubernetes.io/name: sync
+    app.kubernetes.io/instance: minimal
+    app.kubernetes.io/component: sync
+    app.kubernetes.io/part-of: app-cluster
+    app.kubernetes.io/managed-by: lurus
+data:
+  app.placeholder.sh: |
+    #!/bin/sh
+    # Runs in place of an application that has no image yet. It starts BusyBox's web server, which runs this file again for each request.
+    set -eu
+    if [ -z "${REQUEST_METHOD:-}" ]; then
+        mkdir -p /tmp/www/cgi-bin /tmp/www/v1 /tmp/www/metrics
+        echo ok > /tmp/www/health
+        # This program answers for each directory without an index.html.
+        cat "$0" > /tmp/www/cgi-bin/index.cgi
+        chmod +x /tmp/www/cgi-bin/index.cgi
+        exec busybox httpd -f -p "$PORT" -h /tmp/www
+    fi
+
+    case "$REQUEST_METHOD $REQUEST_URI" in
+        'GET /metrics/'*) printf 'Content-Type: text/plain; version=0.0.4\r\n\r\nplaceholder_info 1\n' ;;
+        'GET '*) printf 'Content-Type: text/plain\r\n\r\nIt runs.\n' ;;
+        'POST '*)
+            # A stream of events, as from a model.
+            cat > /dev/null
+            printf 'Content-Type: text/event-stream\r\n\r\n'
+            for word in It runs and streams '[DONE]'; do
+                printf 'data: %s\n\n' "$word"
+                sleep 0.2
+            done
+            ;;
+        *) printf 'Status: 405 Method Not Allowed\r\n\r\n' ;;
+    esac
+---
+apiVersion: v1
 kind: Service
 metadata:
   name: sync
@@ -63,6 +103,8 @@ spec:
         app.kubernetes.io/component: sync
         app.kubernetes.io/part-of: app-cluster
         app.kubernetes.io/managed-by: lurus
+      annotations:
+        lurus/config: "5e4439a2556a625e"
     spec:
       serviceAccountName: sync
       automountServiceAccountToken: false
@@ -92,8 +134,11 @@ spec:
                       - node-1
       containers:
         - name: sync
-          image: "ghcr.io/lurus/lurus-sync:1.0.0"
+          image: "busybox:1.37.0"
           imagePullPolicy: IfNotPresent
+          args:
+            - sh
+            - /app/placeholder.sh
           env:
             - name: LURUS_SECRET_NATS_APP_PASSWORD
               valueFrom:
@@ -130,22 +175,20 @@ spec:
             limits:
               memory: "256Mi"
           startupProbe:
-            httpGet:
-              path: /livez
+            tcpSocket:
               port: http
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 183
           livenessProbe:
-            httpGet:
-              path: /livez
+            tcpSocket:
               port: http
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 15
           readinessProbe:
             httpGet:
-              path: /readyz
+              path: /health
               port: http
             periodSeconds: 5
             timeoutSeconds: 5
@@ -159,7 +202,17 @@ spec:
           volumeMounts:
             - name: scratch-0
               mountPath: /tmp
+            - name: config-0
+              readOnly: true
+              subPath: placeholder.sh
+              mountPath: /app/placeholder.sh
       volumes:
+        - name: config-0
+          configMap:
+            name: sync-config
+            items:
+              - key: app.placeholder.sh
+                path: placeholder.sh
         - name: scratch-0
           emptyDir:
             medium: Memory

@@ -2,8 +2,11 @@
 name: lurus-recommended
 services:
   billing-2:
-    image: "ghcr.io/lurus/lurus-billing:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.21:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.22:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.23:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_billing?sslmode=disable"
@@ -12,6 +15,13 @@ services:
       PORT: "18120"
       REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+    volumes:
+      - type: bind
+        source: "./config/billing-2/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -22,7 +32,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://10.0.0.12:18120/readyz"
+        - "http://10.0.0.12:18120/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -31,7 +41,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -48,6 +58,7 @@ services:
     labels:
       lurus.component: billing
       lurus.host: app-2
+      lurus.config: "9f5de10f3d130ed8"
   caddy-2:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -144,8 +155,11 @@ services:
       lurus.host: app-2
       lurus.config: "286b255cffe18bc3"
   gateway-3:
-    image: "ghcr.io/lurus/lurus-gateway:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.21:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.22:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.23:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider?sslmode=disable"
@@ -153,6 +167,13 @@ services:
       PORT: "18100"
       REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+    volumes:
+      - type: bind
+        source: "./config/gateway-3/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -167,7 +188,7 @@ services:
         - "Host: ai.lurus.cn"
         - "--header"
         - "X-Forwarded-Proto: https"
-        - "http://10.0.0.12:18100/readyz"
+        - "http://10.0.0.12:18100/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -176,7 +197,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -193,9 +214,13 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: app-2
+      lurus.config: "9f5de10f3d130ed8"
   gateway-4:
-    image: "ghcr.io/lurus/lurus-gateway:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.21:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.22:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.23:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider?sslmode=disable"
@@ -203,6 +228,13 @@ services:
       PORT: "18101"
       REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+    volumes:
+      - type: bind
+        source: "./config/gateway-4/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -217,7 +249,7 @@ services:
         - "Host: ai.lurus.cn"
         - "--header"
         - "X-Forwarded-Proto: https"
-        - "http://10.0.0.12:18101/readyz"
+        - "http://10.0.0.12:18101/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -226,7 +258,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -243,6 +275,7 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: app-2
+      lurus.config: "9f5de10f3d130ed8"
   haproxy-2:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -293,8 +326,11 @@ services:
       lurus.component: haproxy
       lurus.host: app-2
   log-2:
-    image: "ghcr.io/lurus/lurus-log:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets recommended}@10.0.2.52:9000/logs"
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.21:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.22:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.23:4222"
@@ -303,6 +339,13 @@ services:
       PORT: "18130"
       REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+    volumes:
+      - type: bind
+        source: "./config/log-2/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -313,7 +356,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://10.0.0.12:18130/readyz"
+        - "http://10.0.0.12:18130/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -322,7 +365,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -339,6 +382,7 @@ services:
     labels:
       lurus.component: log
       lurus.host: app-2
+      lurus.config: "9f5de10f3d130ed8"
   new-api-2:
     image: "calciumion/new-api:v1.0.0-rc.51"
     user: "1000:1000"
@@ -566,7 +610,7 @@ services:
       lurus.host: app-2
       lurus.config: "8453f82e58fcf1dc"
   pgbouncer-exporter-2:
-    image: "quay.io/prometheuscommunity/pgbouncer-exporter:v0.10.2"
+    image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:
       - "--pgBouncer.connectionString=postgres://stats@10.0.1.42:6432/pgbouncer?sslmode=disable"
       - "--web.listen-address=10.0.1.42:9127"
@@ -592,8 +636,11 @@ services:
       lurus.component: pgbouncer
       lurus.host: app-2
   provider-2:
-    image: "ghcr.io/lurus/lurus-provider:1.0.0"
+    image: "busybox:1.37.0"
     user: "10001:10001"
+    command:
+      - sh
+      - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.21:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.22:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.23:4222"
       PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider?sslmode=disable"
@@ -602,6 +649,13 @@ services:
       PORT: "18110"
       REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+    volumes:
+      - type: bind
+        source: "./config/provider-2/app/placeholder.sh"
+        target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -612,7 +666,7 @@ services:
         - "4"
         - "-O"
         - /dev/null
-        - "http://10.0.0.12:18110/readyz"
+        - "http://10.0.0.12:18110/health"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -621,7 +675,7 @@ services:
     init: true
     read_only: true
     tmpfs:
-      - "/tmp:size=128m,uid=10001,gid=10001"
+      - "/tmp:exec,size=128m,uid=10001,gid=10001"
     cap_drop:
       - ALL
     security_opt:
@@ -638,5 +692,6 @@ services:
     labels:
       lurus.component: provider
       lurus.host: app-2
+      lurus.config: "9f5de10f3d130ed8"
 volumes:
   consul-agents-app-2-data: {}

@@ -105,8 +105,6 @@ services:
       lurus.config: "91bcc2b7feba17a0"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
-    build:
-      context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
     command:
@@ -149,8 +147,6 @@ services:
       lurus.host: mon-1
   backups-nats-try:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
-    build:
-      context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
     command:
@@ -193,8 +189,6 @@ services:
       lurus.host: mon-1
   backups-pg:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
-    build:
-      context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
     command:
@@ -233,8 +227,6 @@ services:
       lurus.host: mon-1
   backups-pg-try:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
-    build:
-      context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
     command:
@@ -273,8 +265,6 @@ services:
       lurus.host: mon-1
   backups-redis:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
-    build:
-      context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
     command:
@@ -315,8 +305,6 @@ services:
       lurus.host: mon-1
   backups-redis-try:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
-    build:
-      context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
     command:

@@ -624,6 +624,9 @@ leave() {
     rm -rf "$state/pending" "$state/timers" "$state/brought" "$state/hashes" "$state/before" "$state/next"
 }
 
+# With an attestation, each build of the same content would get a new image ID.
+export BUILDX_NO_DEFAULT_ATTESTATIONS=1
+
 # A registry may know only the account that has logged in by ssh, from its `docker login`.
 pull() {
     login=$(getent passwd "${SUDO_USER:-root}" | cut -d : -f 6)/.docker
