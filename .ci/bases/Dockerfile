@@ -54,7 +54,7 @@ COPY --from=pebble-package /pebble/usr/bin/pebble /app
 
 # Only the engine and Buildx: the test brings its own client.
 FROM programs AS dind
-RUN apt-get install --yes --no-install-recommends --target-release sid docker.io iptables mount
+RUN apt-get install --yes --no-install-recommends --target-release sid docker.io iptables mount procps
 RUN apt-get download docker-buildx/sid && dpkg-deb --extract docker-buildx_*.deb /buildx && cp -R /buildx/usr/libexec /usr/local/
 
 # As docker-library/postgres has it, which is without Python, curl and certificate authorities.
