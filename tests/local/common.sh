@@ -27,7 +27,7 @@ remove() {
 without_rust() {
     local tool
     if mkdir "$work/tools" 2>/dev/null; then
-        for tool in docker openssl sh awk cat chmod cmp cp cut dirname grep mkdir mv od rm sed tail tr; do
+        for tool in docker openssl sh awk cat chmod cmp cp cut dirname find grep mkdir mv od rm sed tail tr; do
             ln -s "$(command -v "$tool")" "$work/tools/"
         done
     fi
