@@ -9,8 +9,8 @@ use walkdir::WalkDir;
 const BY_HAND: [(&str, &str, &str); 3] = [
     (
         "table-dropped",
-        "../xtask/e2e/src/recovery/prepared.rs",
-        "part_back(\"table-dropped\")",
+        "xtask/scheme/backups.rs",
+        "table-dropped-{component}",
     ),
     (
         "host-lost",

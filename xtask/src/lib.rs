@@ -137,7 +137,27 @@ enum Command {
 /// Runs the command that the arguments of the process name. `tools` are those that are built into this program; others are
 /// built when a command needs them.
 pub fn run(spec: Spec, tools: &'static [Tool]) -> ExitCode {
-    let CommandLine { generated, command } = CommandLine::parse();
+    dispatch(spec, tools, CommandLine::parse())
+}
+
+/// For the other crates of Lurus. It is not part of the API.
+#[doc(hidden)]
+pub mod __private {
+    use std::ffi::OsString;
+    use std::process::ExitCode;
+
+    use clap::Parser as _;
+
+    use crate::{CommandLine, Spec, dispatch};
+
+    /// Like [`run`](crate::run), with these arguments. The first one stands for the program.
+    pub fn run_from(spec: Spec, arguments: impl Iterator<Item = OsString>) -> ExitCode {
+        dispatch(spec, &[], CommandLine::parse_from(arguments))
+    }
+}
+
+fn dispatch(spec: Spec, tools: &'static [Tool], line: CommandLine) -> ExitCode {
+    let CommandLine { generated, command } = line;
     let workspace = Workspace::new(spec, generated).map(|new| Workspace { tools, ..new });
     if let Ok(workspace) = &workspace {
         alias::make_quiet(&workspace.root);

@@ -13,6 +13,12 @@
 
 pub use program::{on_host, run};
 
+/// For the package `lurus`. It is not part of the API.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::recovery::recovery_command;
+}
+
 // What the tests of Lurus use for clusters that no description has.
 #[doc(hidden)]
 pub mod application;

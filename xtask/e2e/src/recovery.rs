@@ -1,7 +1,7 @@
 //! The steps of a recovery test: fill every store, back it up while clients write, type each restore although the stores run, drop a table and
-//! damage a database and restore them, stop the repository for shorter and for longer than WAL can be queued, kill a primary in the
+//! damage a database and `restore` them, stop the repository for shorter and for longer than WAL can be queued, kill a primary in the
 //! middle of its backup, delete everything on a host, restore into more shards, run every restore test, move the backups into a bucket, and
-//! at last delete every volume and restore the site as the runbook says.
+//! at last delete every volume and restore the site by hand, as the runbook says: `restore --site` needs hosts.
 //!
 //! In: a description. Out: progress on standard error, tables of times and of each store on standard output, and whether every check
 //! passed. This module does not know how backups are made.
@@ -10,13 +10,13 @@ mod archive;
 mod bucket;
 mod changes;
 mod claims;
+mod command;
 mod database;
 mod fault;
 mod fullness;
 mod host;
 mod loss;
 mod metrics;
-mod operator;
 mod prepared;
 mod queue;
 mod refusal;
@@ -36,9 +36,9 @@ use lurus_spec::targets::local::Local;
 
 use self::archive::Database;
 use self::claims::{Claims, Store};
+use self::command::RestoreCommand;
 use self::loss::{Marks, Span};
 use self::metrics::Metrics;
-use self::operator::Operator;
 use self::prepared::prepare;
 use crate::book::RunbookStep;
 use crate::compose::{Engine, Inside as _, LeftOut, Project, Volumes};
@@ -52,11 +52,11 @@ use crate::patience;
 use crate::program::rest;
 use crate::score::Score;
 use crate::service::{self, Hazard, Service};
-use crate::shell::{LINE, LocalShell};
+use crate::shell::{LINE, LocalShell, filled};
 use crate::table::table;
 use crate::tls::Trust;
 
-/// Loses data in several ways while clients write, and restores it as the runbook says
+/// Loses data in several ways while clients write, and restores it
 #[derive(Parser)]
 #[command(name = "cargo xtask e2e CLUSTER -- --recovery")]
 pub(crate) struct Options {
@@ -67,6 +67,7 @@ pub(crate) struct Options {
     keep: bool,
 }
 
+pub use self::command::recovery_command;
 pub(crate) use self::prepared::ASKED;
 
 /// The program that keeps the backups, where each of their tasks finds it.
@@ -86,6 +87,7 @@ struct Trial {
     compose: PathBuf,
     claims: Claims,
     shell: LocalShell,
+    restore: RestoreCommand,
     services: Vec<Service>,
     databases: Vec<Database>,
     redis: Vec<contract::RedisCluster>,
@@ -141,6 +143,11 @@ pub(crate) async fn run(files: &Files, arguments: &Arguments) -> Result<bool> {
         name,
         compose,
         shell: LocalShell(claims.directory.clone()),
+        restore: RestoreCommand {
+            program: std::env::current_exe()?,
+            generated: root.join("generated").into(),
+            cluster: compiled.name.to_string(),
+        },
         survivor: Some(claims.repository.clone()),
         claims,
         services: service::services(&clients, &secrets, &folder, WRITER)?,
@@ -177,8 +184,13 @@ impl Trial {
             .await;
         self.restore_by_mistake().await;
         for database in self.databases.clone() {
-            self.drop_table(&database).await?;
-            self.damage_database(&database).await?;
+            if self.claims.store(&database.0.component)?.restores_parts {
+                self.drop_table(&database).await?;
+                self.damage_database(&database).await?;
+            } else {
+                let what = "a dropped table and a damaged database";
+                self.score.leave_out(what, "it is restored only as a whole");
+            }
             self.ask_too_early(&database).await?;
             self.miss_repository(&database).await?;
             self.overflow(&database).await?;
@@ -276,20 +288,25 @@ impl Trial {
         Ok(())
     }
 
-    /// Types the commands of a procedure one after the other.
-    async fn follow(&self, steps: &[RunbookStep], mut operator: Operator<'_>) -> Result<()> {
+    /// Types the manual steps of a procedure. `lost` are the members whose ID a command may need.
+    async fn follow(&self, steps: &[RunbookStep], lost: &[String]) -> Result<()> {
+        let mut member_id = String::new();
         for (number, step) in (1..).zip(steps) {
             eprintln!("  {number}. {}", step.says);
-            let mut step = operator.prepares(step);
+            let mut step = step.clone();
+            // The output depends on which members have returned so far.
+            step.expect = None;
             step.lines
                 .retain(|line| !self.project.left_out().contains(&line.member));
             let followed = step.follow(async |line| {
-                let types = operator.fills(line);
+                let types = filled(&line.types, &[("MEMBER_ID", &member_id)]);
                 let printed = match line.member == self.claims.repository {
                     true => self.types_until(&types).await?,
                     false => self.shell.types(&types).await?,
                 };
-                operator.reads(&printed);
+                if let Some(id) = host::member_id(lost, &printed) {
+                    id.clone_into(&mut member_id);
+                }
                 Ok(printed)
             });
             followed.await?;

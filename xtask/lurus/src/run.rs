@@ -26,6 +26,10 @@ pub fn run_with(spec: Spec) -> ExitCode {
     if let Some(code) = lurus_e2e::on_host() {
         return code;
     }
+    #[cfg(feature = "e2e")]
+    if let Some(code) = lurus_e2e::__private::recovery_command(spec) {
+        return code;
+    }
     if let Err(why) = crate::checkout::settle("run") {
         eprintln!("error: {why}");
         return ExitCode::FAILURE;

@@ -7,8 +7,9 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context as _, Result, ensure};
 
-use crate::compose::Inside;
+use crate::compose::{Inside, Project};
 use crate::contract;
+use crate::shell::LocalShell;
 
 /// A database whose log is archived.
 #[derive(Clone)]
@@ -54,9 +55,9 @@ const STATE: &str = "COPY (SELECT (SELECT count(*) FROM orders), (SELECT sum(id)
     (SELECT setconfig FROM pg_db_role_setting WHERE setdatabase = pg_database.oid AND setrole = 0) \
     FROM pg_database WHERE datname = current_database()) TO STDOUT";
 
-/// Prints the time, as the runbook writes it.
+/// Prints the time, as `restore --to` takes it.
 const NOW: &str =
-    "COPY (SELECT to_char(now() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS')) TO STDOUT";
+    "COPY (SELECT to_char(now() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS') || ' UTC') TO STDOUT";
 
 /// Ends the current segment of the log, and prints its name. Before PostgreSQL 17, the end of a segment has the name of that
 /// segment, and later that of the next one, so the name is asked for before the end.
@@ -83,12 +84,6 @@ impl Database {
         members.all(|member| !member.status.is_empty())
     }
 
-    /// Whether this service is one of its members.
-    pub(super) fn has(&self, service: &str) -> bool {
-        let mut members = self.0.members.iter();
-        members.any(|member| member.service == service)
-    }
-
     /// Makes another database on the same servers, with rows in it.
     pub(super) async fn beside(&self, inside: &impl Inside, primary: &str) -> Result<Self> {
         let create = format!(
@@ -111,7 +106,7 @@ impl Database {
         self.sql(inside, primary, DAMAGE).await.map(drop)
     }
 
-    /// The time of the server, in UTC: `2026-12-20 14:05:00`.
+    /// The time of the server: `2026-12-20 14:05:00 UTC`.
     pub(super) async fn now(&self, inside: &impl Inside, primary: &str) -> Result<String> {
         self.sql(inside, primary, NOW).await
     }
@@ -135,6 +130,18 @@ impl Database {
 
     pub(super) async fn drop_table(&self, inside: &impl Inside, primary: &str) -> Result<()> {
         self.sql(inside, primary, DROP).await.map(drop)
+    }
+
+    /// The WAL position at which the last table was dropped, found as the runbook says.
+    pub(super) async fn last_drop(&self, project: &Project, primary: &str) -> Result<String> {
+        let name = project.name();
+        let list =
+            format!("docker compose -p {name} exec -T {primary} sh /etc/pgbackrest/dropped.sh 1");
+        // It may take longer than `Inside::exec` waits.
+        let printed = LocalShell("/".into()).types(&list).await?;
+        let position = last_drop(&printed).filter(|_| printed.contains(&self.0.database));
+        let position = position.with_context(|| format!("the drop is not in:\n{printed}"))?;
+        Ok(position.to_owned())
     }
 
     /// Ends the current segment, so that it can be sent. Returns its name.
@@ -189,7 +196,7 @@ impl Database {
 
 /// The moment at which the last table was dropped, from the list that a member prints: the newest first, each with its time, the
 /// position in the log, the database, and what happened.
-pub(super) fn last_drop(printed: &str) -> Option<&str> {
+fn last_drop(printed: &str) -> Option<&str> {
     let mut lines = printed.lines();
     let newest = lines.find(|line| line.ends_with(" files dropped"))?;
     newest.split_whitespace().find(|word| word.contains('/'))

@@ -58,10 +58,8 @@ pub(super) struct Store {
     pub(super) copy: String,
     /// Tries its newest copy, as its schedule does.
     pub(super) r#try: String,
-    /// Brings back a dropped table while everything runs on, if the store has tables that come back one by one.
-    pub(super) table: Option<Vec<RunbookStep>>,
-    /// Brings back a database as it was at a moment, if the store has databases that come back one by one.
-    pub(super) database: Option<Vec<RunbookStep>>,
+    /// Whether a single table or database of it can be restored.
+    pub(super) restores_parts: bool,
 }
 
 impl Claims {
@@ -109,8 +107,7 @@ mod tests {
             within: None,
             copy: String::new(),
             r#try: String::new(),
-            table: None,
-            database: None,
+            restores_parts: true,
         };
         let long = Duration::from_secs(61);
         store.allows(Duration::from_secs(60), long).unwrap();

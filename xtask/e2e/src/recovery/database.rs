@@ -1,77 +1,85 @@
-//! One database goes back to an earlier moment, while clients write to another one of the same servers.
+//! `restore` brings back a table and a database, while clients write to others on the same servers.
 //!
-//! In: a database whose log is archived, and the procedure of the runbook. Out: checks that the damaged one is as it was at the
-//! moment, and that the other one has everything that was written since.
+//! In: a database whose WAL is archived. Out: checks that each is as it was at the recovery target, and that the clients lose nothing.
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, Result, anyhow};
+use anyhow::{Context as _, Result, ensure};
 
 use super::Trial;
-use super::archive::Database;
-use super::operator::Operator;
+use super::archive::{Database, TABLE};
 use crate::lane;
 use crate::shell::LINE;
 
-/// Longer than a second, because a moment is given in whole seconds.
+/// Longer than a second, because a recovery target is given in whole seconds.
 pub(super) const LATER: Duration = Duration::from_millis(1100);
 
-/// Somebody who brings a database back as it was at a moment, such as `2026-12-20 14:05:00`.
-pub(super) fn back_to<'a>(
-    database: &'a Database,
-    primary: &'a str,
-    moment: &str,
-) -> Result<Operator<'a>> {
-    let parts = moment.split_once(' ');
-    let (date, time) = parts.with_context(|| format!("`{moment}` is not a time"))?;
-    Ok(Operator {
-        about: Some((database, primary)),
-        // The runbook has both in quotes: 'DATE TIME+00'.
-        words: vec![
-            ("DATABASE", database.0.database.clone()),
-            ("'DATE", format!("'{date}")),
-            ("TIME+00'", format!("{time}+00'")),
-        ],
-        ..Operator::default()
-    })
-}
-
 impl Trial {
-    /// Damages a database beside that of the clients, and brings it back as the runbook says.
+    /// Drops a table, and restores it to the WAL position of the drop.
+    pub(super) async fn drop_table(&mut self, database: &Database) -> Result<()> {
+        let step = "a table is dropped";
+        eprintln!("{step}");
+        let (component, name) = (&database.0.component, &database.0.database);
+        let primary = self.primary(database).await?;
+        let before = database.fill(&self.project, &primary).await?;
+        database.drop_table(&self.project, &primary).await?;
+        let rows = before.split_whitespace().next().context("it has no rows")?;
+        let position = database.last_drop(&self.project, &primary).await?;
+        let options = ["--database", name, "--table", TABLE, "--to", &position];
+        let report = format!("{TABLE} is back with {rows} rows.");
+        self.restore(step, component, &options, &report).await?;
+        let after = database.content(&self.project, &primary).await?;
+        let title = format!("{component}: all {rows} rows of a dropped table are restored");
+        self.score.check(component, &title, same(&before, &after));
+        Ok(())
+    }
+
+    /// Damages a database beside that of the clients, and restores it to the time before.
     pub(super) async fn damage_database(&mut self, database: &Database) -> Result<()> {
         let step = "a database is damaged";
-        let component = &database.0.component;
-        let store = self.claims.store(component)?;
-        let Some(steps) = &store.database else {
-            self.score
-                .leave_out(step, "its runbook restores no single database");
-            return Ok(());
-        };
         eprintln!("{step}");
         let primary = self.primary(database).await?;
         let damaged = database.beside(&self.project, &primary).await?;
         let before = damaged.state(&self.project, &primary).await?;
         self.go_on(LATER).await;
-        let moment = database.now(&self.project, &primary).await?;
+        let time = database.now(&self.project, &primary).await?;
         self.go_on(LATER).await;
         damaged.damage(&self.project, &primary).await?;
-        let start = Instant::now();
-        let operator = back_to(&damaged, &primary, &moment)?;
-        let work = self.follow(steps, operator);
-        self.marks.during(&self.lanes, work).await?;
-        let took = start.elapsed();
+        let (component, name) = (&damaged.0.component, &damaged.0.database);
+        let options = ["--database", name, "--to", &time, "--swap"];
+        let report = format!("Clients get the restored {name} from now on. {name}_before has");
+        self.restore(step, component, &options, &report).await?;
         let after = damaged.state(&self.project, &primary).await?;
-        let rows = before.split_whitespace().next().unwrap_or_default();
-        let title = format!("{component}: a database is restored with the {rows} rows of {moment}");
-        let outcome = match after == before {
-            true => store.allows(Duration::ZERO, took),
-            false => Err(anyhow!("it was `{before}` then, and is `{after}`")),
-        };
-        let bound = store.within.unwrap_or(LINE);
-        self.score.measure(step, "it is restored", took, bound);
-        self.score.check(component, &title, outcome);
-        self.judge_pause(step, start);
+        let title = format!("{component}: a database is restored as it was at {time}");
+        self.score.check(component, &title, same(&before, &after));
         self.audit("after another database went back").await?;
         lane::start(&mut self.lanes, "the next fault", self.bounds.others).await
     }
+
+    /// Runs `restore`, which has to print `report`, meet the RTO, and let clients write.
+    async fn restore(
+        &mut self,
+        step: &str,
+        component: &str,
+        options: &[&str],
+        report: &str,
+    ) -> Result<()> {
+        let start = Instant::now();
+        let work = self.restore.run(component, options);
+        let printed = self.marks.during(&self.lanes, work).await?;
+        ensure!(printed.contains(report), "no `{report}` in:\n{printed}");
+        let (store, took) = (self.claims.store(component)?, start.elapsed());
+        let bound = store.within.unwrap_or(LINE);
+        self.score.measure(step, "it is restored", took, bound);
+        let title = format!("{component}: the restore meets the RTO ({step})");
+        let outcome = store.allows(Duration::ZERO, took);
+        self.score.check(component, &title, outcome);
+        self.judge_pause(step, start);
+        Ok(())
+    }
+}
+
+fn same(before: &str, after: &str) -> Result<()> {
+    ensure!(after == before, "it was `{before}`, and is `{after}`");
+    Ok(())
 }

@@ -1,4 +1,4 @@
-//! Faults while everything else runs on: a table is dropped, the repository is away for shorter or longer than the log can wait, and a
+//! Faults while everything else runs on: the repository is away for shorter or longer than the log can wait, and a
 //! primary is killed during its backup.
 //!
 //! In: a database whose log is archived. Out: checks of what comes back, and measured times.
@@ -6,110 +6,24 @@
 use std::slice::from_ref;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, Result, anyhow, ensure};
+use anyhow::{Context as _, Result, ensure};
 use futures_util::future::join;
 
 use super::Trial;
-use super::archive::{Database, TABLE, after_hole};
-use super::database::{LATER, back_to};
-use super::operator::Operator;
+use super::archive::{Database, after_hole};
+use super::database::LATER;
 use super::queue::Queue;
-use crate::compose::Inside as _;
 use crate::drill::INTERVAL;
 use crate::patience;
 use crate::shell::LINE;
 
-/// How long the repository is away.
-const AWAY: Duration = Duration::from_secs(120);
+/// How long the repository is away: longer than the timeouts of pgBackRest and the pause of PostgreSQL's archiver, of a minute each.
+const AWAY: Duration = Duration::from_secs(90);
 
 /// The time limit until a backup that was asked for begins.
 const BEGINS: Duration = Duration::from_secs(60);
 
 impl Trial {
-    /// Drops a table, and brings it back as the runbook says.
-    pub(super) async fn drop_table(&mut self, database: &Database) -> Result<()> {
-        let step = "a table is dropped";
-        let component = &database.0.component;
-        let store = self.claims.store(component)?;
-        let Some(steps) = &store.table else {
-            self.score
-                .leave_out(step, "its runbook restores no single table");
-            return Ok(());
-        };
-        eprintln!("{step}");
-        let primary = self.primary(database).await?;
-        let before = database.fill(&self.project, &primary).await?;
-        database.drop_table(&self.project, &primary).await?;
-        let start = Instant::now();
-        let operator = Operator {
-            about: Some((database, &primary)),
-            words: vec![
-                ("DATABASE", database.0.database.clone()),
-                ("TABLE", TABLE.to_owned()),
-            ],
-            ..Operator::default()
-        };
-        let work = self.follow(steps, operator);
-        self.marks.during(&self.lanes, work).await?;
-        let took = start.elapsed();
-        let after = database.content(&self.project, &primary).await?;
-        let rows = before.split_whitespace().next().unwrap_or_default();
-        let title = format!("{component}: all {rows} rows of a dropped table are restored");
-        let outcome = match after == before {
-            true => store.allows(Duration::ZERO, took),
-            false => Err(anyhow!(
-                "rows, sum and owner were {before}, and are {after}"
-            )),
-        };
-        let bound = store.within.unwrap_or(LINE);
-        self.score.measure(step, "it is restored", took, bound);
-        self.score.check(component, &title, outcome);
-        self.judge_pause(step, start);
-        Ok(())
-    }
-
-    /// Asks for a moment before the first backup. The answer has to name the moments that there are.
-    pub(super) async fn ask_too_early(&mut self, database: &Database) -> Result<()> {
-        let (component, primary) = (&database.0.component, self.primary(database).await?);
-        let words = [
-            "sh",
-            "/etc/pgbackrest/one-database.sh",
-            &database.0.database,
-            "2000-01-01 00:00:00+00",
-        ];
-        let asked = self.project.exec(&primary, &words.map(str::to_owned)).await;
-        let answer = asked.unwrap_or_else(|why| format!("{why:#}"));
-        let outcome = match answer.contains(" from 20") {
-            true => Ok(()),
-            false => Err(anyhow!("the answer is {answer}")),
-        };
-        let title = format!("{component}: too early a recovery target gets a list of valid ones");
-        self.score.check(component, &title, outcome);
-        Ok(())
-    }
-
-    /// Asks for a moment of which the log is missing. The answer has to name the hole, beside the moments that there are.
-    async fn ask_in_hole(&mut self, database: &Database, moment: &str) -> Result<()> {
-        let (component, primary) = (&database.0.component, self.primary(database).await?);
-        let Some(steps) = &self.claims.store(component)?.database else {
-            return Ok(());
-        };
-        let mut lines = steps.iter().flat_map(|step| &step.lines);
-        let restore = lines.find(|line| line.types.contains("'DATE TIME"));
-        let restore = restore.context("the runbook asks for no recovery target")?;
-        let types = back_to(database, &primary, moment)?.fills(restore);
-        let asked = self.shell.types(&types);
-        let asked = self.marks.during(&self.lanes, asked).await;
-        let answer = asked.unwrap_or_else(|why| format!("{why:#}"));
-        let outcome = match answer.contains(" is in a gap of the WAL archive") {
-            true => Ok(()),
-            false => Err(anyhow!("the answer is {answer}")),
-        };
-        let title = format!("{component}: a recovery target in a WAL gap gets the gap named");
-        self.score.check(component, &title, outcome);
-        Ok(())
-    }
-
     /// Stops the repository for a while, in which segments of the log end. The archive must have them all afterwards.
     pub(super) async fn miss_repository(&mut self, database: &Database) -> Result<()> {
         let step = "the repository is away";
@@ -181,7 +95,7 @@ impl Trial {
         self.score.check(component, &title, copied);
         self.score.happened(step, "the new backup", start, LINE);
         self.judge_pause(step, start);
-        self.ask_in_hole(database, &moment).await
+        self.ask_in_gap(database, &moment).await
     }
 
     /// Kills the primary while it is copied. The next backup is made of its successor.

@@ -9,7 +9,6 @@ use anyhow::Result;
 
 use super::Trial;
 use super::claims::Host;
-use super::operator::Operator;
 use crate::drill::INTERVAL;
 use crate::lane::{self, Lane};
 use crate::patience;
@@ -59,11 +58,7 @@ impl Trial {
         }
 
         let (start, bound) = (Instant::now(), self.bounds.rejoin);
-        let operator = Operator {
-            lost: &lost.all,
-            ..Operator::default()
-        };
-        let work = self.follow(steps, operator);
+        let work = self.follow(steps, &lost.all);
         self.marks.during(&self.lanes, work).await?;
         let whole = self.wait_whole(bound).await;
         let title = format!("every member of {name} gets its data back from the others");
@@ -74,4 +69,13 @@ impl Trial {
         lane::recover(&self.lanes, mended, bound, &mut self.score, step).await;
         Ok(())
     }
+}
+
+/// The ID of one of these members, from the list that etcd prints: for each member its ID, its state and its name.
+pub(super) fn member_id<'p>(lost: &[String], printed: &'p str) -> Option<&'p str> {
+    printed.lines().find_map(|line| {
+        let mut words = line.split(", ");
+        let (id, name) = (words.next()?, words.nth(1)?);
+        lost.iter().any(|member| member == name).then_some(id)
+    })
 }

@@ -76,7 +76,7 @@ pub(super) fn prepare(
     };
     let described = || -> Result<Cluster> {
         let mut clusters = files.clusters(Some(name))?;
-        Ok(with_little(clusters.swap_remove(0)))
+        Ok(for_test(clusters.swap_remove(0)))
     };
     let cluster = described()?;
     let mut components = cluster.components.iter();
@@ -88,10 +88,9 @@ pub(super) fn prepare(
     let backups = keeper.meta().name.value.clone();
     let stores: Vec<Name> = keeper.backs_up().into_iter().cloned().collect();
 
-    let cluster = cluster.prefix(PREFIX);
     let compiled = files.compile(&cluster)?;
     let plan = &compiled.plans[Local.name()];
-    let moved = files.compile(&in_bucket(described()?.prefix(PREFIX)))?;
+    let moved = files.compile(&in_bucket(described()?))?;
     let own = files.at(root.join("generated"));
     let local = own.write(&compiled)?.join(Local.name());
     let clients = fs::read_to_string(local.join("clients.json"))?;
@@ -110,20 +109,15 @@ pub(super) fn prepare(
         let losing = claim.and_then(|claim| claim.losing.as_ref());
         let within = claim.and_then(|claim| claim.within.as_ref());
         // Several groups of servers have a part of each table, and other stores come back as a whole.
-        let own = component(&cluster, store);
-        let comes_apart = own.is_some_and(|own| own.is::<Patroni>() || own.is::<Streaming>());
-        let part_back = |id: &str| match comes_apart {
-            true => steps(plan, &backups, &format!("{id}-{store}")).map(Some),
-            false => Ok(None),
-        };
+        let restores_parts = component(&cluster, store)
+            .is_some_and(|store| store.is::<Patroni>() || store.is::<Streaming>());
         Ok(Store {
             component: store.to_string(),
             losing: losing.map(|set| Duration::from_secs(set.value.as_secs())),
             within: within.map(|set| Duration::from_secs(set.value.as_secs())),
             copy: repeat(plan, &format!("{backups}-{store}"))?,
             r#try: repeat(plan, &format!("{backups}-{store}-try"))?,
-            table: part_back("table-dropped")?,
-            database: part_back("database-wrong")?,
+            restores_parts,
         })
     });
     let repository = only(plan, backups.as_str())?;
@@ -150,15 +144,15 @@ pub(super) fn prepare(
     Ok((compiled, claims))
 }
 
-/// The cluster with little room in memory, so that the test can fill it.
-fn with_little(mut cluster: Cluster) -> Cluster {
+/// The cluster with the prefix of the test, and with so little memory that the test can fill it.
+pub(super) fn for_test(mut cluster: Cluster) -> Cluster {
     for component in &mut cluster.components {
         let component: &mut dyn Any = component.as_mut();
         if let Some(redis) = component.downcast_mut::<RedisCluster>() {
             *redis = redis.clone().max_memory("96MiB");
         }
     }
-    cluster
+    cluster.prefix(PREFIX)
 }
 
 /// The cluster with its backups in the bucket of the test.

@@ -9,7 +9,6 @@ use anyhow::{Result, anyhow};
 use lurus_spec::targets::compose::{ComposeService, ServiceKind};
 
 use super::Trial;
-use super::operator::Operator;
 use crate::lane;
 use crate::score::show;
 
@@ -57,7 +56,7 @@ impl Trial {
         self.delete(&others.all).await?;
 
         let begun = Instant::now();
-        self.follow(&self.claims.site, Operator::default()).await?;
+        self.follow(&self.claims.site, &[]).await?;
         self.project.up(self.bounds.up).await?;
         self.wait_whole(self.bounds.rejoin).await?;
         self.judge_return(lost, begun, &sealed).await?;

@@ -1,0 +1,63 @@
+//! `cargo xtask restore` for the cluster of the test.
+//!
+//! That cluster has another prefix than the described one. So this program starts itself again, with a first argument that sets the
+//! prefix. A program that does not know the argument refuses it, and never restores a developer's own cluster.
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::sync::OnceLock;
+
+use anyhow::{Result, ensure};
+use lurus_commands::Spec;
+use lurus_spec::component::Cluster;
+use lurus_spec::targets::hosts::quoted;
+use tokio::process::Command;
+
+use super::prepared::for_test;
+use crate::process;
+use crate::shell::LINE;
+
+/// The first argument. No command has this name.
+const FOR_TEST: &str = "for-e2e-recovery";
+
+/// Runs the command that follows [`FOR_TEST`], if this process was started with that argument.
+pub fn recovery_command(spec: Spec) -> Option<ExitCode> {
+    // `Spec` takes a function pointer, which cannot capture the description.
+    static DESCRIBED: OnceLock<Spec> = OnceLock::new();
+    fn clusters() -> Vec<Cluster> {
+        let spec = DESCRIBED.get().expect("it is set before a command runs");
+        (spec.clusters)().into_iter().map(for_test).collect()
+    }
+
+    if std::env::args_os().nth(1)? != FOR_TEST {
+        return None;
+    }
+    let mut spec = *DESCRIBED.get_or_init(|| spec);
+    spec.clusters = clusters;
+    let arguments = std::env::args_os().skip(1);
+    Some(lurus_commands::__private::run_from(spec, arguments))
+}
+
+pub(super) struct RestoreCommand {
+    pub(super) program: PathBuf,
+    pub(super) generated: PathBuf,
+    pub(super) cluster: String,
+}
+
+impl RestoreCommand {
+    /// Returns everything that the command prints. So does its error.
+    pub(super) async fn run(&self, store: &str, options: &[&str]) -> Result<String> {
+        let mut words = vec!["restore", &self.cluster, store, "--on", "local", "--yes"];
+        words.extend(options);
+        let shown = format!("cargo xtask {}", quoted(&words));
+        eprintln!("    $ {shown}");
+        let mut command = Command::new(&self.program);
+        command.args([FOR_TEST, "--generated"]).arg(&self.generated);
+        command.args(words).env("NO_COLOR", "1");
+        let output = process::output(&shown, "cargo xtask", command, LINE).await?;
+        let printed = [output.stdout, output.stderr].concat();
+        let printed = String::from_utf8_lossy(&printed).into_owned();
+        ensure!(output.status.success(), "`{shown}` failed:\n{printed}");
+        Ok(printed)
+    }
+}
