@@ -2,6 +2,7 @@
 
 use std::io::{self, IsTerminal as _, Write as _};
 
+use anstream::adapter::strip_str;
 use anstyle::{AnsiColor, Style};
 
 use crate::outcome::Failure;
@@ -23,6 +24,11 @@ pub(crate) const WIDTH: usize = 88;
 /// # Errors
 /// Standard output refuses the text, for example because a disk is full.
 pub(crate) fn print(text: &str) -> Result<(), Failure> {
+    // The test harness captures only the macros, which panic once a terminal has closed.
+    if cfg!(test) {
+        print!("{}", strip_str(text));
+        return Ok(());
+    }
     let mut out = anstream::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(Failure::Machine(format!(
@@ -35,7 +41,10 @@ pub(crate) fn print(text: &str) -> Result<(), Failure> {
 /// Prints findings, progress and errors on standard error. If this fails, the error is ignored, because it cannot be
 /// reported.
 pub(crate) fn eprint(text: &str) {
-    let _ = anstream::stderr().lock().write_all(text.as_bytes());
+    match cfg!(test) {
+        true => eprint!("{}", strip_str(text)),
+        false => drop(anstream::stderr().lock().write_all(text.as_bytes())),
+    }
 }
 
 /// Asks the operator, who has read what will happen.
