@@ -49,7 +49,8 @@ impl Workspace {
         let here = camino::absolute_utf8(Utf8Path::new("."))
             .map_err(|error| Failure::Usage(format!("the working directory: {error}")))?;
         let package = std::env::var("CARGO_MANIFEST_DIR").unwrap_or_default();
-        let root = root_of(Utf8Path::new(&package));
+        let package = camino::absolute_utf8(package).unwrap_or_else(|_| here.clone());
+        let root = root_of(&package);
         let root = root.or_else(|| root_of(&here)).ok_or_else(|| {
             Failure::Usage(format!(
                 "neither {here} nor a folder above it has {DESCRIPTION}, where clusters are described: change to a repository that has it"
