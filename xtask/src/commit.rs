@@ -6,7 +6,7 @@ mod checkout;
 
 use std::fmt;
 use std::io::{ErrorKind, Write as _};
-use std::process::{Command, Output, Stdio};
+use std::process::{Output, Stdio};
 use std::thread;
 
 use camino::{Utf8Path, Utf8PathBuf};
@@ -14,7 +14,9 @@ use lurus_spec::file_tree::TreePath;
 use lurus_spec::report::nearest;
 
 pub(crate) use self::checkout::{Ancestry, Checkout, Revision};
+use crate::environment;
 use crate::outcome::Failure;
+use crate::stray::is_stray;
 use crate::terminal::count;
 
 /// A commit of the repository that contains a directory.
@@ -166,7 +168,10 @@ pub(crate) fn uncommitted(folder: &Utf8Path) -> Result<Vec<String>, Failure> {
     let status = ["status", "--porcelain", "--untracked-files=all", "--", "."];
     let said = Git(folder).ask(&status)?.unwrap_or_default();
     let files = said.lines().filter_map(|line| line.trim().split_once(' '));
-    Ok(files.map(|(_, path)| path.trim().to_owned()).collect())
+    let files = files.map(|(_, path)| path.trim().to_owned());
+    Ok(files
+        .filter(|path| !is_stray(path.trim_matches('"')))
+        .collect())
 }
 
 /// Whether other clones may have a folder: some commit here has it, and the repository knows another one; or git cannot tell.
@@ -226,10 +231,8 @@ impl Git<'_> {
     }
 
     fn output(&self, arguments: &[&str], input: &str) -> Result<Output, Failure> {
-        let mut git = Command::new("git");
-        // Git's error messages are parsed here, so they must be in English.
-        git.current_dir(self.0).env("LC_ALL", "C").args(arguments);
-        git.env("GIT_TERMINAL_PROMPT", "0");
+        let mut git = environment::git();
+        git.current_dir(self.0).args(arguments);
         git.stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());

@@ -16,8 +16,10 @@ use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::compose::{ComposeFile, Container};
 use lurus_spec::targets::local::Local;
 
+use crate::environment;
 use crate::images;
 use crate::outcome::Failure;
+use crate::stray::is_stray;
 use crate::terminal::eprint;
 use crate::workspace::Workspace;
 
@@ -66,7 +68,7 @@ impl LocalProject {
 
     /// Fails if a port or an address range of the cluster is taken. The generated script prints which, and its warnings.
     pub(crate) fn must_have_room(&self) -> Result<(), Failure> {
-        let answer = ask(Command::new("sh").arg(self.file.with_file_name(CHECK_MACHINE)))?;
+        let answer = ask(environment::sh().arg(self.file.with_file_name(CHECK_MACHINE)))?;
         eprint(&answer.err);
         match answer.status.success() {
             true => Ok(()),
@@ -151,15 +153,13 @@ impl LocalProject {
         for name in &self.variables {
             command.env_remove(name);
         }
-        // It forbids to remove what is not described any more.
-        command.env_remove("COMPOSE_IGNORE_ORPHANS");
         command.envs(images::REPRODUCIBLE);
         command.status().map_err(missing)
     }
 
     /// What the engine answers to this line of the shell, without variables that Compose would prefer to the secrets.
     pub(crate) fn answer(&self, line: &str) -> Result<Answer, Failure> {
-        let mut command = Command::new("sh");
+        let mut command = environment::sh();
         command.args(["-c", line]);
         for name in &self.variables {
             command.env_remove(name);
@@ -202,7 +202,7 @@ impl LocalProject {
 
     /// Compose, with a made-up value for each secret, so that it also works if they are missing.
     fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new("docker");
+        let mut command = environment::docker();
         command.args(["compose", "--file", self.file.as_str()]);
         command.args(arguments).stdin(Stdio::null());
         command.envs(self.variables.iter().map(|name| (name, "unused")));
@@ -248,7 +248,7 @@ pub(crate) fn query(arguments: &[&str]) -> Result<String, Failure> {
 }
 
 fn docker<T: AsRef<OsStr>>(arguments: impl IntoIterator<Item = T>) -> Result<Answer, Failure> {
-    ask(Command::new("docker").args(arguments))
+    ask(environment::docker().args(arguments))
 }
 
 pub(crate) struct Answer {
@@ -343,7 +343,7 @@ fn variables(folder: &Utf8Path) -> Result<BTreeSet<String>, Failure> {
     let mut variables = BTreeSet::new();
     for entry in folder.read_dir_utf8()? {
         let path = entry?.into_path();
-        if path.extension() == Some("yml") {
+        if path.extension() == Some("yml") && !is_stray(&path) {
             let text = fs::read_to_string(&path)?;
             let parts = text.split("${").skip(1);
             let names = parts.filter_map(|rest| Some(rest.split_once(":?")?.0));

@@ -8,6 +8,7 @@ use fs_err as fs;
 use serde_json::json;
 
 use crate::outcome::Failure;
+use crate::stray::is_stray;
 use crate::terminal::eprint;
 
 /// The environment of a build. With an attestation, each build of the same content would get a new image ID.
@@ -80,7 +81,7 @@ impl SavedImages {
     /// Those of these files that [`file_name`] has named.
     pub(crate) fn of(files: impl IntoIterator<Item = Utf8PathBuf>) -> Self {
         let mut saved = Self::default();
-        for file in files {
+        for file in files.into_iter().filter(|file| !is_stray(file)) {
             if let Some((image, id, architecture)) = file.file_name().and_then(named) {
                 saved.0.entry(image).or_default().push(SavedImage {
                     id: id.to_owned(),

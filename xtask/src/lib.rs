@@ -12,6 +12,7 @@ mod deploy;
 mod description;
 mod drift;
 mod engine;
+mod environment;
 mod expected;
 #[cfg(test)]
 mod fixture;
@@ -29,6 +30,7 @@ mod registry;
 mod remote;
 mod rollout;
 mod secrets;
+mod stray;
 mod target;
 mod terminal;
 mod threads;

@@ -138,7 +138,7 @@ mod tests {
 
     use super::*;
 
-    const SSH: &str = "ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15";
+    const SSH: &str = "ssh -o RemoteCommand=none -o RequestTTY=no -o PermitLocalCommand=no -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15";
 
     #[test]
     fn calls_share_a_connection_unless_they_test_a_login_or_the_user_has_one() {

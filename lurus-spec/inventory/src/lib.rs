@@ -241,6 +241,10 @@ pub enum Role {
 pub fn role(path: &str) -> Role {
     let name = path.rsplit('/').next().unwrap_or(path);
     let (stem, ending) = name.rsplit_once('.').unwrap_or((name, ""));
+    // Editors and file managers leave these beside any file.
+    if name.starts_with(['.', '#']) || name.ends_with('~') || name.ends_with(":Zone.Identifier") {
+        return Role::Other;
+    }
     let Some(below) = path.strip_prefix(RULES) else {
         let is_site = path
             .strip_prefix("spec/")
@@ -251,7 +255,7 @@ pub fn role(path: &str) -> Role {
             Role::Other
         };
     };
-    // Hidden files and folders belong to editors and to git.
+    // Hidden folders belong to editors and to git.
     let is_hidden = below.split('/').any(|part| part.starts_with('.'));
     let is = |known: &[&str]| known.iter().any(|known| known.eq_ignore_ascii_case(ending));
     if is_hidden || is(&["md", "txt", "rs"]) || stem.eq_ignore_ascii_case("readme") {

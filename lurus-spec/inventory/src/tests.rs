@@ -511,6 +511,9 @@ fn files_of_rules_are_found_by_their_usual_names() {
         ("spec/rules/shop/alerts.yml", Role::Data),
         ("spec/rules/team.yml.bak", Role::PassedOver),
         ("spec/rules/alerts", Role::PassedOver),
+        ("spec/._minimal.toml", Role::Other),
+        ("spec/.#minimal.toml", Role::Other),
+        ("spec/rules/team.yml~", Role::Other),
         ("spec/rules/README.md", Role::Other),
         ("spec/rules/.team.yml.swp", Role::Other),
     ] {

@@ -10,6 +10,7 @@ use walkdir::WalkDir;
 
 use crate::commit::Commit;
 use crate::outcome::Failure;
+use crate::stray::is_stray;
 use crate::terminal::count;
 
 /// Contents by their paths in `secrets/`.
@@ -66,7 +67,7 @@ fn on_disk(folder: &Utf8Path) -> Result<Files, Failure> {
     }
     for entry in WalkDir::new(folder) {
         let path = entry?.into_path();
-        if path.is_file() {
+        if path.is_file() && !is_stray(&path) {
             let name = path.strip_prefix(folder)?.to_string_lossy().into_owned();
             files.insert(name, fs::read(path)?);
         }

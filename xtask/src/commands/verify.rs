@@ -24,6 +24,7 @@ use self::service::Project;
 use crate::outcome::{Failure, Verdict};
 use crate::secrets::tls;
 use crate::sync::make_mounts_readable;
+use crate::stray::is_stray;
 use crate::terminal::{ERROR, GOOD, HEADING, WARNING, count, eprint, print};
 use crate::workspace::Workspace;
 
@@ -194,7 +195,7 @@ fn files(workspace: &Workspace) -> Result<Vec<Utf8PathBuf>, Failure> {
     let mut files = Vec::new();
     for entry in WalkDir::new(&workspace.generated).sort_by_file_name() {
         let entry = entry?;
-        if entry.file_type().is_file() {
+        if entry.file_type().is_file() && !is_stray(entry.path()) {
             files.push(Utf8PathBuf::try_from(entry.into_path())?);
         }
     }

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use lurus_spec::targets::hosts::quoted;
 
 use super::stage::{Stage, Step};
+use crate::environment::PRELUDE;
 
 /// The stages as a script for a shell in the folder with `generated`. It begins with `prelude`, and stops at the first failure.
 pub(crate) fn script(command: &str, prelude: &str, stages: &[Stage]) -> String {
@@ -12,7 +13,7 @@ pub(crate) fn script(command: &str, prelude: &str, stages: &[Stage]) -> String {
         "#!/bin/sh\n\
          # What `cargo xtask {command}` would do now. Run it in the folder that contains `generated`. It stops at the first failure,\n\
          # and may be repeated. Write it again if the hosts have changed since.\n\
-         set -e\n\n{}{}\n{}\nset +e\n",
+         set -e\n\n{PRELUDE}{}{}\n{}\nset +e\n",
         PROCESSES,
         include_str!("script.sh"),
         prelude.replacen(PROCESSES, "", 1),

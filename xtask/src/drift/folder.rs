@@ -14,6 +14,7 @@ use walkdir::WalkDir;
 
 use super::{Finding, Kind, few, rollout};
 use crate::outcome::Failure;
+use crate::stray::is_stray;
 
 /// What each command printed on a host, by its name.
 pub(super) type Answers<'a> = BTreeMap<&'a str, Result<&'a str, &'a str>>;
@@ -36,7 +37,7 @@ impl Folder {
         let mut read = Self::default();
         for entry in WalkDir::new(folder) {
             let entry = entry?;
-            if entry.file_type().is_file() {
+            if entry.file_type().is_file() && !is_stray(entry.path()) {
                 let path = entry.path().strip_prefix(folder)?.display().to_string();
                 let bytes = fs::read(entry.path())?;
                 if path == SECRETS {

@@ -11,6 +11,8 @@ use std::time::{Duration, Instant};
 
 use rustix::io::{FdFlags, fcntl_setfd};
 
+use crate::environment;
+
 const FUNCTIONS: &str = include_str!("processes.sh");
 
 /// The variable that names the private folder of one command, with its ssh sockets.
@@ -24,7 +26,7 @@ static RUN: LazyLock<io::Result<(PathBuf, Child)>> = LazyLock::new(|| {
         .permissions(std::fs::Permissions::from_mode(0o700));
     // The temporary folder of macOS has too long a path for sockets.
     let folder = folder.tempdir_in("/tmp").or_else(|_| folder.tempdir())?;
-    let cleaner = Command::new("sh")
+    let cleaner = environment::sh()
         .args(["-c", &format!("{FUNCTIONS}read -r _; end_run")])
         .env(RUN_DIR, folder.path())
         .stdin(Stdio::piped())
@@ -38,8 +40,8 @@ static RUN: LazyLock<io::Result<(PathBuf, Child)>> = LazyLock::new(|| {
 
 /// A shell that runs this script, and shares ssh connections with all others of this command.
 pub(crate) fn shell(script: &str) -> Command {
-    let mut shell = Command::new("sh");
-    shell.args(["-c", script]);
+    let mut shell = environment::sh();
+    shell.args(["-c", &format!("{}{script}", environment::PRELUDE)]);
     if let Ok((folder, _)) = &*RUN {
         shell.env(RUN_DIR, folder);
     }

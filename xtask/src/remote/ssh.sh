@@ -17,8 +17,9 @@ connect() (
         fi
         [ -e "$socket+/own" ] || set -- -oControlMaster=auto "-oControlPath=$socket" -oControlPersist=30m "$@"
     fi
-    # A host that asks for a password, or does not answer, is not waited for.
-    command ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15 "$@" || status=$?
+    # A host that asks for a password, or does not answer, is not waited for. Settings for interactive logins would garble the output.
+    command ssh -o RemoteCommand=none -o RequestTTY=no -o PermitLocalCommand=no \
+        -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15 "$@" || status=$?
     # A shared connection breaks without a message.
     if [ $status = 255 ] && [ -n "${silence_passes:-}" ]; then echo "ssh: no answer" >&2; fi
     exit $status

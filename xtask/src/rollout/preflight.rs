@@ -115,10 +115,10 @@ pub(crate) fn must_be_committed(workspace: &Workspace, cluster: &str) -> Result<
     match changed.first() {
         None => Ok(()),
         Some(first) => Err(Failure::Machine(format!(
-            "{} of generated/{cluster} not committed, such as {first}: commit them, so that others see what runs, or add `--anyway`",
+            "generated/{cluster} has {} not committed, such as {first}: commit them, so that others see what runs, or add `--anyway`",
             match changed.len() {
-                1 => "1 file is".to_owned(),
-                number => format!("{number} files are"),
+                1 => "1 file that is".to_owned(),
+                number => format!("{number} files that are"),
             }
         ))),
     }

@@ -9,6 +9,7 @@ use fs_err::os::unix::fs::OpenOptionsExt as _;
 use walkdir::WalkDir;
 
 use crate::outcome::Failure;
+use crate::stray::is_stray;
 
 /// The text of a file; `None` if there is none.
 pub(super) fn read(path: &Utf8Path) -> Result<Option<String>, Failure> {
@@ -70,7 +71,7 @@ pub(super) fn files_below(folder: &Utf8Path) -> Result<Vec<String>, Failure> {
     let mut files = Vec::new();
     for entry in WalkDir::new(folder).follow_links(true) {
         match entry.map_err(io::Error::from) {
-            Ok(entry) if entry.file_type().is_file() => {
+            Ok(entry) if entry.file_type().is_file() && !is_stray(entry.path()) => {
                 let inside = entry.path().strip_prefix(folder)?;
                 files.extend(inside.to_str().map(str::to_owned));
             }

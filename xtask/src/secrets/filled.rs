@@ -1,11 +1,12 @@
 //! Files with secrets. The generated script writes them, so they are the same with and without Cargo.
 
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use camino::Utf8Path;
 use fs_err as fs;
 use lurus_spec::targets::compose::{FILL_SECRETS, FILLED};
 
+use crate::environment;
 use crate::outcome::Failure;
 
 /// The script's exit code if a secret has no value yet. The commands report that themselves, with where to get it.
@@ -20,7 +21,7 @@ pub(super) fn refresh(folder: &Utf8Path) -> Result<(), Failure> {
         }
         return Ok(());
     }
-    let output = Command::new("sh")
+    let output = environment::sh()
         .arg(&script)
         .stdin(Stdio::null())
         .output()?;

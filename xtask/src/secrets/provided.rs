@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write as _};
 use std::net::IpAddr;
 use std::os::unix::fs::PermissionsExt as _;
-use std::process::{Command, Output, Stdio};
+use std::process::{Output, Stdio};
 
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
@@ -22,6 +22,7 @@ use lurus_spec::targets::{SecretCopies, TARGETS};
 
 use super::advice::fetch_command;
 use super::certificate::{self, File};
+use crate::environment;
 use crate::outcome::Failure;
 use crate::terminal::{ERROR, WARNING, eprint};
 use crate::workspace::Workspace;
@@ -250,9 +251,9 @@ pub(crate) fn make(folder: &Utf8Path, names: &[&str]) -> Result<(), Failure> {
         alternatives.collect::<Vec<_>>().join(",")
     );
     let [chain, key] = [Content::CHAIN, Content::KEY].map(|file| folder.join(file));
-    let mut command = Command::new("openssl");
+    let mut command = environment::openssl();
     command.args([
-        "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "3650",
+        "req", "-x509", "-sha256", "-newkey", "rsa:2048", "-nodes", "-days", "3650",
     ]);
     command.args([
         "-config",

@@ -26,6 +26,7 @@ use super::certificate::now;
 use super::provided::{FOLDER, make_private, put_readable};
 use super::scope::Scope;
 use crate::outcome::Failure;
+use crate::stray::is_stray;
 use crate::terminal::{WARNING, eprint};
 use crate::workspace::Workspace;
 
@@ -120,7 +121,9 @@ fn prune(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
     let hosts = workspace.generated.join(compiled.name.as_str());
     for host in entries(&hosts.join(Hosts.name()))? {
         for copy in entries(&host.join(FOLDER).join(Tls::FOLDER))? {
-            if !wanted.contains(&copy) {
+            if !copy.is_dir() {
+                fs::remove_file(copy)?;
+            } else if !wanted.contains(&copy) {
                 fs::remove_dir_all(copy)?;
             }
         }
@@ -162,7 +165,7 @@ pub(super) fn unfinished(
     Ok(all)
 }
 
-/// What has ended on a target, or ends within the month, and the command that replaces it.
+/// What is weak on a target, or expires within the month, and the command that replaces it.
 pub(crate) fn ending(
     workspace: &Workspace,
     target: &dyn Target,
@@ -216,13 +219,15 @@ fn fill(copy: &Utf8Path, files: &[(&str, String)], prunes: bool) -> Result<bool,
     Ok(changed)
 }
 
-/// What is in a folder; nothing if there is no such folder.
+/// What is in a folder, except stray files; nothing if there is no such folder.
 fn entries(folder: &Utf8Path) -> io::Result<Vec<Utf8PathBuf>> {
     if !folder.is_dir() {
         return Ok(Vec::new());
     }
-    let entries = folder.read_dir_utf8()?;
-    entries.map(|entry| Ok(entry?.into_path())).collect()
+    let paths = folder.read_dir_utf8()?.map(|entry| Ok(entry?.into_path()));
+    paths
+        .filter(|path| !path.as_ref().is_ok_and(is_stray))
+        .collect()
 }
 
 #[cfg(test)]

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt as _;
-use std::process::Command;
 
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
@@ -16,8 +15,10 @@ use super::item::is_item;
 use super::label::{EXTENSION, Label};
 use super::readers::{self, Readers};
 use crate::commit::uncommitted;
+use crate::environment;
 use crate::outcome::Failure;
 use crate::remote::each;
+use crate::stray::is_stray;
 use crate::workspace::Workspace;
 
 pub(super) const READERS: &str = "readers";
@@ -188,13 +189,14 @@ impl<'a> Folder<'a> {
 
     /// How many files wait for a commit. Fails if git ignores one, as a rule `secrets/` does: `git add` would skip it in silence.
     pub(super) fn uncommitted(&self) -> Result<usize, Failure> {
-        let mut git = Command::new("git");
+        let mut git = environment::git();
         git.args(["ls-files", "--others", "--ignored", "--exclude-standard"]);
         git.args(["--", "*.age", &format!("*{EXTENSION}"), READERS, PUBLIC]);
         let Ok(ignored) = git.current_dir(&self.path).output() else {
             return Ok(0);
         };
-        if let Some(file) = String::from_utf8_lossy(&ignored.stdout).lines().next() {
+        let ignored = String::from_utf8_lossy(&ignored.stdout);
+        if let Some(file) = ignored.lines().find(|file| !is_stray(file)) {
             let file = self.shown().join(file);
             return Err(Failure::Machine(format!(
                 "git ignores {file}, so nobody else would get it: delete the rule that `git check-ignore -v {file}` shows, and commit the folder"
