@@ -4,14 +4,27 @@ mod architecture;
 mod compiler;
 mod manual;
 mod rules;
+#[cfg(target_os = "linux")]
 mod scripts;
 mod servers;
+#[cfg_attr(
+    not(target_os = "linux"),
+    allow(dead_code, reason = "only `scripts` uses some of it")
+)]
 mod support;
 
 use std::path::Path;
 use std::process::Command;
 
 use support::{compiled, doubles};
+
+/// Tells other systems which tests they lack.
+#[cfg(not(target_os = "linux"))]
+#[test]
+#[ignore = "needs Linux, as the scripts of hosts and containers do"]
+fn scripts() {
+    panic!("these tests are only compiled on Linux");
+}
 
 /// A command of the program of release 0.1, on these generated files.
 fn command(generated: &Path, arguments: &[&str]) -> Command {

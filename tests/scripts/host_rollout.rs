@@ -11,7 +11,7 @@ use lurus_spec::targets::hosts::Hosts;
 use tempfile::TempDir;
 
 use crate::compiled::{compiled, read};
-use crate::doubles::folder;
+use crate::doubles::{folder, linux_path};
 use crate::rules::site::{NODES, empty};
 
 const HOME: &str = "opt/lurus/test";
@@ -107,11 +107,10 @@ impl Home {
     }
 
     fn run(&self, words: &[&str]) -> Output {
-        let others = std::env::var("PATH").unwrap();
         let mut shell = Command::new("sh");
         shell.arg(format!("{NEXT}/rollout.sh")).args(words);
         shell.current_dir(self.path()).env("ROOT", self.path());
-        shell.env("PATH", format!("{}:{others}", self.path().display()));
+        shell.env("PATH", linux_path(self.path()));
         shell.output().unwrap()
     }
 
@@ -500,6 +499,7 @@ fn the_hosts_of_a_large_cluster_get_their_names_from_one_file() {
     let line = line.strip_prefix("ssh node-1 sudo sh /").unwrap();
     let mut shell = Command::new("sh");
     shell.args(["-c", &format!("sh {line} && sh {line}")]);
+    shell.env("PATH", linux_path(home.path()));
     assert!(shell.current_dir(home.path()).status().unwrap().success());
     // Neither of these may remove them.
     home.says("set-up");

@@ -15,6 +15,7 @@ const RESTORE: &str =
 
 /// Citus would read from the real servers of other groups, and pg_cron would run their jobs a second time.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_copy_has_no_library_that_acts_by_itself() {
     let mut lines = RECOVER.lines();
     let line = lines.find(|line| line.starts_with("libraries=")).unwrap();
@@ -27,6 +28,7 @@ fn a_copy_has_no_library_that_acts_by_itself() {
 
 /// The worker of a subscription would take the changes that the real server waits for.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn nothing_in_a_copy_begins_by_itself() {
     // Whoever has this version would not find the doubles.
     let script = RECOVER.replace("/usr/lib/postgresql/", "none/");
@@ -59,6 +61,7 @@ fn nothing_in_a_copy_begins_by_itself() {
 
 /// TimescaleDB refuses the keys of a hypertable in a database that is not being restored.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn hypertables_are_loaded_while_their_database_is_being_restored() {
     let extension = "CREATE EXTENSION IF NOT EXISTS timescaledb WITH SCHEMA public;\n";
     let table = format!("COPY notes FROM stdin;\n{extension}\\.\n");
@@ -101,6 +104,7 @@ fn restore_while_runs(address: &str) -> String {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn nothing_is_overwritten_while_another_member_runs() {
     for (runs, member) in [
         ("10.0.0.1 -p 5433", "10.0.0.1:5433"),
@@ -146,12 +150,14 @@ esac
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn data_without_room_for_its_backup_stays() {
     let refusal = "The data and its log need 1088 MiB here, and there is room for 1024 MiB. Nothing was changed.\n";
     assert_eq!(recover("1073741824", "1048576"), refusal);
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_full_disk_is_named_and_no_other_moment_proposed() {
     let answer = recover("", "8");
     assert!(answer.contains("[064]: unable to write\n"), "{answer}");
@@ -160,6 +166,7 @@ fn a_full_disk_is_named_and_no_other_moment_proposed() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_gap_in_the_archive_is_shown_among_the_moments() {
     let moments = "
   from 2026-12-20 11:00:09+00

@@ -247,6 +247,7 @@ fn damage_is_found_and_not_in_the_next_copy() {
 
 /// What has changed since a damaged backup is of no use.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_failed_drill_is_followed_by_a_full_backup() {
     const COPY: &str = r#"
 import time

@@ -110,6 +110,7 @@ impl Drop for Store {
 
 /// Operators follow the book, which empties a store in its own way.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_store_that_is_not_empty_is_a_matter_of_the_book() {
     let book = include_str!("../../lurus-spec/src/product/backups/runbook.md.hbs");
     let chapter = "The data of … is lost or wrong";

@@ -2,6 +2,7 @@
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
 use std::process::Command;
 
 use tempfile::TempDir;
@@ -20,11 +21,19 @@ pub(crate) fn folder(files: &[(&str, &str)]) -> TempDir {
 /// A shell in the folder that runs its script of this name.
 pub(crate) fn shell(folder: &TempDir, script: &str) -> Command {
     let path = folder.path();
-    let others = std::env::var("PATH").unwrap_or_default();
     let mut shell = Command::new("sh");
     shell.arg(path.join(script)).current_dir(path);
-    shell.env("PATH", format!("{}:{others}", path.display()));
+    shell.env("PATH", linux_path(path));
     shell
+}
+
+/// The PATH for a script of a host or a container. It has the programs of Linux even while the tests imitate macOS.
+pub(crate) fn linux_path(doubles: &Path) -> String {
+    let inherited = std::env::var("PATH").unwrap_or_default();
+    match inherited.split(':').any(|folder| folder == "/usr/bin") {
+        true => format!("{}:{inherited}", doubles.display()),
+        false => format!("{}:/usr/bin:/bin:{inherited}", doubles.display()),
+    }
 }
 
 /// The template of a Redis script, filled for servers without TLS.

@@ -35,6 +35,7 @@ fn stopped(phase: &str) -> (bool, String) {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_stop_does_not_wait_for_ever_for_a_lost_host() {
     assert_eq!(stopped("Failed"), (true, String::new()));
     let (stopped, said) = stopped("Running");
@@ -78,6 +79,7 @@ fn ran(state: &str, active: &str) -> (bool, String) {
 
 /// Kubernetes starts a scheduled run beside one that it has not started itself, unless that is in its list.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn no_scheduled_run_begins_beside_one_by_hand() {
     let (is_good, told) = ran("Complete", "");
     assert!(is_good, "{told}");

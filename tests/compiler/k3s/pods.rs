@@ -239,6 +239,7 @@ fn members_with_data_get_more_of_a_busy_host_than_others() {
 
 /// The network of K3S refuses a pod for some seconds after its start, and a run that fails is not tried again.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_scheduled_run_waits_until_its_servers_accept_it() {
     let mut cluster = empty().target("k3s");
     cluster.omit(TargetFeature::Networks, "k3s");

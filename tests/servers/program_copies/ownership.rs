@@ -123,6 +123,7 @@ fn another_database_system_is_refused_until_it_is_adopted() {
 
 /// The real programs of two major versions are not on every machine.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn only_a_major_version_upgrade_and_its_rollback_upgrade_a_stanza() {
     const CASES: &str = r#"
 import archive

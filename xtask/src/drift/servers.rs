@@ -1,4 +1,5 @@
 //! Hosts for tests: a folder for each, on which the real lines run. Only `ssh`, `sudo`, `docker` and the firewall are doubles.
+//! The other programs are those of Linux, even while the tests imitate macOS.
 
 use std::collections::BTreeSet;
 
@@ -35,7 +36,7 @@ ssh() {
     shift
     if [ -e "$ROOT/down" ]; then echo 'Connection timed out' >&2; return 255; fi
     line=$(printf %s "$*" | sed "s|/opt/lurus|$ROOT&|g; s| /etc/| $ROOT/etc/|g")
-    PATH=$PWD/tools:$PATH sh -c "$line" | sed "s|$ROOT||"
+    PATH=$PWD/tools:/usr/bin:/bin:$PATH sh -c "$line" | sed "s|$ROOT||"
     [ ! -e "$ROOT/drops" ]
 }
 "#;

@@ -336,6 +336,7 @@ impl Site {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_host_is_clean_after_a_rollout_whatever_else_lies_there() {
     let site = Site::new();
     assert_eq!(site.after(""), []);
@@ -352,6 +353,7 @@ fn a_host_is_clean_after_a_rollout_whatever_else_lies_there() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn files_are_found_in_a_home_folder() {
     let site = Site::new();
     let home = "node-1/home/admin/shop";
@@ -365,6 +367,7 @@ fn files_are_found_in_a_home_folder() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn no_hint_replaces_the_secrets_of_a_host() {
     let site = Site::new();
     let fetch = "cargo xtask secrets fetch shop";
@@ -383,6 +386,7 @@ fn no_hint_replaces_the_secrets_of_a_host() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_host_that_is_out_of_service_is_named() {
     let site = Site::new();
     let reboot = "cargo xtask reboot shop node-1 --on hosts";
@@ -394,6 +398,7 @@ fn a_host_that_is_out_of_service_is_named() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_running_or_unfinished_rollout_is_named() {
     let site = Site::new();
     let before = format!("mkdir {STATE}/before");

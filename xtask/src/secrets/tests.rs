@@ -72,6 +72,7 @@ fn assert_same(first: &Place, second: &Place) {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_fresh_clone_invents_nothing_for_a_cluster_that_runs() {
     let ((first, servers), second) = (running(), Place::new());
     let lacks = lacks(&second.workspace, &second.compiled).unwrap();
@@ -113,6 +114,7 @@ fn only_hosts_whose_keys_ssh_knows_are_asked() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn after_a_fetch_a_rollout_has_nothing_to_do() {
     let ((first, servers), mut second) = (running(), Place::new());
     servers.sh("cd node-2/opt/lurus/shop; mkdir provided/web; echo key > provided/web/tls.key");
@@ -139,6 +141,7 @@ fn after_a_fetch_a_rollout_has_nothing_to_do() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn up_neither_hides_a_running_cluster_nor_loses_its_own_values() {
     let ((first, servers), second) = (running(), Place::new());
     let up = || {
@@ -163,6 +166,7 @@ fn up_neither_hides_a_running_cluster_nor_loses_its_own_values() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn invented_secrets_go_into_a_backup_and_the_true_key_stays() {
     let ((first, servers), second) = (running(), Place::new());
     create_in(&second).unwrap();
@@ -179,6 +183,7 @@ fn invented_secrets_go_into_a_backup_and_the_true_key_stays() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn the_intermediate_ca_of_a_team_is_fetched_too() {
     let (first, second) = (Place::new(), Place::new());
     first.sh(CURRENT, &of_team(100, ""));
@@ -190,6 +195,7 @@ fn the_intermediate_ca_of_a_team_is_fetched_too() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_fetch_that_cannot_be_sure_writes_nothing_and_shows_no_value() {
     let ((first, servers), second) = (running(), Place::new());
     let refused = || fetch(&second, &servers, Unreachable::Refused);
