@@ -5,6 +5,7 @@
 //! | `acme` | its CA is the test's, whose root certificate is in `ACME_ROOT` |
 //! | `provided` | its certificate is provided |
 //! | `pooled` | only PostgreSQL and its proxies, with PgBouncer |
+//! | `stores` | it is the staging cluster, with only PostgreSQL, etcd and Redis |
 //! | `full` | it also has PgBouncer, Redis Cluster, NATS and a virtual IP |
 
 use std::any::Any;
@@ -61,6 +62,11 @@ pub(crate) fn cluster(variant: &str) -> Cluster {
             shop.survives.clear();
             shop.recovers.clear();
             shop.add(pool);
+        }
+        "stores" => {
+            shop = shop::clusters().remove(1);
+            shop.components
+                .retain(|component| ["etcd", "patroni", "redis"].contains(&component.kind()));
         }
         "full" => {
             shop.recovers.clear();

@@ -9,6 +9,7 @@
 
 mod advice;
 mod backup;
+pub(crate) mod canary;
 mod certificate;
 mod copies;
 mod declared;

@@ -4,7 +4,7 @@
 # new clone, and after a pull. `cargo xtask secrets recommended --on local` reads and writes the same files, which git ignores.
 set -eu
 CDPATH='' cd -- "$(dirname -- "$0")"
-export LC_ALL=C
+export LC_ALL=C OPENSSL_CONF=/dev/null
 umask 077
 
 folder=generated/recommended/local store=secrets/.env tls=../provided/tls.d/local work=provided/.secrets
@@ -135,9 +135,10 @@ authority() {
     expiry=$(expires "$ca/ca.crt")
 }
 
-# is_current CERTIFICATE NAMES: whether it has exactly these names, and is valid for another day.
+# is_current CERTIFICATE NAMES: whether it has exactly these names, is not signed with SHA-1, and is valid for another day.
 is_current() {
     [ -e "$1" ] && openssl x509 -in "$1" -noout -checkend 86400 > /dev/null &&
+        ! ssl x509 -in "$1" -noout -text | grep -i 'Signature Algorithm:.*sha1' > /dev/null &&
         [ "$(ssl x509 -in "$1" -noout -text | grep DNS: | sed 's/IP Address/IP/g; s/ //g')" = "$2" ]
 }
 

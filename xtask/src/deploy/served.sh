@@ -85,3 +85,20 @@ serves_certificate() {
     fi
     return 1
 }
+
+# back_up_certificate HOST FOLDER BACKUP: keeps the backup of an interrupted run, which has the last files that worked, unless the CA has changed.
+back_up_certificate() {
+    ssh "$1" sudo sh -es "$2" "$3" <<'SCRIPT'
+if cmp -s "$1/ca.crt" "$2/ca.crt"; then exit; fi
+rm -rf "$2" "$2.new"
+cp -Rp "$1" "$2.new"
+mv "$2.new" "$2"
+SCRIPT
+}
+
+# restore_certificate HOST FOLDER BACKUP: the folder itself stays, because a container has it mounted.
+restore_certificate() {
+    ssh "$1" sudo sh -es "$2" "$3" <<'SCRIPT'
+[ ! -d "$2" ] || cp -p "$2/tls.key" "$2/tls.crt" "$1/"
+SCRIPT
+}

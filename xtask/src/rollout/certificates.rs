@@ -2,7 +2,7 @@
 //!
 //! In: the digests of those that the members of a host have read. Out: what it costs to give them today's.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use camino::{Utf8Path, Utf8PathBuf};
 use lurus_spec::file_tree::digest;
@@ -13,14 +13,67 @@ use lurus_spec::targets::hosts::Hosts;
 
 use super::facts::HostFacts;
 use super::steps::FactsByHost;
+use crate::deploy::runtime::Ask;
+use crate::deploy::stage::Stage;
+use crate::secrets::canary::{Canary, backup_name, remove_backup};
 use crate::secrets::served;
 use crate::target::On;
+use crate::terminal::{WARNING, eprint};
 
 /// Whether a host has a provided file, and this machine another one in the folder of that host.
 fn differs(folder: &Utf8Path, facts: &HostFacts, path: &str) -> bool {
     let here = std::fs::read(folder.join("provided").join(path));
     let both = facts.certificates.get(path).zip(here.ok());
     both.is_some_and(|(facts, here)| *facts != digest(&here))
+}
+
+/// Whether a member may have loaded another certificate for TLS between members than the one in `folder`.
+fn is_renewed(folder: &Utf8Path, facts: &HostFacts, member: &Member) -> bool {
+    let path = format!("{}/{}/{}", Tls::FOLDER, member.name, Content::CHAIN);
+    differs(folder, facts, &path) || facts.marks.contains(&backup_name(member))
+}
+
+/// The stage in which one member tries its new certificate, before anything else changes; `None` if no running member gets one.
+pub(super) fn canary(
+    plan: &Plan,
+    hosts: &FactsByHost<'_>,
+    folder: impl Fn(&str) -> Utf8PathBuf,
+    ask: &Ask<'_>,
+) -> Option<Stage> {
+    let holders = holders(&Hosts, plan);
+    let mut candidates = Canary::candidates(On::Hosts, plan, &holders);
+    candidates.retain(|&Canary { member, .. }| {
+        let (host, name) = (member.host.as_str(), member.name.as_str());
+        hosts.get(host).is_some_and(|facts| {
+            facts.runs(name)
+                && facts.elsewhere.is_empty()
+                && is_renewed(&folder(host), facts, member)
+        })
+    });
+    if candidates.is_empty() {
+        return None;
+    }
+    // After an interruption, the same member goes first again: only then are its old files put back.
+    let interrupted = candidates.iter().find(|Canary { member, .. }| {
+        hosts[member.host.as_str()]
+            .marks
+            .contains(&backup_name(member))
+    });
+    // A check that fails already, or that needs the rest of this rollout, says nothing about a certificate.
+    let mut asked = BTreeSet::new();
+    let healthy = || {
+        candidates.iter().find(|canary| {
+            asked.insert(&canary.holder.workload.component)
+                && canary.checks(0).iter().all(|line| ask(line).is_ok())
+        })
+    };
+    let Some(canary) = interrupted.or_else(healthy) else {
+        eprint(&format!(
+            "{WARNING}warning:{WARNING:#} no member tries its new certificate first, because none of their components passes its check yet\n"
+        ));
+        return None;
+    };
+    Some(canary.stage(served::lines(On::Hosts, plan, canary.holder, canary.member)))
 }
 
 /// What makes a running member use the certificates in `folder`.
@@ -31,13 +84,14 @@ pub(super) fn renewals(
     member: &Member,
 ) -> Vec<Cost> {
     let provided = workload.provided.iter();
-    let provided = provided.map(|own| (own.name.to_string(), &own.cost));
+    let provided = provided
+        .filter(|files| differs(folder, facts, &format!("{}/{}", files.name, Content::CHAIN)));
     let serves = workload.tls.iter().filter_map(|tls| tls.serves.as_ref());
-    let serves = serves.map(|own| (format!("{}/{}", Tls::FOLDER, member.name), &own.renewal));
-    let all = provided.chain(serves);
-    let changed =
-        all.filter(|(name, _)| differs(folder, facts, &format!("{name}/{}", Content::CHAIN)));
-    changed.map(|(_, cost)| cost.clone()).collect()
+    let serves = serves.filter(|_| is_renewed(folder, facts, member));
+    let costs = provided
+        .map(|files| &files.cost)
+        .chain(serves.map(|serves| &serves.renewal));
+    costs.cloned().collect()
 }
 
 /// By host, the lines that verify that running members serve their renewed certificates. `folder` gives the generated folder of a host.
@@ -50,11 +104,15 @@ pub(super) fn verifications(
     for holder in &holders(&Hosts, plan) {
         for member in holder.members {
             let (host, name) = (member.host.as_str(), member.name.as_str());
-            let path = format!("{}/{name}/{}", Tls::FOLDER, Content::CHAIN);
-            let facts = hosts.get(host);
-            if facts.is_some_and(|facts| facts.runs(name) && differs(&folder(host), facts, &path)) {
-                let lines = served::lines(On::Hosts, plan, holder, member);
-                all.entry(host.to_owned()).or_default().extend(lines);
+            if let Some(facts) = hosts.get(host)
+                && facts.runs(name)
+                && is_renewed(&folder(host), facts, member)
+            {
+                let lines = all.entry(host.to_owned()).or_default();
+                lines.extend(served::lines(On::Hosts, plan, holder, member));
+                if facts.marks.contains(&backup_name(member)) {
+                    lines.push(remove_backup(plan, member));
+                }
             }
         }
     }
@@ -72,11 +130,12 @@ pub(super) fn has_other_authority(folder: &Utf8Path, facts: &HostFacts) -> bool 
 #[cfg(test)]
 mod tests {
     use lurus_spec::model::Encryption;
+    use lurus_spec::targets::compose::ObservedContainer;
 
     use super::*;
 
     #[test]
-    fn a_newer_certificate_is_read_and_another_authority_refused() {
+    fn a_newer_certificate_is_tried_and_read_and_another_authority_refused() {
         let mut clusters = released::clusters();
         clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
         let compiled =
@@ -105,5 +164,20 @@ mod tests {
         assert_eq!(found(), (vec![Cost::signal("HUP")], false));
         std::fs::write(own.join("ca.crt"), "new").unwrap();
         assert!(found().1);
+
+        let running = "1\tpgbouncer-1\trunning\tUp\ti\td\tf";
+        facts.containers = ObservedContainer::read(running);
+        let first = |facts: &HostFacts, answer: Result<String, String>| {
+            let hosts = [("node-1", facts)].into();
+            let stage = canary(plan, &hosts, |_| folder.to_owned(), &|_| answer.clone());
+            stage.map(|stage| stage.undo[0].title.clone())
+        };
+        let expected = Some("pgbouncer-1 gets its old certificate back".to_owned());
+        assert_eq!(first(&facts, Ok(String::new())), expected);
+        assert_eq!(first(&facts, Err("unhealthy".to_owned())), None);
+        std::fs::write(own.join("tls.crt"), "old").unwrap();
+        assert_eq!(first(&facts, Ok(String::new())), None);
+        facts.marks.insert(backup_name(member));
+        assert_eq!(first(&facts, Ok(String::new())), expected);
     }
 }

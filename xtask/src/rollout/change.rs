@@ -242,6 +242,16 @@ impl Rollout<'_> {
         );
         let mut all = vec![self.pass.questions(&Hosts, self.plan)];
         all.retain(|stage| !stage.steps.is_empty());
+        // A step of encryption changes the ports on which a certificate would be verified.
+        if !self.pass.moves() {
+            let ask = |line: &str| self.shell.ask(line);
+            all.extend(certificates::canary(
+                self.plan,
+                hosts,
+                |host| self.folder(host),
+                &ask,
+            ));
+        }
         all.extend(stages(self.plan, &concerned, &actions, &known));
         all.extend(put_back);
         Ok(all)

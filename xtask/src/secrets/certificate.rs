@@ -4,8 +4,10 @@
 //! it, and warnings for its owner.
 
 use std::io::{self, Write as _};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::{SystemTime, UNIX_EPOCH};
+
+use crate::environment;
 
 /// A certificate that expires in fewer days than this gets a warning.
 pub(super) const SOON: i64 = 30;
@@ -38,6 +40,8 @@ pub(super) struct Certificate {
     pub(super) issuer: String,
     /// Whether it may sign others.
     pub(super) is_authority: bool,
+    /// An extension that strict clients demand of a CA, and that it does not have.
+    pub(super) lacked_extension: Option<&'static str>,
     /// Whether it limits the names that it may sign for.
     pub(super) is_constrained: bool,
     /// Whether each of its IP entries is a DNS entry too.
@@ -179,6 +183,21 @@ fn weak_hash(text: &str) -> Option<&'static str> {
         .find(|hash| algorithm.contains(hash))
 }
 
+fn lacked_extension(text: &str) -> Option<&'static str> {
+    let demanded = [
+        ("X509v3 Key Usage", "key usage"),
+        (
+            "X509v3 Basic Constraints: critical",
+            "critical basic constraints",
+        ),
+        ("X509v3 Subject Key Identifier", "a subject key identifier"),
+    ];
+    let lacked = demanded
+        .into_iter()
+        .find(|(label, _)| !text.contains(label));
+    lacked.map(|(_, name)| name)
+}
+
 fn word_after<'t>(text: &'t str, label: &str) -> Option<&'t str> {
     text.split_once(label)?.1.split_whitespace().next()
 }
@@ -221,6 +240,7 @@ impl Certificate {
                 weak_key: weak_key(&said),
                 weak_hash: weak_hash(&said),
                 is_authority: said.contains("CA:TRUE"),
+                lacked_extension: lacked_extension(&said),
                 is_constrained: said.contains("X509v3 Name Constraints"),
                 has_addresses_as_names,
                 subject: after("subject=")?,
@@ -235,6 +255,12 @@ impl Certificate {
             io::Error::other(format!("`openssl x509` prints something else: {said}"))
         })?;
         Ok(Some(read))
+    }
+
+    /// Why its key or its signature is too weak: `is signed with SHA1`.
+    pub(super) fn weakness(&self) -> Option<String> {
+        let key = self.weak_key.as_ref().map(|key| format!("has {key}"));
+        key.or_else(|| self.weak_hash.map(|hash| format!("is signed with {hash}")))
     }
 
     /// What its owner should know about its time.
@@ -318,7 +344,7 @@ impl Time {
 
 /// Gives this text to `openssl`; returns what it prints, or `None` if it refuses the text.
 fn openssl(arguments: &[&str], text: &str) -> io::Result<Option<String>> {
-    let mut command = Command::new("openssl");
+    let mut command = environment::openssl();
     let command = command.args(arguments).stdin(Stdio::piped());
     let mut child = command
         .stdout(Stdio::piped())

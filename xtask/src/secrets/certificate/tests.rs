@@ -1,11 +1,12 @@
 //! Tests for the check of certificates. `openssl` makes each of them here.
 
+use std::process::Command;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use camino::Utf8Path;
 use fs_err as fs;
 
-use super::{Command, DAY, File, Looked, Time, look};
+use super::{DAY, File, Looked, Time, look};
 
 /// How long the certificates last, in days.
 const LASTS: i64 = 200;

@@ -1,5 +1,7 @@
 //! `secrets rotate --certificates` and `--ca`: gives members new files for TLS, and lets their programs read them.
 //!
+//! A [`Canary`] tries a new certificate before the others get theirs.
+//!
 //! In each [`Phase`], all members get their files first. Then those that can reload them do, the others get a rolling restart,
 //! and every TLS port is verified. The store knows which members are done, so an interrupted run resumes where it stopped.
 
@@ -12,6 +14,7 @@ use lurus_spec::targets::Holder;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 use lurus_spec::targets::k3s::K3s;
 
+use super::super::canary::Canary;
 use super::super::certificate::{Time, now};
 use super::super::served;
 use super::super::tls::{Phase, Store};
@@ -91,12 +94,13 @@ impl Rotation<'_> {
             members.any(|(group, one)| group.tls.is_some() && one.host.as_str() == host)
         })?;
         let end = store.first_end(now())?;
-        let run = Run {
+        let mut run = Run {
             rotation: self,
             store,
             has_begun: begun.is_some(),
             has_ended: end.is_some_and(|(_, ends)| ends <= now()),
         };
+        run.has_ended |= store.has_served_weak(now())? && run.has_unhealthy_server()?;
         let phases = match (first, run.has_ended) {
             (Phase::Renew, _) => vec![Phase::Renew],
             (_, true) => vec![Phase::TrustNext],
@@ -122,13 +126,18 @@ impl Rotation<'_> {
             return Ok(());
         }
         lock.during(|| {
+            let mut progress = self.cluster.begin();
             if !run.has_begun {
+                if first == Phase::Renew {
+                    let again = format!("fix the cause, and run `{go_on}` again");
+                    run.try_canary(first, &mut progress)
+                        .map_err(|failure| failure.then(&again))?;
+                }
                 let prepared = self.write(|| store.prepare(first, now()));
-                prepared.map_err(|failure| failure.then("no member was changed"))?;
+                prepared.map_err(|failure| failure.then("the rotation has not begun"))?;
             }
             eprint(&format!("if this is interrupted, `{go_on}` resumes it\n"));
             let next = format!("fix the cause, and run `{go_on}` to resume");
-            let mut progress = self.cluster.begin();
             for phase in phases {
                 run.phase(phase, &mut progress)
                     .map_err(|failure| failure.then(&next))?;
@@ -193,6 +202,12 @@ impl<'a> Run<'a> {
             Phase::TrustNext => "Members trust only the new CA",
         };
         let mut text = format!("{HEADING}{says}{HEADING:#}\n");
+        if let Some(canary) = self.canary(phase).filter(|_| !self.has_begun) {
+            text += &format!(
+                "  {} first, which gets its old ones back if it fails\n",
+                canary.member.name
+            );
+        }
         let turns = self.turns(phase);
         for (how, reloads) in [("by a reload", true), ("by a rolling restart", false)] {
             let own = turns.iter().filter(|turn| turn.reload.is_some() == reloads);
@@ -267,15 +282,77 @@ impl<'a> Run<'a> {
         hosts.into_iter().collect()
     }
 
+    fn has_unhealthy_server(&self) -> Result<bool, Failure> {
+        let cluster = &self.rotation.cluster;
+        let states = cluster.runtime.observe(&self.hosts(), cluster.ask);
+        let states = states.map_err(|silent| Failure::Machine(silent.join("; ")))?;
+        let servers = self
+            .store
+            .holders
+            .iter()
+            .filter(|holder| holder.tls.serves.is_some());
+        let members = servers.flat_map(|holder| holder.members);
+        let mut states = members.filter_map(|member| states.get(member.name.as_str()));
+        Ok(states.any(|state| state.problem.is_some()))
+    }
+
+    /// Nobody goes first if the phase brings no certificates, or if the old ones do not work either.
+    fn canary(&self, phase: Phase) -> Option<Canary<'a>> {
+        if self.has_ended || !matches!(phase, Phase::Renew | Phase::Switch) {
+            return None;
+        }
+        let cluster = &self.rotation.cluster;
+        Canary::candidates(cluster.on, cluster.plan, &self.store.holders)
+            .into_iter()
+            .next()
+    }
+
+    fn try_canary(&self, phase: Phase, progress: &mut Progress) -> Result<(), Failure> {
+        let Some(canary) = self.canary(phase) else {
+            return Ok(());
+        };
+        let (cluster, holder, member) = (&self.rotation.cluster, canary.holder, canary.member);
+        let mut loaded = served::lines(cluster.on, cluster.plan, holder, member);
+        if loaded.is_empty() || !self.can_reach(member) {
+            loaded = vec![format!("sleep {}", NOTICED.as_secs())];
+        }
+        let Stage { steps, undo, .. } = canary.stage(loaded);
+        let restore = self
+            .rotation
+            .write(|| self.store.begin_trial(phase, holder, now()))?;
+        let Err(failure) = self.stage(phase, progress, steps) else {
+            return Ok(());
+        };
+        self.rotation.write(restore)?;
+        let undone = cluster.carry_out(progress, "undo", &Stage::of(undo), Secrets::default());
+        let state = match undone {
+            Ok(()) => "is healthy with its old certificate again",
+            Err(_) => "may still use the new certificate",
+        };
+        Err(failure.then(&format!(
+            "{} {state}, and no other member got a new one",
+            member.name
+        )))
+    }
+
+    /// Whether this machine has a way to the ports of a member.
+    fn can_reach(&self, member: &Member) -> bool {
+        let cluster = &self.rotation.cluster;
+        let address = || (cluster.ask)(&served::local_address(cluster.plan, member));
+        cluster.on != On::Local || !address().is_ok_and(|address| address.trim().is_empty())
+    }
+
     fn phase(&self, phase: Phase, progress: &mut Progress) -> Result<(), Failure> {
         let (store, cluster) = (self.store, &self.rotation.cluster);
-        let noted = store.progress()?.filter(|(begun, _)| *begun == phase);
-        let mut done = noted.map(|(_, done)| done).unwrap_or_default();
-        self.rotation.write(|| {
-            store
-                .record(phase, &done)
-                .and_then(|()| store.provide(now()))
-        })?;
+        if matches!(store.progress()?, Some((Phase::TrustBoth, _)))
+            && let Err(failure) = self.try_canary(phase, progress)
+        {
+            // The fix may be another CA, which all members have to trust first.
+            self.rotation
+                .write(|| store.record(Phase::TrustBoth, &BTreeSet::new()))?;
+            return Err(failure);
+        }
+        let mut done = self.rotation.write(|| store.enter(phase, now()))?;
         let is_trust = matches!(phase, Phase::TrustBoth | Phase::TrustNext);
         // Another intermediate authority of the same root changes nothing of what members trust.
         if is_trust && !self.has_ended && store.keeps_roots(now())? {
@@ -356,9 +433,7 @@ impl<'a> Run<'a> {
                 if own.is_empty() {
                     continue;
                 }
-                let address =
-                    (on == On::Local).then(|| (cluster.ask)(&served::local_address(plan, member)));
-                if matches!(address, Some(Ok(address)) if address.trim().is_empty()) {
+                if !self.can_reach(member) {
                     unreachable.push(member.name.as_str());
                     continue;
                 }
@@ -449,6 +524,15 @@ impl<'a> Run<'a> {
         }
         let steps = turns.iter().map(|turn| {
             let line = cluster.inside(turn.member, turn.reload.as_deref().unwrap_or_default())?;
+            // A reload may need a connection, which the certificate in use prevents.
+            let restart = cluster
+                .on
+                .target()
+                .command(cluster.plan, turn.member, &Act::Restart);
+            let line = match restart.filter(|_| self.has_ended) {
+                Some(restart) => format!("{line} || {restart}"),
+                None => line,
+            };
             Ok(step(
                 &format!("{} reloads them", turn.member.name),
                 vec![line],

@@ -60,6 +60,12 @@ impl Drop for Server {
 
 #[test]
 fn a_port_that_still_serves_the_old_certificate_is_named_with_both_serial_numbers() {
+    let version = Command::new("openssl").arg("version").output().unwrap();
+    if !version.stdout.starts_with(b"OpenSSL") {
+        // The harness would capture `eprintln!`.
+        let notice = b"skipped: a test of secrets::served needs OpenSSL, whose s_server can choose a free port\n";
+        return io::stderr().write_all(notice).unwrap();
+    }
     let directory = tempfile::tempdir().unwrap();
     let folder = Utf8Path::from_path(directory.path()).unwrap();
     for name in ["old", "new"] {
@@ -135,4 +141,22 @@ fn every_server_is_verified_on_every_target() {
         }
         assert!(all.iter().any(|line| line.contains(" 4222 greeting ")));
     }
+}
+
+#[test]
+fn the_backup_of_an_interrupted_trial_counts_until_the_ca_changes() {
+    let directory = tempfile::tempdir().unwrap();
+    let shell = Shell {
+        advisor: Default::default(),
+        folder: Utf8Path::from_path(directory.path()).unwrap(),
+        prelude: format!("{FUNCTIONS}ssh() {{ shift 2; \"$@\"; }}\n"),
+    };
+    let restored = shell.ask(
+        "set -e; mkdir live
+         try() { echo $1 >live/ca.crt; echo $2 | tee live/tls.key >live/tls.crt; back_up_certificate here live backup; }
+         undo() { restore_certificate here live backup; cat live/tls.*; }
+         try ca good; try ca bad; undo
+         try next newer; try next bad; undo",
+    );
+    assert_eq!(restored.unwrap(), "good\ngood\nnewer\nnewer\n");
 }

@@ -20,6 +20,8 @@ pub(super) const CERTIFICATE: &str = "ca.crt";
 pub(super) const KEY: &str = "ca.key";
 /// What is known of a certificate that was examined, so that `openssl` need not run for every member in every command.
 pub(crate) const NOTE: &str = "examined.txt";
+/// Notes of another version are not believed. Up to 0.4.0, they were written without a look at the certificate.
+const NOTE_VERSION: &str = "v2";
 
 /// How the name of an authority that Lurus makes begins.
 const NAME: &str = "cluster authority ";
@@ -43,6 +45,10 @@ pub(super) struct Authority {
     pub(super) is_plain: bool,
     /// Whether it has name constraints, which would not permit an address as a DNS name.
     pub(super) is_constrained: bool,
+    /// An extension that one of its certificates lacks for strict clients.
+    lacked_extension: Option<&'static str>,
+    /// Why its own certificate is weak.
+    pub(super) weakness: Option<String>,
     /// From when and until when all of these are valid.
     pub(super) valid: [i64; 2],
 }
@@ -54,6 +60,9 @@ pub(super) struct Signed {
     pub(super) has_addresses_as_names: bool,
     pub(super) valid: [i64; 2],
 }
+
+/// The key and the certificate chain of a member, by their file names.
+pub(super) type Files = [(&'static str, String); 2];
 
 /// What is wrong with files, or what they hold.
 pub(super) type Examined<T> = Result<Result<T, String>, Failure>;
@@ -78,6 +87,8 @@ impl Authority {
             signs: true,
             is_plain: true,
             is_constrained: false,
+            lacked_extension: None,
+            weakness: None,
             valid: request.valid,
         })
     }
@@ -111,6 +122,8 @@ impl Authority {
                 .iter()
                 .all(|one| one.subject.starts_with(&format!("CN={NAME}"))),
             is_constrained: all.iter().any(|one| one.is_constrained),
+            lacked_extension: all.iter().find_map(|one| one.lacked_extension),
+            weakness: all.first().and_then(Certificate::weakness),
             valid: shared(&all),
         }))
     }
@@ -122,6 +135,33 @@ impl Authority {
         names: &BTreeSet<String>,
         now: i64,
     ) -> Result<(), Failure> {
+        let ([chain, key], signed) = self.sign(member, names, now)?;
+        let folder = self.folder.join(member);
+        replace(&folder, [(Content::CHAIN, &chain), (Content::KEY, &key)])?;
+        self.note(member, &signed)
+    }
+
+    /// The files that a member would have after [`issue`](Self::issue), which are not stored. Without a key, those that the team provides.
+    pub(super) fn trial_files(
+        &self,
+        member: &str,
+        names: &BTreeSet<String>,
+        now: i64,
+    ) -> Result<Files, Failure> {
+        if !self.signs {
+            return self.files(member);
+        }
+        let ([certificate, key], _) = self.sign(member, names, now)?;
+        Ok(self.with_chain(&certificate, key))
+    }
+
+    /// A new certificate and its key.
+    fn sign(
+        &self,
+        member: &str,
+        names: &BTreeSet<String>,
+        now: i64,
+    ) -> Result<([String; 2], Signed), Failure> {
         let signer = [CERTIFICATE, KEY].map(|file| self.folder.join(file));
         let request = Request {
             // With the space, nobody takes it for one more host name.
@@ -131,18 +171,27 @@ impl Authority {
             signer: Some([&signer[0], &signer[1]]),
             valid: [now - LEEWAY, self.valid[1].min(now + MEMBER_LASTS)],
         };
-        let [chain, key] = request.make(&self.folder)?;
-        let folder = self.folder.join(member);
-        replace(&folder, [(Content::CHAIN, &chain), (Content::KEY, &key)])?;
         let signed = Signed {
             names: names.clone(),
             has_addresses_as_names: request.addresses_as_names,
             valid: request.valid,
         };
-        self.note(member, &signed)
+        Ok((request.make(&self.folder)?, signed))
     }
 
-    /// The certificate of a member; `None` if it has none. It is noted for the next command.
+    /// Whether a member has a weak certificate that this CA can replace. Up to 0.4.0, LibreSSL signed them with SHA-1.
+    pub(super) fn has_weak(&self, member: &str) -> Result<bool, Failure> {
+        let name = Content::CHAIN;
+        let path = self.folder.join(member).join(name);
+        if !self.signs || !path.exists() {
+            return Ok(false);
+        }
+        let bytes = &fs::read(path)?;
+        let chain = all(File { name, bytes }).map_err(missing)?;
+        Ok(chain.is_ok_and(|chain| chain[0].weakness().is_some()))
+    }
+
+    /// The certificate of a member; `None` if it has none, or [a weak one](Self::has_weak). It is noted for the next command.
     pub(super) fn signed(&self, member: &str, now: i64) -> Examined<Option<Signed>> {
         let examined = self.examined(member, now)?;
         if let Ok(Some(signed)) = &examined {
@@ -165,7 +214,6 @@ impl Authority {
         let noted = note.as_ref().and_then(|note| {
             let mut words = note.strip_prefix(&sum)?.split_whitespace();
             let valid = [words.next()?.parse().ok()?, words.next()?.parse().ok()?];
-            // The notes of 0.2.0 have a name here, so their certificates are examined again.
             let has_addresses_as_names = words.next()?.parse().ok()?;
             let names = words.map(str::to_owned).collect();
             Some(Signed {
@@ -179,6 +227,7 @@ impl Authority {
         }
         let mut all = match examine(&folder, Content::CHAIN, Some(Content::KEY), now)? {
             Ok(all) => all,
+            Err(_) if self.has_weak(member)? => return Ok(Ok(None)),
             Err(why) => return Ok(Err(why)),
         };
         let valid = shared(&all);
@@ -208,6 +257,12 @@ impl Authority {
         member: &str,
         now: i64,
     ) -> Result<Option<String>, Failure> {
+        // The strict mode of LibreSSL does not look for these.
+        if let Some(extension) = self.lacked_extension {
+            return Ok(Some(format!(
+                "because a CA certificate does not include {extension}"
+            )));
+        }
         let Ok(Some(Signed { valid, .. })) = self.examined(member, now)? else {
             return Ok(None);
         };
@@ -217,19 +272,19 @@ impl Authority {
     }
 
     /// The files of a member: its certificate with those that signed it, and its key.
-    pub(super) fn files(&self, member: &str) -> Result<[(&'static str, String); 2], Failure> {
+    pub(super) fn files(&self, member: &str) -> Result<Files, Failure> {
         let text = |file| fs::read_to_string(self.folder.join(member).join(file));
-        let mut chain = text(Content::CHAIN)?
-            .replace('\r', "")
-            .trim_end()
-            .to_owned()
-            + "\n";
+        Ok(self.with_chain(&text(Content::CHAIN)?, text(Content::KEY)?))
+    }
+
+    fn with_chain(&self, certificate: &str, key: String) -> Files {
+        let mut chain = certificate.replace('\r', "").trim_end().to_owned() + "\n";
         for signer in &self.between {
             if !chain.contains(signer) {
                 chain += signer;
             }
         }
-        Ok([(Content::KEY, text(Content::KEY)?), (Content::CHAIN, chain)])
+        [(Content::KEY, key), (Content::CHAIN, chain)]
     }
 
     fn note(&self, member: &str, signed: &Signed) -> Result<(), Failure> {
@@ -254,7 +309,7 @@ impl Authority {
         for file in [Content::CHAIN, Content::KEY] {
             bytes.extend(fs::read(self.folder.join(member).join(file))?);
         }
-        Ok(digest(&bytes))
+        Ok(format!("{NOTE_VERSION} {}", digest(&bytes)))
     }
 }
 

@@ -7,8 +7,9 @@ use std::process::{Command, Stdio};
 use camino::Utf8Path;
 use fs_err as fs;
 
-use super::super::certificate::Time;
+use super::super::certificate::{File, Time, all};
 use super::super::file::parent;
+use crate::environment;
 use crate::outcome::Failure;
 
 /// What a certificate is made of.
@@ -78,7 +79,35 @@ impl Request<'_> {
             }
         }
         let read = |file: &str| fs::read_to_string(at.join(file));
-        Ok([read("certificate")?, read("key")?])
+        let certificate = read("certificate")?;
+        if let Some(why) = self.defect(&certificate)? {
+            return Err(Failure::Machine(format!(
+                "the certificate {} that `openssl` has created {why}, so it was discarded: put OpenSSL 3 first on the PATH, and run the command again",
+                self.subject
+            )));
+        }
+        Ok([certificate, read("key")?])
+    }
+
+    /// How a new certificate differs from what was requested.
+    fn defect(&self, pem: &str) -> Result<Option<String>, Failure> {
+        let (name, bytes) = ("certificate", pem.as_bytes());
+        let issued = all(File { name, bytes }).map_err(missing)?;
+        let Ok([issued]) = issued.as_deref() else {
+            return Ok(Some("cannot be read".to_owned()));
+        };
+        let mut names = self.names.into_iter().flatten();
+        Ok(
+            if let Some(name) = names.find(|name| !issued.names.contains(name)) {
+                Some(format!("does not cover {name}"))
+            } else if issued.is_authority != self.names.is_none() {
+                Some("has the wrong basic constraints".to_owned())
+            } else if [issued.begins.seconds, issued.ends.seconds] != self.valid {
+                Some("has the wrong validity period".to_owned())
+            } else {
+                issued.weakness()
+            },
+        )
     }
 }
 
@@ -95,6 +124,7 @@ pub(super) fn distrust(
         verify.args(is_strict.then_some("-x509_strict"));
         // Without a folder, it would also trust the authorities of this machine.
         verify.arg("-CApath").arg(parent(authority));
+        verify.env("SSL_CERT_DIR", parent(authority));
         verify.arg("-CAfile").arg(authority);
         if let Some(why) = refusal(verify.arg("-untrusted").args([chain, chain]))? {
             let mut reasons = why.lines().filter_map(|line| line.split_once("lookup:"));
@@ -112,7 +142,7 @@ pub(super) fn hex() -> Result<String, Failure> {
 }
 
 fn openssl(words: &str) -> Command {
-    let mut command = Command::new("openssl");
+    let mut command = environment::openssl();
     command.args(words.split(' ')).stdin(Stdio::null());
     command
 }

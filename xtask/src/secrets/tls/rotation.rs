@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 
 use fs_err as fs;
 use lurus_spec::plan::Platform as _;
+use lurus_spec::targets::Holder;
 use lurus_spec::targets::hosts::Hosts;
 
 use super::super::advice::fetch_command;
 use super::super::file::{put, read};
-use super::authority::CERTIFICATE;
+use super::authority::{Authority, CERTIFICATE};
+use super::fill;
 use super::store::{CURRENT, NEXT, Store};
 use crate::outcome::Failure;
 
@@ -25,6 +27,8 @@ pub(super) fn option(what: &str) -> &'static str {
 }
 
 pub(super) const ROTATION: &str = "rotation.txt";
+/// A line of that file, among the members: the phase has handed out weak certificates before.
+const WAS_WEAK: &str = "# repeated because of weak certificates";
 
 /// A part of a rotation. Every member is through with one before the next begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -103,14 +107,10 @@ impl Store<'_> {
 
     /// Makes or examines all certificates that a rotation hands out, before any member learns of it.
     pub(crate) fn prepare(&self, first: Phase, now: i64) -> Result<(), Failure> {
-        let current = self.authority(CURRENT, false, now)?;
         if first == Phase::Renew {
-            // Nobody brings certificates of a CA that Lurus made, so members would get the ones that they have.
-            if current.is_plain && !current.signs {
-                return Err(self.refusal(&current.folder, &self.without_key()));
-            }
-            return self.complete(&current, true, now);
+            return self.complete(&self.issuer(first, now)?, true, now);
         }
+        let current = self.authority(CURRENT, false, now)?;
         let next = self.folder.join(NEXT);
         if !current.is_plain && !next.exists() {
             let next = self.workspace.shown(&next);
@@ -119,7 +119,77 @@ impl Store<'_> {
             );
             return Err(self.refusal(&current.folder, &why));
         }
-        self.complete(&self.authority(NEXT, true, now)?, true, now)
+        let mut authority = self.authority(NEXT, true, now)?;
+        // No member trusts it yet.
+        if authority.is_plain && authority.weakness.is_some() {
+            authority = Authority::make(&next, self.plan.cluster.as_str(), now)?;
+        }
+        self.complete(&authority, true, now)
+    }
+
+    /// The CA whose certificates members get in a phase.
+    fn issuer(&self, phase: Phase, now: i64) -> Result<Authority, Failure> {
+        let name = if phase == Phase::Renew { CURRENT } else { NEXT };
+        let authority = self.authority(name, false, now)?;
+        // Nobody brings certificates of a CA that Lurus made, so members would get the ones that they have.
+        if authority.is_plain && !authority.signs {
+            return Err(self.refusal(&authority.folder, &self.without_key()));
+        }
+        Ok(authority)
+    }
+
+    /// Puts a certificate like those of this phase into one member's copy, and returns the function that restores the copy. The store
+    /// does not keep it, so no other command can hand it out.
+    pub(crate) fn begin_trial(
+        &self,
+        phase: Phase,
+        holder: &Holder<'_>,
+        now: i64,
+    ) -> Result<impl FnOnce() -> Result<(), Failure>, Failure> {
+        let authority = self.issuer(phase, now)?;
+        if phase == Phase::Renew {
+            self.must_last(&authority, now)?;
+        }
+        // Provided certificates have to pass all checks of a renewal first.
+        self.complete(&authority, !authority.signs, now)?;
+        let new = authority.trial_files(holder.name.as_str(), &holder.names, now)?;
+        let (copy, mut old) = (self.copy_of(holder), Vec::new());
+        for (name, _) in &new {
+            old.extend(read(&copy.join(name))?.map(|text| (*name, text)));
+        }
+        fill(&copy, &new, false)?;
+        Ok(move || fill(&copy, &old, false).map(drop))
+    }
+
+    /// Forgets which members are through with the current phase, if it has given them certificates that turned out weak.
+    pub(super) fn repeat_phase(&self) -> Result<(), Failure> {
+        match self.progress()? {
+            None | Some((Phase::TrustBoth, _)) => Ok(()),
+            Some((phase, _)) => self.record(phase, &[WAS_WEAK.to_owned()].into()),
+        }
+    }
+
+    /// Whether members may have loaded weak certificates.
+    pub(crate) fn has_served_weak(&self, now: i64) -> Result<bool, Failure> {
+        if self
+            .progress()?
+            .is_some_and(|(_, done)| done.contains(WAS_WEAK))
+        {
+            return Ok(true);
+        }
+        match self.in_use(now)? {
+            Some(authority) => Ok(!self.weak_members(&authority, now)?.is_empty()),
+            None => Ok(false),
+        }
+    }
+
+    /// Begins or resumes a phase: updates the members' copies, and returns who is through with it.
+    pub(crate) fn enter(&self, phase: Phase, now: i64) -> Result<BTreeSet<String>, Failure> {
+        let (begun, mut done) = self.progress()?.unwrap_or((phase, BTreeSet::new()));
+        done.retain(|line| begun == phase || line == WAS_WEAK);
+        self.record(phase, &done)?;
+        self.provide(now)?;
+        Ok(self.progress()?.map_or(done, |(_, done)| done))
     }
 
     /// Whether members trust the same before and after the authority is replaced.

@@ -28,6 +28,7 @@ use super::rotation::{AUTHORITY, CERTIFICATES, Phase, option};
 use super::{entries, fill};
 use crate::outcome::Failure;
 use crate::remote::each;
+use crate::terminal::{WARNING, eprint};
 use crate::workspace::Workspace;
 
 pub(super) const CURRENT: &str = "current";
@@ -103,7 +104,7 @@ impl<'a> Store<'a> {
     }
 
     /// The CA whose certificates members show, if it can be read.
-    fn in_use(&self, now: i64) -> Result<Option<Authority>, Failure> {
+    pub(super) fn in_use(&self, now: i64) -> Result<Option<Authority>, Failure> {
         let folder = self.folder.join(self.roles()?.0);
         match folder.join(CERTIFICATE).exists() {
             true => Ok(Authority::read(&folder, now)?.ok()),
@@ -247,13 +248,23 @@ impl<'a> Store<'a> {
         if renews || !is_in_use || (!due.is_empty() && authority.valid[1] <= now) {
             self.must_last(authority, now)?;
         }
+        let weak = self.weak_members(authority, now)?;
+        if !weak.is_empty() {
+            self.repeat_phase()?;
+            eprint(&format!(
+                "{WARNING}warning:{WARNING:#} replacing the weak certificates of {} on {}, which servers refuse\n",
+                weak.join(", "),
+                self.target
+            ));
+        }
         let issued = each(&due, |holder| {
             let name = holder.name.as_str();
             authority.issue(name, &holder.names, now)
         });
         issued.into_iter().collect::<Result<(), Failure>>()?;
-        // The authority of a team may be limited to some names or purposes.
-        for holder in due.iter().filter(|_| !authority.is_plain) {
+        // The authority of a team may be limited to some names or purposes. Lurus's own treats all members alike.
+        let verified = if authority.is_plain { 1 } else { due.len() };
+        for holder in due.iter().take(verified) {
             if let Some(why) = authority.distrust(holder.name.as_str(), now)? {
                 for holder in &due {
                     fs::remove_dir_all(authority.folder.join(holder.name.as_str()))?;
@@ -277,6 +288,36 @@ impl<'a> Store<'a> {
         Ok(())
     }
 
+    /// The members whose certificates [`complete`](Self::complete) replaces because they are weak.
+    pub(super) fn weak_members(
+        &self,
+        authority: &Authority,
+        now: i64,
+    ) -> Result<Vec<&'a str>, Failure> {
+        let mut weak = Vec::new();
+        for holder in self.servers() {
+            let name = holder.name.as_str();
+            if matches!(authority.examined(name, now)?, Ok(None)) && authority.has_weak(name)? {
+                weak.push(name);
+            }
+        }
+        Ok(weak)
+    }
+
+    /// The same as [`ending`](Self::ending), for what is weak. Members accept a root with any signature, so a weak CA can wait for its rotation.
+    fn weakness(&self, now: i64) -> Result<Option<(String, &'static str)>, Failure> {
+        let Some(authority) = self.in_use(now)?.filter(|_| !self.holders.is_empty()) else {
+            return Ok(None);
+        };
+        let target = self.target;
+        if let Some(member) = self.weak_members(&authority, now)?.first() {
+            let why = format!("the certificate of {member} on {target} is too weak for servers");
+            return Ok(Some((why, CERTIFICATES)));
+        }
+        let weakness = authority.weakness.filter(|_| authority.is_plain);
+        Ok(weakness.map(|why| (format!("the CA on {target} {why}"), AUTHORITY)))
+    }
+
     /// Why strict clients would reject the certificates of a team's own CA, and how to fix that.
     fn too_lax(&self, authority: &Authority, now: i64) -> Result<Option<String>, Failure> {
         if authority.is_plain {
@@ -295,7 +336,7 @@ impl<'a> Store<'a> {
                 return Ok(Some(format!(
                     "strict TLS clients, such as those of Python 3.13, reject the certificate of {} {why}\n\
                      every CA certificate needs critical basic constraints, a key usage and a subject key identifier, and every certificate that it signs needs an authorityKeyIdentifier; to create such a root certificate:\n  \
-                     openssl req -x509 -new -key {KEY} -subj /CN=NAME -days 3650 -addext keyUsage=critical,keyCertSign,cRLSign -out {CERTIFICATE}",
+                     openssl req -x509 -new -key {KEY} -subj /CN=NAME -days 3650 -sha256 -addext basicConstraints=critical,CA:TRUE -addext subjectKeyIdentifier=hash -addext keyUsage=critical,keyCertSign,cRLSign -out {CERTIFICATE}",
                     holder.name
                 )));
             }
@@ -333,11 +374,14 @@ impl<'a> Store<'a> {
         Err(self.refusal(&authority.folder, &why))
     }
 
-    /// What has ended, or ends within the month: in a sentence, and as the option of `rotate`.
+    /// What has ended, ends within the month, or is weak: in a sentence, and as the option of `rotate`.
     pub(super) fn ending(&self, now: i64) -> Result<Option<(String, &'static str)>, Failure> {
         let first = self
             .first_end(now)?
             .filter(|(_, ends)| *ends < now + SOON * DAY);
+        if first.is_none() {
+            return self.weakness(now);
+        }
         Ok(first.map(|(what, ends)| {
             let whose = if what == AUTHORITY {
                 "the CA"

@@ -66,7 +66,8 @@ impl Place {
     pub(crate) fn sh(&self, folder: &str, script: &str) -> String {
         fs::create_dir_all(self.path(folder)).unwrap();
         let mut shell = Command::new("sh");
-        let shell = shell.args(["-ec", script]).current_dir(self.path(folder));
+        let program = format!("{}{script}", include_str!("certify.sh"));
+        let shell = shell.args(["-ec", &program]).current_dir(self.path(folder));
         let output = shell.output().unwrap();
         assert!(output.status.success(), "{script}: {output:?}");
         String::from_utf8(output.stdout).unwrap()
@@ -82,14 +83,16 @@ impl Place {
 }
 
 const CURRENT: &str = "provided/tls.d/local/current";
+const SHOW: &str = "openssl x509 -noout -text -in tls.crt";
 const STRICT: &str = "openssl verify -x509_strict -CAfile ca.crt -untrusted tls.crt";
 
 /// A root with an intermediate authority of a team, which lasts this many days and has this further extension.
 pub(crate) fn of_team(days: u32, more: &str) -> String {
     format!(
-        "new='openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -addext keyUsage=critical,keyCertSign'
-         $new -subj /CN=root -days 900 -keyout root.key -out root.crt
-         $new -subj /CN=team -days {days} -keyout ca.key -out team.crt -CA root.crt -CAkey root.key {more}
+        "ca='basicConstraints=critical,CA:TRUE keyUsage=critical,keyCertSign'
+         certify root 900 root $ca
+         certify team {days} root $ca {more}
+         cp team.key ca.key
          cat team.crt root.crt > ca.crt"
     )
 }
@@ -108,9 +111,13 @@ fn each_host_gets_the_keys_of_its_own_servers_and_no_other() {
         .member(&"pg-2".parse().unwrap())
         .unwrap();
     let address = member.address;
-    place.sh(
+    let text = place.sh(
         "hosts/node-2/provided/tls.d/pg-2",
-        &format!("for as in sslserver sslclient; do {STRICT} -purpose $as -verify_ip {address} tls.crt; done; ! {STRICT} -verify_hostname pg-2 tls.crt"),
+        &format!("for as in sslserver sslclient; do {STRICT} -purpose $as tls.crt; done; {SHOW}"),
+    );
+    assert!(
+        text.contains(&format!("IP Address:{address}")) && !text.contains("DNS:pg-2"),
+        "{text}"
     );
     assert!(
         provide_for(&place.workspace, &place.compiled, |_| true)
@@ -134,7 +141,7 @@ fn another_name_gives_another_certificate_of_the_same_authority() {
     let before = place.read("local/provided/tls.d/pg-1/ca.crt");
     place.serve(&["db.example.com"]);
     place.store(&Local).provide(now()).unwrap();
-    let verify = format!("{STRICT} -verify_hostname db.example.com tls.crt; cat ca.crt");
+    let verify = format!("{STRICT} tls.crt; {SHOW} | grep DNS:db.example.com; cat ca.crt");
     let said = place.sh("local/provided/tls.d/pg-1", &verify);
     assert!(said.ends_with(&before));
 }
@@ -157,7 +164,7 @@ fn members_show_the_intermediate_authority_of_a_team_and_trust_its_root() {
 
 #[test]
 fn an_authority_that_members_could_not_use_is_refused() {
-    let limited = "-addext 'nameConstraints=permitted;DNS:example.com'";
+    let limited = "'nameConstraints=permitted;DNS:example.com'";
     for (script, days, expected) in [
         (of_team(20, ""), 0, "the CA expires on "),
         (of_team(20, ""), 21, "the CA expired on "),
@@ -191,7 +198,7 @@ fn an_authority_that_members_could_not_use_is_refused() {
 #[test]
 fn without_the_key_of_its_authority_a_team_brings_the_certificates() {
     let place = Place::new();
-    place.sh(CURRENT, &(of_team(99, "") + "; mv ca.key team.key"));
+    place.sh(CURRENT, &(of_team(99, "") + "; rm ca.key"));
     let why = place.refusal(now());
     assert!(
         why.contains("\n  pg-2: provide a certificate for "),
@@ -200,8 +207,7 @@ fn without_the_key_of_its_authority_a_team_brings_the_certificates() {
     let store = place.store(&Local);
     let bring = |member: &str, names: &str, more: &str| {
         let script = format!(
-            "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=x -days 90 -keyout tls.key -out tls.crt \
-             -CA ../team.crt -CAkey ../team.key -addext basicConstraints=CA:FALSE -addext subjectAltName={names} {more}"
+            "certify tls 90 ../team basicConstraints=CA:FALSE subjectAltName={names} {more}"
         );
         place.sh(&format!("{CURRENT}/{member}"), &script);
     };
@@ -212,7 +218,7 @@ fn without_the_key_of_its_authority_a_team_brings_the_certificates() {
     });
     let all = all.collect::<Vec<_>>().join(",");
     bring("pg-1", "DNS:other", "");
-    bring("pg-2", &all, "-addext extendedKeyUsage=serverAuth");
+    bring("pg-2", &all, "extendedKeyUsage=serverAuth");
     let why = place.refusal(now());
     assert!(
         why.contains("pg-1: its certificate does not cover "),
@@ -241,7 +247,7 @@ fn an_authority_is_not_exchanged_under_running_members() {
 }
 
 /// As a plain `openssl req -x509` makes it: without a key usage.
-const LAX: &str = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=team -days 99 -keyout ca.key -out ca.crt";
+const LAX: &str = "certify ca 99 ca basicConstraints=critical,CA:TRUE";
 
 #[test]
 fn a_new_ca_that_strict_clients_reject_is_refused_with_a_command_that_fixes_it() {
@@ -276,7 +282,7 @@ fn such_a_ca_in_use_is_a_warning_and_can_be_replaced_by_a_strict_one() {
 
 #[test]
 fn an_address_is_a_dns_name_too_unless_the_ca_has_name_constraints() {
-    let limited = "-addext 'nameConstraints=excluded;DNS:example.com'";
+    let limited = "'nameConstraints=excluded;DNS:example.com'";
     for (more, is_reissued) in [("", true), (limited, false)] {
         let (place, current) = (Place::new(), "provided/tls.d/hosts/current");
         place.sh(current, &of_team(99, more));
@@ -294,16 +300,12 @@ fn an_address_is_a_dns_name_too_unless_the_ca_has_name_constraints() {
             .collect();
         // As 0.2.0 issued it.
         let script = format!(
-            "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=x -days 90 -keyout tls.key -out tls.crt \
-             -CA ../team.crt -CAkey ../ca.key -addext basicConstraints=CA:FALSE -addext subjectAltName={}",
+            "certify tls 90 ../team basicConstraints=CA:FALSE subjectAltName={}",
             entries.join(",")
         );
         place.sh(&format!("{current}/pg-1"), &script);
         store.provide(now()).unwrap();
-        let said = place.sh(
-            "hosts/node-1/provided/tls.d/pg-1",
-            "openssl x509 -noout -ext subjectAltName -in tls.crt",
-        );
+        let said = place.sh("hosts/node-1/provided/tls.d/pg-1", SHOW);
         let address = names.iter().find(is_address).unwrap();
         assert!(said.contains(&format!("IP Address:{address}")), "{said}");
         assert_eq!(
@@ -336,4 +338,29 @@ fn a_rollout_renews_what_is_due_where_it_can_sign_and_store() {
     place.sh("provided/tls.d/hosts", "mv ca.key current");
     assert!(said(20, true).contains("renews"));
     assert!(ends() > first);
+}
+
+#[test]
+fn a_weak_certificate_that_was_noted_as_good_is_reported_and_replaced() {
+    let place = Place::new();
+    let store = place.store(&Local);
+    store.provide(now()).unwrap();
+    place.sh(CURRENT, "weaken pg-1");
+    let (why, _) = store.ending(now()).unwrap().unwrap();
+    assert!(why.contains("pg-1 on local is too weak"), "{why}");
+    assert_eq!(
+        store.to_generate(now()).unwrap(),
+        ["the certificate of pg-1"]
+    );
+
+    place.sh(CURRENT, "mv ca.key ..");
+    assert!(place.refusal(now()).contains("is signed with SHA1"));
+    place.sh(CURRENT, "mv ../ca.key .");
+    store.provide(now()).unwrap();
+    assert!(
+        place
+            .sh("local/provided/tls.d/pg-1", SHOW)
+            .contains("ecdsa-with-SHA256")
+    );
+    assert_eq!(store.ending(now()), Ok(None));
 }

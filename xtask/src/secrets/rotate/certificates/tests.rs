@@ -3,6 +3,7 @@
 use fs_err as fs;
 
 use super::super::super::certificate::DAY;
+use super::super::super::tls::ending;
 use super::super::super::tls::tests::{Place, of_team};
 use super::super::super::{Scope, unfinished};
 use super::super::cluster::RunningCluster;
@@ -28,6 +29,8 @@ serves_certificate() { did "verify $2 $4"; }
 awaits() { :; }; ready() { :; }; sleep() { :; }; lock() { :; }; unlock() { :; }; read_history() { :; }
 "#;
 
+/// The canary pg-2 reloads twice.
+const RENEWED: [&str; 3] = ["pg-1 reload", "pg-2 reload", "pg-2 reload"];
 const OWN: &str = "local/provided/tls.d/pg-1";
 
 fn place() -> Place {
@@ -49,6 +52,10 @@ fn rotate(place: &Place, on: On, first: Phase, fails: &str) -> (Result<(), Failu
         ["cache-1", "pg-1", "pg-2"].map(|name| format!("1\t{name}\trunning\tUp\ti\td\tf\n"));
     let ask = |line: &str| match line {
         "ssh node-2 date +%s" if fails == "clock" => Ok((now() - DAY).to_string()),
+        _ if fails == "health" => Ok(format!(
+            "==> containers 0\n{}",
+            running.concat().replace("Up", "Up (unhealthy)")
+        )),
         _ if fails == "home" => Ok("==> folder 0\n/home/admin/shop\n".to_owned()),
         _ => Ok(format!("==> containers 0\n{}", running.concat())),
     };
@@ -90,7 +97,7 @@ fn a_renewal_reloads_servers_and_leaves_clients_alone() {
     );
     let (result, told) = rotate(&place, On::Local, Phase::Renew, "nothing");
     result.unwrap();
-    assert_eq!(told, ["pg-1 reload", "pg-2 reload"]);
+    assert_eq!(told, RENEWED);
     let after = files();
     assert!(before[0] == after[0] && before[1] != after[1] && before[2] != after[2]);
     assert_eq!(
@@ -119,8 +126,8 @@ fn an_interrupted_change_of_the_authority_is_named_and_goes_on_where_it_ended() 
     result.unwrap();
     let all = [first, second].concat();
     let mut restarts = all[..3].to_vec();
-    assert_eq!(all[3..5], ["pg-1 reload", "pg-2 reload"]);
-    assert_eq!(all[5..], restarts);
+    assert_eq!(all[3..6], RENEWED);
+    assert_eq!(all[6..], restarts);
     restarts.sort();
     assert_eq!(
         restarts,
@@ -164,11 +171,11 @@ fn a_team_brings_its_next_authority_and_the_same_root_costs_no_restart() {
     );
 
     assert!(why(run().0).contains("put the new one into"));
-    let again = of_team(200, "").replace("$new -subj /CN=root", "cp ../current/root.* . #");
+    let again = of_team(200, "").replace("certify root", "cp ../current/root.* . #");
     place.sh(&format!("{store}/next"), &again);
     let (result, told) = run();
     result.unwrap();
-    assert_eq!(told, ["pg-1 reload", "pg-2 reload"]);
+    assert_eq!(told, RENEWED);
 }
 
 #[test]
@@ -209,8 +216,8 @@ fn a_renewal_that_a_port_does_not_serve_fails_and_is_repeated() {
         let tls = workload.tls.take();
         workload.tls = tls.map(|tls| tls.also_on("sql", Handshake::Direct));
     }
-    let (result, _) = rotate(&place, On::Local, Phase::Renew, "verify pg-2");
-    assert!(why(result).contains("verify the certificates served by pg-2"));
+    let (result, _) = rotate(&place, On::Local, Phase::Renew, "verify pg-1");
+    assert!(why(result).contains("verify the certificates served by pg-1"));
     let (result, mut told) = rotate(&place, On::Local, Phase::Renew, "nothing");
     result.unwrap();
     told[2..].sort();
@@ -218,4 +225,63 @@ fn a_renewal_that_a_port_does_not_serve_fails_and_is_repeated() {
         told,
         ["pg-1 reload", "pg-2 reload", "pg-1 5432", "pg-2 5432"]
     );
+}
+
+#[test]
+fn a_canary_that_fails_gets_its_old_files_back_and_nobody_else_new_ones() {
+    let place = place();
+    let files = || {
+        place.sh(
+            "",
+            "cat local/provided/tls.d/*/tls.* provided/tls.d/local/current/*/tls.*",
+        )
+    };
+    let before = files();
+    let (result, told) = rotate(&place, On::Local, Phase::Renew, "reload");
+    assert!(why(result).contains("pg-2 is healthy with its old certificate again"));
+    assert_eq!(told, ["restart pg-2"]);
+    assert_eq!(files(), before);
+    assert_eq!(place.store(&Local).progress(), Ok(None));
+
+    let (result, _) = rotate(&place, On::Local, Phase::TrustBoth, "reload");
+    assert!(why(result).contains("pg-2 is healthy with its old certificate again"));
+    assert_eq!(files(), before);
+    rotate(&place, On::Local, Phase::TrustBoth, "nothing")
+        .0
+        .unwrap();
+}
+
+#[test]
+fn a_rotation_that_has_handed_out_weak_certificates_is_repeated_on_unhealthy_members() {
+    for (first, stuck, folder, expected) in [
+        (Phase::Renew, Phase::Renew, "current", "pg-1 reload"),
+        (Phase::TrustBoth, Phase::Switch, "next", "restart pg-1"),
+    ] {
+        let place = place();
+        let store = place.store(&Local);
+        store.prepare(first, now()).unwrap();
+        place.sh(&format!("provided/tls.d/local/{folder}"), "weaken pg-1");
+        store.record(stuck, &["pg-1".to_owned()].into()).unwrap();
+        // `secrets` replaces the files, but cannot tell the members.
+        store.provide(now()).unwrap();
+        let (result, told) = rotate(&place, On::Local, first, "health");
+        result.unwrap();
+        assert!(told.contains(&expected.to_owned()), "{told:?}");
+        assert_eq!(store.has_served_weak(now()), Ok(false));
+    }
+}
+
+#[test]
+fn a_weak_ca_is_reported_until_its_rotation() {
+    let place = place();
+    let weaken = "openssl x509 -sha1 -days 900 -in ca.crt -signkey ca.key -out weak; mv weak ca.crt; cp -R . ../next";
+    place.sh("provided/tls.d/local/current", weaken);
+    let reported = || ending(&place.workspace, &Local, &place.compiled.plans["local"]).unwrap();
+    let (why, command) = reported().unwrap();
+    assert_eq!(why, "the CA on local is signed with SHA1");
+    assert!(command.ends_with("rotate shop --ca"), "{command}");
+    rotate(&place, On::Local, Phase::TrustBoth, "nothing")
+        .0
+        .unwrap();
+    assert_eq!(reported(), None);
 }

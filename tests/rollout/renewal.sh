@@ -1,0 +1,69 @@
+#!/usr/bin/env bash
+# Renews the certificates of one host, first with an `openssl` whose keys servers cannot use. Only one member may get such a key, and it has to
+# get its old one back. `hosts.sh` describes the arguments. Needs what `machines.sh` needs.
+set -euo pipefail
+shopt -s inherit_errexit
+cd "$(dirname "$0")/../.."
+# shellcheck source=tests/rollout/hosts.sh
+. tests/rollout/hosts.sh
+
+scenarios=(first_start failed_rotation failed_rollout good_rollout good_rotation)
+program=shop-edited package=tests/shop
+generated=$work/generated/shop-staging
+
+programs() { copy_programs shop shop-edited; }
+host_files() { on staging sh -c 'cd /opt/lurus/shop-staging/provided/tls.d && sha256sum */tls.*'; }
+forget_certificates() { rm -r "$generated"/provided/tls.d/hosts/current/*/; }
+
+# is_undone ARGUMENT…: the command gets keys on a curve that OpenSSL accepts and etcd does not.
+is_undone() {
+    local before via=("${laptop[@]}" sh -c 'PATH=$0:$PATH exec "$@"' "$work/faulty")
+    mkdir -p "$work/faulty"
+    printf '#!/bin/bash\nexec %s "${@/prime256v1/secp256k1}"\n' "$(type -P openssl)" >"$work/faulty/openssl"
+    chmod +x "$work/faulty/openssl"
+    before=$(host_files)
+    refuses "etcd-1 gets its old certificate back" lurus "$@" --yes
+    [ "$(grep -c '^failed:' "$work/said")" = 1 ] || fail "the undo has failed too"
+    [ "$(host_files)" = "$before" ] || fail "the host has other files than before"
+    eventually is_ready staging
+}
+
+# renews ARGUMENT…
+renews() {
+    local before
+    before=$(host_files)
+    says "etcd-1 tries a new certificate first" lurus "$@" --yes
+    if host_files | grep -Fx "$before"; then fail "these files were not replaced"; fi
+    says "nothing to do" lurus rollout shop-staging
+}
+
+first_start() {
+    describe VARIANT=stores
+    get_images "$generated/hosts/staging"
+    "$machines" up --docker staging=10.1.0.11
+    "${laptop[@]}" sh -c 'printf "RequestTTY force\nRemoteCommand tmux\n" >>~/.ssh/options'
+    touch "$generated/hosts/staging/"{.DS_Store,.env~}
+    TAR_OPTIONS=--gzip lurus rollout shop-staging --yes
+    [ -z "$(on staging find /opt/lurus -name .DS_Store -o -name '*~')" ] || fail "stray files have reached the host"
+}
+
+failed_rotation() {
+    is_undone secrets rotate shop-staging --certificates --on hosts
+    says "nothing to do" lurus rollout shop-staging
+}
+
+failed_rollout() {
+    forget_certificates
+    is_undone rollout shop-staging
+    lurus secrets fetch shop-staging
+    says "nothing to do" lurus rollout shop-staging
+}
+
+good_rollout() {
+    forget_certificates
+    renews rollout shop-staging
+}
+
+good_rotation() { renews secrets rotate shop-staging --certificates --on hosts; }
+
+run_scenarios "$@"
