@@ -3,6 +3,7 @@
 mod base;
 mod daily;
 mod danger;
+mod laptop;
 mod local_secrets;
 mod place;
 mod procedures;
