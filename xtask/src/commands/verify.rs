@@ -23,8 +23,8 @@ use self::place::{Places, Source};
 use self::service::Project;
 use crate::outcome::{Failure, Verdict};
 use crate::secrets::tls;
-use crate::sync::make_mounts_readable;
 use crate::stray::is_stray;
+use crate::sync::make_mounts_readable;
 use crate::terminal::{ERROR, GOOD, HEADING, WARNING, count, eprint, print};
 use crate::workspace::Workspace;
 
