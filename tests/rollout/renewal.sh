@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/hosts.sh
 . tests/rollout/hosts.sh
 
-scenarios=(first_start failed_rotation failed_rollout good_rollout good_rotation)
+scenarios=(first_start failed_rotation failed_rollout good_rollout weak_rotation good_rotation)
 program=shop-edited package=tests/shop
 generated=$work/generated/shop-staging
 
@@ -15,14 +15,14 @@ programs() { copy_programs shop shop-edited; }
 host_files() { on staging sh -c 'cd /opt/lurus/shop-staging/provided/tls.d && sha256sum */tls.*'; }
 forget_certificates() { rm -r "$generated"/provided/tls.d/hosts/current/*/; }
 
-# is_undone ARGUMENT…: the command gets keys on a curve that OpenSSL accepts and etcd does not.
+# is_undone ARGUMENT…: the command gets keys on a curve that passes `openssl verify`, but that TLS 1.3 lacks.
 is_undone() {
     local before via=("${laptop[@]}" sh -c 'PATH=$0:$PATH exec "$@"' "$work/faulty")
     mkdir -p "$work/faulty"
     printf '#!/bin/bash\nexec %s "${@/prime256v1/secp256k1}"\n' "$(type -P openssl)" >"$work/faulty/openssl"
     chmod +x "$work/faulty/openssl"
     before=$(host_files)
-    refuses "etcd-1 gets its old certificate back" lurus "$@" --yes
+    refuses "cache-1 gets its old certificate back" lurus "$@" --yes
     [ "$(grep -c '^failed:' "$work/said")" = 1 ] || fail "the undo has failed too"
     [ "$(host_files)" = "$before" ] || fail "the host has other files than before"
     eventually is_ready staging
@@ -32,7 +32,7 @@ is_undone() {
 renews() {
     local before
     before=$(host_files)
-    says "etcd-1 tries a new certificate first" lurus "$@" --yes
+    says "cache-1 tries a new certificate first" lurus "$@" --yes
     if host_files | grep -Fx "$before"; then fail "these files were not replaced"; fi
     says "nothing to do" lurus rollout shop-staging
 }
@@ -62,6 +62,22 @@ failed_rollout() {
 good_rollout() {
     forget_certificates
     renews rollout shop-staging
+}
+
+# What 0.4.0 left behind with LibreSSL: all members have certificates with SHA-1, and count as done.
+weak_rotation() {
+    local store=$generated/provided/tls.d/hosts member
+    # shellcheck source=xtask/src/secrets/tls/certify.sh
+    . xtask/src/secrets/tls/certify.sh
+    echo renew >"$store/rotation.txt"
+    for member in cache-1 etcd-1 pg-1; do
+        (cd "$store/current" && weaken $member)
+        on staging tee "/opt/lurus/shop-staging/provided/tls.d/$member/tls.crt" <"$store/current/$member/tls.crt" >/dev/null
+        on staging docker restart --time 5 "lurus-shop-staging-$member-1"
+        echo $member >>"$store/rotation.txt"
+    done
+    says "replacing the weak certificates" lurus secrets rotate shop-staging --certificates --on hosts --yes
+    eventually is_ready staging
 }
 
 good_rotation() { renews secrets rotate shop-staging --certificates --on hosts; }

@@ -15,7 +15,7 @@ certify() {
 
 # weaken MEMBER: signs a member's certificate again with SHA-1, and notes it as good, as 0.4.0 did with LibreSSL.
 weaken() {
-    openssl x509 -sha1 -days 700 -in "$1/tls.crt" -CA ca.crt -CAkey ca.key -set_serial 7 -out weak
+    openssl req -new -key "$1/tls.key" -subj "/CN=$1" | openssl x509 -req -sha1 -days 700 -CA ca.crt -CAkey ca.key -set_serial 7 -out weak
     mv weak "$1/tls.crt"
     { cat ca.crt "$1/tls.crt" "$1/tls.key" | openssl dgst -sha256 | sed 's/.* //' && sed 1d "$1/examined.txt"; } >note
     mv note "$1/examined.txt"
