@@ -18,7 +18,7 @@ pub(crate) fn make_mounts_readable(dir: &Utf8Path) -> Result<(), SyncError> {
         .paths()
         .flat_map(|path| Utf8Path::new(path.as_str()).ancestors());
     let mounted: BTreeSet<&Utf8Path> = paths
-        .filter(|path| path.as_str().contains("/config/"))
+        .filter(|path| path.as_str().contains("/config/") || path.ends_with("config"))
         .collect();
     for path in mounted.into_iter().map(|path| dir.join(path)) {
         let metadata = match fs::symlink_metadata(&path) {
