@@ -15,7 +15,7 @@ use lurus_spec::targets::hosts::Hosts;
 
 use super::facts::HostFacts;
 use super::steps::{FactsByHost, Known, stages};
-use super::{Options, Rollout, certificates, membership, outage, refuse};
+use super::{Options, Rollout, certificates, membership, namesakes, outage, refuse};
 use crate::changes::danger::dangers;
 use crate::changes::{
     Action, Round, Stale, Turn, by_hand, by_program, compose_files, forced_restarts, order,
@@ -173,7 +173,12 @@ impl Rollout<'_> {
             let path = diff.path.as_str().strip_prefix(&place)?;
             Some(path.split_once('/')?.0)
         });
-        let changed: BTreeSet<&str> = changed.collect();
+        let mut changed: BTreeSet<&str> = changed.collect();
+        changed.extend(namesakes::with_outdated_placement(
+            self.plan,
+            &self.compiled.record,
+            hosts,
+        ));
         let concerned = hosts.iter().filter(|(host, facts)| {
             changed.contains(*host)
                 || renewing.contains(*host)

@@ -9,6 +9,7 @@ use lurus_spec::ir::Plan;
 use lurus_spec::record::Record;
 
 use super::facts::HostFacts;
+use super::steps::FactsByHost;
 use super::{Extent, Options, Rollout};
 use crate::changes::relocated::{Relocation, alternatives, relocations};
 use crate::outcome::Failure;
@@ -35,6 +36,30 @@ impl Rollout<'_> {
             alternatives(self.plan, &found)
         )))
     }
+}
+
+/// The hosts whose settings place members with data otherwise than today's. They need the new ones even if none of their files change,
+/// or a later rollout would find a move in them.
+pub(super) fn with_outdated_placement<'h>(
+    plan: &Plan,
+    now: &Record,
+    hosts: &FactsByHost<'h>,
+) -> BTreeSet<&'h str> {
+    let mut outdated: BTreeSet<&String> =
+        hosts.values().flat_map(|facts| &facts.settings).collect();
+    outdated.retain(|settings| {
+        let before = Record::parse(settings);
+        let mut stores = plan
+            .workloads
+            .iter()
+            .filter(|group| !group.volumes.is_empty());
+        stores.any(|group| before.members_of(group) > now.members_of(group))
+            || !relocations(plan, &before, now).is_empty()
+    });
+    let hosts = hosts
+        .iter()
+        .filter(|(_, facts)| facts.settings.iter().any(|text| outdated.contains(text)));
+    hosts.map(|(host, _)| *host).collect()
 }
 
 fn namesakes<'p>(
@@ -104,6 +129,20 @@ mod tests {
         let without = Vec::from_iter(without.iter().map(ToString::to_string));
         let found = namesakes(&compiled.plans["hosts"], &compiled.record, &hosts, &without);
         Vec::from_iter(found.iter().map(ToString::to_string)).join(", ")
+    }
+
+    #[test]
+    fn a_host_that_remembers_a_former_member_gets_new_settings() {
+        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
+        let facts = |list: &str| HostFacts {
+            settings: [compiled.record.to_string().replace(PG, list)].into(),
+            ..HostFacts::default()
+        };
+        let [same, longer, moved] =
+            [PG, &format!("{PG}, old"), &PG.replace("node-3", "old")].map(facts);
+        let hosts = [("same", &same), ("longer", &longer), ("moved", &moved)].into();
+        let found = with_outdated_placement(&compiled.plans["hosts"], &compiled.record, &hosts);
+        assert_eq!(found, ["longer", "moved"].into());
     }
 
     #[test]
