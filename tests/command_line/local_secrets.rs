@@ -72,7 +72,12 @@ fn changes_nothing(place: &Place, run: impl FnOnce() -> End) {
 fn the_command_keeps_what_the_script_has_created() {
     let place = generated();
     script(&place, 1).says("PG_APP_PASSWORD: ");
-    for value in ["ordinary", "$HOME `id`#1 密码%s", "it's \"$x\"\\n", "ends\\"] {
+    for value in [
+        "ordinary",
+        "$HOME `id`#1 密码%s",
+        "it's \"$x\"\\n",
+        "ends\\",
+    ] {
         enter(&place, "PG_APP_PASSWORD", Some(value));
         script(&place, 0).says("0 created").hides(value);
         assert_eq!(place.mode("keys/local/provided"), 0o700);

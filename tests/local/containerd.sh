@@ -23,7 +23,7 @@ start_engine() {
         if [ -e cgroup.controllers ]; then mkdir init; echo $$ >init/cgroup.procs; sed "s/[a-z_]\+/+&/g" cgroup.controllers >cgroup.subtree_control; fi
         exec dockerd --feature containerd-snapshotter --host "$0"'
     # `--privileged` asks for all capabilities, and fails on a machine that lacks any.
-    local rights=(--cap-add={SYS_ADMIN,NET_ADMIN,SYS_PTRACE} --security-opt={seccomp,apparmor,systempaths}=unconfined)
+    local rights=(--cap-add={SYS_ADMIN,NET_ADMIN,SYS_PTRACE} --security-opt={seccomp,apparmor,systempaths}"=unconfined")
     mkdir -p "$work"/{tmp,client/cli-plugins}
     [ -z "${CLIENT:-}" ] || ln -s "$CLIENT/docker-compose" "$work/client/cli-plugins/"
     docker run --detach --name "$name" "${rights[@]}" --volume /var/lib/docker --volume "$work:$work" --entrypoint sh "$image" -ec "$start" "unix://$work/docker.sock"

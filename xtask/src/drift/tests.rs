@@ -439,7 +439,10 @@ fn a_replaced_image_needs_a_forced_recreation() {
     let answer = ANSWER.replace("redis:7.2.17-alpine", "sha256:a2b973892cf2");
     let (findings, _) = place(Some("node-1")).judge(&plan(On::Hosts), &answer);
     let typed = &findings[0].types[0];
-    assert!(typed.ends_with(" --force-recreate redis-1 redis-form"), "{typed}");
+    assert!(
+        typed.ends_with(" --force-recreate redis-1 redis-form"),
+        "{typed}"
+    );
 }
 
 /// `up` could not remove it.
