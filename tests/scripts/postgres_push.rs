@@ -16,9 +16,9 @@ fn only_what_is_left_of_a_former_timeline_is_taken_for_sent() {
             ("00000002.history", ""),
             ("0000000A.history", ""),
         ]);
-        let status = shell(&folder, "push.sh")
+        let output = shell(&folder, "push.sh")
             .arg(format!("./{segment}"))
-            .status();
-        assert_eq!(status.unwrap().code(), Some(code), "{segment}");
+            .output();
+        assert_eq!(output.unwrap().status.code(), Some(code), "{segment}");
     }
 }

@@ -10,6 +10,7 @@ use std::process::{Child, Command, Stdio};
 use lurus_spec::prelude::*;
 
 use crate::compiled::{compiled, read};
+use crate::doubles::linux_path;
 use crate::rules::site::{NODE_1, NODE_3, ready_for_backups};
 
 const SECRET: &str = "what both sides know";
@@ -68,6 +69,7 @@ impl Trial {
             .arg(self.path("volumes.py"))
             .args(words)
             .current_dir(self.path("backup"))
+            .env("PATH", linux_path(&self.path("")))
             .env("VOLUMES_ROOT", self.path("volumes"))
             .env("VOLUMES_SECRET", secret)
             .env("VOLUMES_BIND", "127.0.0.1")

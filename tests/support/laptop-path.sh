@@ -23,7 +23,7 @@ provide bsdtar tar
 provide toybox base64 basename cat chmod cmp comm cp cut date dirname du echo env false find head id kill ln ls mkdir mkfifo mktemp mv \
     nohup paste printf pwd readlink rm rmdir sed seq sleep sort tail tee test touch true uname uniq wc xargs
 # Parts of macOS that have no imitation, and what an operator installs.
-for program in curl dd diff expr grep gzip hostname od perl ps tr ssh ssh-keygen git python3 age age-keygen docker kubectl; do
+for program in curl dd diff expr grep gzip hostname install od perl ps sync tr ssh ssh-keygen git python3 age age-keygen docker kubectl; do
     if type -P "$program" >/dev/null; then provide "$program" "$program"; fi
 done
 

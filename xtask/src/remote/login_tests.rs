@@ -40,7 +40,7 @@ fn input_output_and_status_pass_any_login_unchanged() {
 fn only_root_does_without_sudo() {
     for (user, status) in [(0, 0), (1000, 127)] {
         let tools = format!(
-            "for tool in sh env base64; do ln -s \"$(command -v $tool)\" .; done; echo 'echo {user}' >id; chmod +x id"
+            "for tool in sh env base64; do ln -s \"$(command -v $tool)\" .; done; printf '#!/bin/sh\necho {user}' >id; chmod +x id"
         );
         let output = run("PATH=$PWD", &format!("{tools}; ssh host sudo -n id"));
         assert_eq!(output.status.code(), Some(status), "{output:?}");

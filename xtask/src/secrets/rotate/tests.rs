@@ -560,7 +560,7 @@ fn values_are_in_the_input_and_in_no_line() {
     let lines = place.lines();
     let told: Vec<_> = lines
         .iter()
-        .filter(|(line, input)| !input.is_empty() && !line.contains("-xpf"))
+        .filter(|(line, input)| !input.is_empty() && !line.contains("-xf"))
         .collect();
     assert_eq!(told.len(), 3);
     assert!(
