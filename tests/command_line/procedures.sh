@@ -1,5 +1,7 @@
 #!/bin/sh
 # `ssh`, `sudo`, `docker` and `kubectl` for procedures.rs. Each host's /opt is a folder here, and a member's commands run here too.
+# For another login shell, such as zsh, commands would arrive encoded, and their paths would stay those of this machine.
+export SHELL=/bin/sh
 case ${0##*/} in
     ssh)
         while case $1 in -G) exit ;; -o) shift ;; -*) ;; *) false ;; esac; do shift; done

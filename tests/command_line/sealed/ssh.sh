@@ -21,6 +21,8 @@ docker() {
     esac
 }
 
+# For another login shell, such as zsh, commands would arrive encoded, and their paths would stay those of this machine.
+export SHELL=/bin/sh
 case ${0##*/} in
     ssh) ;;
     docker) docker "$@"; exit ;;
