@@ -1,13 +1,10 @@
 //! A small cluster that changes while clients write to it, stage by stage: the test does to it what operators do to theirs.
 //!
-//! In: nothing. Out: the whole cluster as it is described in each stage. To leave a stage out, delete its entry in [`STAGES`]: what
-//! it describes then comes with the next one. The major versions are last, because all later stages would need their images.
+//! This is the cluster as it is described in each stage; [`scenario`] is its operator.
 
-mod course;
-mod record;
 mod run;
+mod scenario;
 mod shell;
-mod state;
 mod writers;
 
 use std::collections::BTreeMap;
@@ -16,191 +13,25 @@ use lurus_spec::literal::DiskKind;
 use lurus_spec::model::{Host, ImagePin, Network};
 use lurus_spec::prelude::*;
 
-use self::course::{OperatorAction, Revision};
-
-pub(crate) use self::course::STAGE;
 pub(crate) use self::run::{Options, run};
 
-/// The stages, in the order that needs the fewest restarts.
-const STAGES: &[Revision] = &[
-    Revision {
-        title: "the first start",
-        cluster: || cluster(&FIRST),
-        steps: &[],
-    },
-    Revision {
-        title: "databases with an extension and another encoding, users and a group, two server parameters, and room for a stream",
-        cluster: || cluster(&REPORTS),
-        steps: &[
-            // Members that start give the rights in it at once, and others within a minute.
-            asked(
-                "SET ROLE app; CREATE SCHEMA books; SELECT 'the books are ' || 'there'",
-                "the books are there",
-            ),
-            OperatorAction::Apply,
-            asked(
-                "SELECT current_setting('work_mem') || ' ' || current_setting('max_files_per_process')",
-                "16MB 2000",
-            ),
-            asked(
-                "SET ROLE auditor; SELECT 'the auditor reads: ' || (count(*) > 0) FROM lurus_e2e",
-                "the auditor reads: true",
-            ),
-            asked(
-                "SET ROLE auditor; INSERT INTO lurus_e2e VALUES ('auditor', 1)",
-                "permission denied for table lurus_e2e",
-            ),
-            // Nobody else sees these tables before they are read, so nobody can give a right to them.
-            asked(
-                "SET ROLE app; CREATE TABLE later (); SET ROLE auditor; SELECT 'the auditor reads what is new: ' || (count(*) = 0) FROM later",
-                "the auditor reads what is new: true",
-            ),
-            asked(
-                "SET ROLE app; CREATE TABLE books.later (); SET ROLE clerk; SELECT 'the clerk reads new books: ' || (count(*) = 0) FROM books.later",
-                "the clerk reads new books: true",
-            ),
-            asked(
-                "SET ROLE clerk; SELECT count(*) FROM lurus_e2e",
-                "permission denied for table lurus_e2e",
-            ),
-        ],
-    },
-    Revision {
-        title: "a user, a stream and a setting that somebody changed by hand",
-        cluster: || cluster(&REPORTS),
-        steps: &[
-            // A standby refuses with the words of the statement.
-            asked(
-                "CREATE ROLE mallory LOGIN; SELECT 'mallory is ' || 'there'",
-                "mallory is there",
-            ),
-            OperatorAction::Run {
-                component: "nats",
-                command: &[
-                    "sh",
-                    "/etc/nats/ask.sh",
-                    "app",
-                    "$JS.API.STREAM.CREATE.BYHAND",
-                ],
-                last: r#"{"name":"BYHAND","subjects":["byhand"],"storage":"file","num_replicas":1}"#,
-                prints: r#""did_create":true"#,
-            },
-            OperatorAction::Run {
-                component: "pg",
-                command: &[
-                    "patronictl",
-                    "-c",
-                    "/etc/patroni/patroni.yml",
-                    "edit-config",
-                    "--force",
-                    "-s",
-                ],
-                last: "maximum_lag_on_failover=2097152",
-                prints: "Configuration changed",
-            },
-            OperatorAction::Named(&[
-                "role mallory is not described",
-                "stream BYHAND is there, but not described",
-                "setting maximum_lag_on_failover is 2097152",
-            ]),
-            // What the exporter reads. The members themselves renew it once a minute.
-            OperatorAction::Run {
-                component: "pg",
-                command: &["sh", "-c"],
-                last: "sh /etc/patroni/post_bootstrap.sh; psql --no-psqlrc --tuples-only --dbname=postgres --command='SET ROLE monitor; SELECT described.differences()'",
-                prints: "role mallory is not described",
-            },
-        ],
-    },
-    Revision {
-        title: "the guest leaves; five members of etcd, a third one of PostgreSQL, six shards of Redis",
-        cluster: || cluster(&MORE),
-        steps: &[
-            OperatorAction::Follow {
-                component: "etcd",
-                procedure: "add-members",
-            },
-            OperatorAction::Apply,
-        ],
-    },
-    Revision {
-        title: "three shards of Redis give their keys away; meanwhile, the passwords of PostgreSQL",
-        cluster: || cluster(&EMPTIED),
-        steps: &[
-            OperatorAction::Apply,
-            OperatorAction::Rotate(&["pg", "pgbouncer"]),
-        ],
-    },
-    Revision {
-        title: "three shards of Redis; and every other password",
-        cluster: || cluster(&FEWER),
-        steps: &[
-            OperatorAction::Apply,
-            OperatorAction::Rotate(&["haproxy", "nats", "redis"]),
-        ],
-    },
-    Revision {
-        title: "Redis 8; PostgreSQL 17, and back to 15",
-        cluster: || cluster(&NEXT),
-        steps: &[
-            OperatorAction::Apply,
-            OperatorAction::Upgrade {
-                component: "pg",
-                procedure: "upgrade",
-            },
-            // Cloning a large database takes hours, so the rollback must work on a replica that has no data directory yet.
-            asked(
-                "ALTER ROLE replicator NOLOGIN; SELECT 'nobody can ' || 'clone'",
-                "nobody can clone",
-            ),
-            OperatorAction::Run {
-                component: "pg",
-                command: &["sh", "-c"],
-                last: DROP_THE_CLONE,
-                prints: "it has no data",
-            },
-            OperatorAction::Return {
-                component: "pg",
-                procedure: "return",
-            },
-        ],
-    },
-];
+/// The variable that makes this program `cargo xtask`. It has the index of the stage that is described.
+pub(crate) const STAGE: &str = "LURUS_E2E_STAGE";
 
-/// Makes a replica that has set its old data aside start its clone again, if it has finished it.
-const DROP_THE_CLONE: &str = "config=/etc/patroni/patroni.yml control=pgdata/global/pg_control; \
-    cd /var/lib/postgresql/data && [ -d pgdata-15 ] || exit; \
-    [ ! -e $control ] || timeout 20 patronictl -c $config reinit --force e2e-life-pg $(sed -n 's/^name: //p' $config) || exit; \
-    for _ in $(seq 100); do [ -e $control ] || exec echo 'it has no data'; sleep 0.2; done";
+const CLUSTER: &str = "e2e-life";
 
-/// The clusters that the commands of this program know: while the test changes its cluster, only that one, as it is described then.
+/// The major versions are last, because all later stages would need their images.
+const STAGES: [Shape; 6] = [FIRST, REPORTS, MORE, EMPTIED, FEWER, NEXT];
+
+/// The cluster, as it is described in the current stage.
 pub(crate) fn clusters() -> Vec<Cluster> {
-    let number = std::env::var(STAGE).ok();
-    let number = number.and_then(|number| number.parse::<usize>().ok());
-    match number.and_then(|number| STAGES.get(number)) {
-        Some(stage) => vec![(stage.cluster)()],
-        None => released::clusters(),
-    }
-}
-
-/// A statement of the administrator in the database to which the clients of the test write, and a part of the answer.
-const fn asked(statement: &'static str, prints: &'static str) -> OperatorAction {
-    OperatorAction::Run {
-        component: "pg",
-        command: &[
-            "psql",
-            "--no-psqlrc",
-            "--no-align",
-            "--tuples-only",
-            "--dbname=orders",
-            "--command",
-        ],
-        last: statement,
-        prints,
-    }
+    let index = std::env::var(STAGE).unwrap_or_default();
+    let index: usize = index.parse().expect("the test sets the stage");
+    vec![cluster(&STAGES[index])]
 }
 
 /// What differs between the stages.
+#[derive(PartialEq)]
 struct Shape {
     /// Whether there are reports, with a database and users of their own.
     has_reports: bool,
@@ -270,7 +101,7 @@ fn first(count: usize) -> impl Iterator<Item = HostRef> {
 }
 
 fn cluster(shape: &Shape) -> Cluster {
-    let mut cluster = Cluster::new("e2e-life", inventory(shape.images))
+    let mut cluster = Cluster::new(CLUSTER, inventory(shape.images))
         .network(DATA)
         .trusts(DATA);
     cluster.omit(TargetFeature::Hosts, "local");
@@ -382,41 +213,16 @@ fn inventory(ending: &str) -> Inventory {
 
 #[cfg(test)]
 mod tests {
-    use lurus_spec::plan::Platform as _;
-    use lurus_spec::targets::local::Local;
+    use lurus_e2e::book::procedure;
 
-    use super::course::{shows, steps};
     use super::*;
 
     #[test]
     fn every_stage_passes_every_check_and_has_its_procedures() {
-        for stage in STAGES {
-            let cluster = (stage.cluster)();
-            let compiled = lurus_spec::compile(&cluster);
-            let compiled = compiled.unwrap_or_else(|report| panic!("{}: {report:?}", stage.title));
-            assert_eq!(compiled.name.as_str(), "e2e-life");
-            let plan = &compiled.plans[Local.name()];
-            for step in stage.steps {
-                let found = match step {
-                    OperatorAction::Follow {
-                        component,
-                        procedure,
-                    } => steps(plan, component, procedure, |_| true),
-                    OperatorAction::Upgrade {
-                        component,
-                        procedure,
-                    }
-                    | OperatorAction::Return {
-                        component,
-                        procedure,
-                    } => steps(plan, component, procedure, shows),
-                    OperatorAction::Apply
-                    | OperatorAction::Rotate(_)
-                    | OperatorAction::Run { .. }
-                    | OperatorAction::Named(_) => continue,
-                };
-                found.unwrap();
-            }
+        let compiled = STAGES.map(|shape| lurus_spec::compile(&cluster(&shape)).unwrap());
+        let plan = &compiled[STAGES.len() - 1].plans["local"];
+        for (component, id) in [("etcd", "add-members"), ("pg", "upgrade"), ("pg", "return")] {
+            assert!(procedure(plan, component, id).is_some(), "{id}");
         }
     }
 }

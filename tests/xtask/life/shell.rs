@@ -10,7 +10,7 @@ use lurus_e2e::book::RunbookStep;
 use lurus_e2e::process;
 use tokio::process::Command;
 
-use super::course::{Course, STAGE};
+use super::STAGE;
 
 /// Runs commands in the folder of the cluster.
 #[derive(Clone, Debug)]
@@ -46,9 +46,9 @@ const PAUSE: Duration = Duration::from_secs(2);
 const QUOTED: usize = 20;
 
 impl OperatorShell {
-    pub(super) fn new(course: &Course) -> Result<Self> {
+    pub(super) fn new(directory: PathBuf) -> Result<Self> {
         Ok(Self {
-            directory: course.directory.clone(),
+            directory,
             program: std::env::current_exe()?,
             stage: 0,
         })
@@ -79,7 +79,7 @@ impl OperatorShell {
     }
 
     /// Runs a command until it succeeds.
-    pub(super) async fn insists(&self, line: &str) -> Result<String> {
+    async fn insists(&self, line: &str) -> Result<String> {
         let start = Instant::now();
         loop {
             let printed = self.output(line).await?;
@@ -95,14 +95,14 @@ impl OperatorShell {
     }
 
     /// Runs the commands of a step. If it shows an output, one of the members prints that, and which one is only known now. Returns the
-    /// lines that name a duration.
-    pub(super) async fn does(&self, step: &RunbookStep) -> Result<Vec<String>> {
+    /// output.
+    pub(super) async fn does(&self, step: &RunbookStep) -> Result<String> {
         let Some(expect) = &step.expect else {
             let followed = step.follow(async |line| match line.until {
                 Some(_) => self.types(&line.types).await,
                 None => self.insists(&line.types).await,
             });
-            return followed.await.map(|_| Vec::new());
+            return followed.await;
         };
         let start = Instant::now();
         loop {
@@ -110,8 +110,7 @@ impl OperatorShell {
             for line in &step.lines {
                 let printed = self.output(&line.types).await?.everything();
                 if step.compare(&printed, expect).await.is_ok() {
-                    let timed = printed.lines().filter(|line| line.ends_with(" seconds."));
-                    return Ok(timed.map(str::to_owned).collect());
+                    return Ok(printed);
                 }
                 said += &printed;
             }
@@ -192,6 +191,6 @@ mod tests {
             expect: Some("It took … seconds.".to_owned()),
             ..RunbookStep::default()
         };
-        assert_eq!(shell().does(&step).await.unwrap(), ["It took 3 seconds."]);
+        assert_eq!(shell().does(&step).await.unwrap(), "It took 3 seconds.\n");
     }
 }
