@@ -1,5 +1,7 @@
 //! What several tests need: small clusters with data and passwords, and changed files.
 
+pub(crate) mod template;
+
 use lurus_spec::file_tree::{Impact, TreePath};
 use lurus_spec::prelude::*;
 use released::inventory::minimal::{hosts, inventory, networks};

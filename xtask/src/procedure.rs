@@ -5,6 +5,8 @@
 
 mod consent;
 mod lines;
+#[cfg(test)]
+mod plans;
 mod request;
 mod site;
 mod step;

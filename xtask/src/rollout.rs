@@ -17,6 +17,8 @@ mod membership;
 mod namesakes;
 mod outage;
 mod passes;
+#[cfg(test)]
+mod plans;
 mod preflight;
 mod problems;
 mod secrets;

@@ -1,0 +1,178 @@
+//! The whole plans of rollouts, from fixed facts about the hosts.
+
+use camino::Utf8Path;
+use lurus_spec::model::{Encryption, ImagePin, Inventory};
+use lurus_spec::plan::{Kind, Workload};
+use lurus_spec::record::NAME;
+use lurus_spec::targets::compose::{ComposeFile, ObservedContainer};
+use tempfile::TempDir;
+
+use super::*;
+use crate::Spec;
+use crate::deploy::session::listing;
+use crate::fixture::template::{TEMPLATE, assert_plan, edited, shell};
+use crate::sync::{Mode, sync};
+
+/// A description with its generated files.
+struct Commit<'d> {
+    description: &'d Description,
+    workspace: Workspace,
+    _folder: TempDir,
+}
+
+impl<'d> Commit<'d> {
+    fn of(description: &'d Description) -> Self {
+        let folder = TempDir::new().unwrap();
+        let generated = Utf8Path::from_path(folder.path())
+            .unwrap()
+            .join("generated");
+        sync(
+            &description.tree(),
+            &generated,
+            &description.scope,
+            Mode::Write,
+        )
+        .unwrap();
+        Self {
+            description,
+            workspace: Workspace::new(Spec::default(), Some(generated)).unwrap(),
+            _folder: folder,
+        }
+    }
+
+    /// The hosts after a rollout of this commit.
+    fn deployed(&self) -> BTreeMap<String, HostFacts> {
+        let hosts = ["node-1", "node-2", "node-3"];
+        hosts
+            .map(|host| (host.to_owned(), self.healthy_host(host)))
+            .into()
+    }
+
+    fn healthy_host(&self, host: &str) -> HostFacts {
+        let plan = &self.description.compiled[0].plans[Hosts.name()];
+        let cluster = self.workspace.generated.join("shop");
+        let runs = cluster.join(Hosts.name()).join(host);
+        fs_err::copy(cluster.join(NAME), runs.join(NAME)).unwrap();
+        let compose = fs_err::read_to_string(runs.join("docker-compose.yml")).unwrap();
+        let mut facts = HostFacts {
+            has_engine: true,
+            before: ComposeFile::read(&compose).unwrap(),
+            described: ComposeFile::read(&compose).unwrap(),
+            runs,
+            ..empty_host()
+        };
+        for (workload, member) in plan.members().filter(|(_, one)| one.host.as_str() == host) {
+            let state = match workload.kind {
+                Kind::Service => "running\tUp 1 hour (healthy)",
+                Kind::Task { .. } => "exited\tExited (0) 1 hour ago",
+                Kind::Scheduled(_) => continue,
+            };
+            let name = member.name.as_str();
+            let service = &facts.described.services[name];
+            let (image, files) = (service.image(), service.files_digest().unwrap_or_default());
+            let line = format!("1\t{name}\t{state}\t{image}\t\t{files}");
+            facts.containers.extend(ObservedContainer::read(&line));
+            let [encryption, auth] = ["encryption", "client-auth"].map(|label| {
+                let value = &service.0["labels"][format!("lurus.{label}")];
+                value.as_str().unwrap_or_default()
+            });
+            facts.encryption += &format!("{name} {encryption} {auth}\n");
+            let volumes = workload.volumes.iter();
+            facts
+                .volumes
+                .extend(volumes.map(|volume| Workload::volume(member, volume)));
+        }
+        facts
+    }
+
+    /// What `rollout` lists before it deploys this commit. With a change of encryption, that is the pass which makes it.
+    fn plan(&self, hosts: &BTreeMap<String, HostFacts>, without: &[String]) -> String {
+        let compiled = &self.description.compiled[0];
+        let options = Options {
+            on: On::Hosts,
+            consent: Consent::GIVEN,
+            anyway: false,
+            checkout: Checkout::of(&self.workspace, "shop"),
+            rolls_back: false,
+            extent: Extent::Whole,
+        };
+        let mut rollout = Rollout {
+            workspace: &self.workspace,
+            description: self.description,
+            compiled,
+            plan: &compiled.plans[Hosts.name()],
+            shell: &shell(self.workspace.above_generated()),
+            images: &SavedImages::default(),
+            without,
+            patience: None,
+            skips_migrations: false,
+            pass: &Pass::default(),
+        };
+        let passes = rollout.plan_passes(&options, hosts).unwrap();
+        rollout.pass = passes.last().unwrap_or(rollout.pass);
+        let ordered = rollout.order_components(&options, hosts).unwrap();
+        rollout.plan = &ordered;
+        let mut lines = rollout.summary(&options, hosts).unwrap();
+        lines.push(listing(
+            "shop",
+            &rollout.change_hosts(&options, hosts).unwrap(),
+        ));
+        lines.join("\n")
+    }
+}
+
+fn empty_host() -> HostFacts {
+    HostFacts {
+        machine: "x86_64".to_owned(),
+        ..HostFacts::default()
+    }
+}
+
+#[test]
+fn empty_hosts() {
+    let commit = Commit::of(&TEMPLATE);
+    let mut hosts = commit.deployed();
+    let unchanged = commit.plan(&hosts, &[]);
+    assert!(unchanged.contains("needs 0 steps"), "{unchanged}");
+    hosts.insert("node-2".to_owned(), empty_host());
+    assert_plan("replaced-host", &commit.plan(&hosts, &[]));
+    hosts.values_mut().for_each(|facts| *facts = empty_host());
+    assert_plan("first-start", &commit.plan(&hosts, &[]));
+}
+
+#[test]
+fn a_release() {
+    let release = edited(|mut cluster| {
+        let before = &cluster.inventory;
+        let images = before.images().iter().map(|pin| match pin.name.as_str() {
+            "web" => ImagePin::new(pin.name.clone(), "example.com/web:2.0.0".parse().unwrap()),
+            _ => pin.clone(),
+        });
+        let (networks, hosts) = (before.networks().to_vec(), before.hosts().to_vec());
+        cluster.inventory = Inventory::new(networks, hosts, images.collect());
+        cluster
+    });
+    let (before, after) = (Commit::of(&TEMPLATE), Commit::of(&release));
+    let mut hosts = before.deployed();
+    assert_plan("release", &after.plan(&hosts, &[]));
+    let (dead, _) = hosts.remove_entry("node-2").unwrap();
+    assert_plan("release-with-dead-host", &after.plan(&hosts, &[dead]));
+}
+
+#[test]
+fn each_pass_to_tls_and_back() {
+    let states = [Encryption::Off, Encryption::Offered, Encryption::Accepted];
+    let [off, offered, accepted] = states.map(|state| edited(|cluster| cluster.encryption(state)));
+    let commits = [
+        ("off", Commit::of(&off)),
+        ("offered", Commit::of(&offered)),
+        ("accepted", Commit::of(&accepted)),
+        ("required", Commit::of(&TEMPLATE)),
+    ];
+    for (lower, higher) in commits.iter().zip(&commits[1..]) {
+        for ((from, before), (to, after)) in [(lower, higher), (higher, lower)] {
+            let plan = after.plan(&before.deployed(), &[]);
+            assert_plan(&format!("tls-{from}-to-{to}"), &plan);
+        }
+    }
+}
