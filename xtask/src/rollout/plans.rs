@@ -149,7 +149,10 @@ fn a_release() {
             _ => pin.clone(),
         });
         let (networks, hosts) = (before.networks().to_vec(), before.hosts().to_vec());
-        cluster.inventory = Inventory::new(networks, hosts, images.collect());
+        let lan = networks[0].name.clone();
+        let local = before.local_range(&lan).unwrap().clone();
+        let after = Inventory::new(networks, hosts, images.collect());
+        cluster.inventory = after.with_local_range(lan, local);
         cluster
     });
     let (before, after) = (Commit::of(&TEMPLATE), Commit::of(&release));
