@@ -151,8 +151,8 @@ fn no_command_imports_another_and_no_layer_a_later_one() {
         let path = file.strip_prefix(folder).expect("it is below the folder");
         let shown = path.display().to_string();
         let parts: Vec<&str> = shown.split(['/', '.']).collect();
-        // These two start commands.
-        if ["lib", "tool"].contains(&parts[0]) || shown.contains("tests") {
+        // The first two start commands, and the third is for tests.
+        if ["lib", "tool", "fixture"].contains(&parts[0]) || shown.contains("tests") {
             continue;
         }
         let text = fs::read_to_string(&file).expect("a source is UTF-8");

@@ -43,8 +43,8 @@ hosts and outside keep working.
 With `-- --recovery`, only the stores and their backups are started. Clients write while a table is dropped, a database is
 damaged, the backup repository is unreachable for 90 seconds, a primary is killed during its backup, and a host is lost with everything on it.
 PostgreSQL once drops WAL segments, as it does when its disk is full. The backup of a Redis Cluster is
-restored into one with more shards. Then the backups move into a bucket, and every volume is deleted. `restore` brings back the table
-and the database, and the runbook's manual steps the site. A table compares the data loss and the restore time with the cluster's RPO and RTO.
+restored into one with more shards. Then the backups move into a bucket, and every volume is deleted. The table and the database
+are restored with `restore`, and the site by hand. A table compares the data loss and the restore time with the cluster's RPO and RTO.
 
 Images that have a generated Dockerfile are built first, so the test runs what hosts run.
 

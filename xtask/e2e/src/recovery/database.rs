@@ -1,4 +1,4 @@
-//! `restore` brings back a table and a database, while clients write to others on the same servers.
+//! Restores a table and a database with `restore`, while clients write to others on the same servers.
 //!
 //! In: a database whose WAL is archived. Out: checks that each is as it was at the recovery target, and that the clients lose nothing.
 
