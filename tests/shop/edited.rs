@@ -8,7 +8,7 @@
 //! With `WORKER_CRASHES=yes`, the worker of that application exits some seconds after each start.
 //! `MAILER` adds a service with a third-party secret. `BUCKET_URL` replaces both clusters with those of the test of restores.
 //! `SECOND_HOST=node-4` puts that machine in the place of node-2, and leaves the other edits out.
-//! `FORMER` takes the description that release 0.3.0 wrote. `VARIANT` and `ACME_ROOT` are explained in `variants.rs`.
+//! `FORMER` takes the description that release 0.4.0 wrote. `VARIANT` and `ACME_ROOT` are explained in `variants.rs`.
 //! Out: the commands, for the edited description.
 
 // The literal macros refer to this name.
@@ -38,7 +38,7 @@ fn main() -> ExitCode {
             return vec![on_node_4()];
         }
         let clusters = match std::env::var("FORMER") {
-            Ok(_) => shop_0_3::clusters(),
+            Ok(_) => shop_0_4::clusters(),
             Err(_) => shop::clusters(),
         };
         let clusters = clusters.into_iter().map(edited);

@@ -1,0 +1,26 @@
+#!/usr/bin/env bash
+# prepare.sh CLONE TAG…: makes a repository around spec/settings, and gets the images for its hosts. The tags are those of the application.
+set -euo pipefail
+# shellcheck source=tests/rollout/hosts.sh
+. tests/rollout/hosts.sh
+clone=$1 work=${1%/*} provided=$1/generated/shop/provided/web
+
+git -C "$clone" init --quiet
+cp xtask/lurus/template/gitignore "$clone/.gitignore"
+cp tests/shop/sequence.rs "$clone/spec/lib.rs"
+ssh-keygen -q -t ed25519 -N '' -f "$work/key"
+
+# `released`, if it is there, comes last, and its files stay.
+for program in "$work"/bin/{current,released}; do
+    [ -e "$program" ] || continue
+    rm -rf "$clone/generated"
+    env --chdir "$clone" "CARGO_MANIFEST_DIR=$clone" "$program" gen
+    docker build --quiet --tag "$(pinned patroni)" "$clone"/generated/shop/hosts/node-1/build/patroni*
+    for tag in "${@:2}"; do docker build --quiet --build-arg "BASE=$(pinned patroni)" --tag "$tag" tests/sequence/application; done
+    get_images "$clone"/generated/shop/hosts/node-{1,3}
+done
+
+mkdir -p "$provided"
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -subj /CN=shop.example.com \
+    -addext subjectAltName=DNS:shop.example.com -addext basicConstraints=CA:FALSE -keyout "$provided/tls.key" -out "$provided/tls.crt"
+cp "$provided/tls.crt" "$work/"

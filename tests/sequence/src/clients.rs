@@ -1,0 +1,116 @@
+//! The users of the application: one of each [`Kind`] for each edge. They run as a process of their own, on the hosts' network.
+
+use std::io::{self, Read as _};
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use anyhow::{Result, bail, ensure};
+use http_body_util::BodyExt as _;
+use hyper::client::conn::http1::{SendRequest, handshake};
+use hyper_util::rt::TokioIo;
+use tokio::net::TcpStream;
+use tokio::task::{JoinSet, spawn_blocking};
+use tokio::time::{sleep, timeout};
+use tokio_rustls::TlsConnector;
+use tokio_rustls::rustls::pki_types::CertificateDer;
+use tokio_rustls::rustls::pki_types::pem::PemObject as _;
+use tokio_rustls::rustls::{ClientConfig, RootCertStore};
+
+use crate::requests::{Kind, Request, now};
+
+const DOMAIN: &str = "shop.example.com";
+/// Longer than the proxies hold a client during a switchover.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(35);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+static STOPPED: AtomicBool = AtomicBool::new(false);
+
+/// Prints a line of JSON for each request, until the standard input ends.
+#[tokio::main(flavor = "current_thread")]
+pub(crate) async fn run(certificate: &Path, mut edges: Vec<String>) -> Result<()> {
+    let mut roots = RootCertStore::empty();
+    roots.add(CertificateDer::from_pem_file(certificate)?)?;
+    let config = ClientConfig::builder().with_root_certificates(roots);
+    let tls = TlsConnector::from(Arc::new(config.with_no_client_auth()));
+    let mut users = JoinSet::new();
+    for _ in 0..edges.len() {
+        edges.rotate_left(1);
+        for kind in Kind::ALL {
+            let user = User {
+                kind,
+                edges: edges.clone(),
+                tls: tls.clone(),
+                connection: None,
+            };
+            users.spawn(user.run());
+        }
+    }
+    spawn_blocking(|| io::stdin().read_to_end(&mut Vec::new())).await??;
+    STOPPED.store(true, Ordering::Relaxed);
+    users.join_all().await;
+    Ok(())
+}
+
+struct User {
+    kind: Kind,
+    edges: Vec<String>,
+    tls: TlsConnector,
+    connection: Option<SendRequest<String>>,
+}
+
+impl User {
+    /// No request is ever repeated.
+    async fn run(mut self) {
+        while !STOPPED.load(Ordering::Relaxed) {
+            let (kind, began) = (self.kind, now());
+            let id = format!("{kind:?}-{}-{began}", self.edges[0]);
+            let answer = timeout(REQUEST_TIMEOUT, self.request(&id)).await;
+            let error = answer.unwrap_or_else(|_| bail!("no answer")).err();
+            let request = Request {
+                kind,
+                id,
+                began,
+                ended: now(),
+                error: error.map(|error| format!("{error:#}")),
+            };
+            println!("{}", serde_json::json!(request));
+            // A login to PostgreSQL costs as much CPU time as dozens of writes.
+            let pause = if kind == Kind::New { 1500 } else { 300 };
+            sleep(Duration::from_millis(pause)).await;
+        }
+    }
+
+    async fn request(&mut self, id: &str) -> Result<()> {
+        let mut connection = match self.connection.take() {
+            Some(open) if open.is_ready() && self.kind != Kind::New => open,
+            _ => self.connect().await?,
+        };
+        let request = match self.kind {
+            Kind::Kept => hyper::Request::post(format!("/kept/{id}")),
+            Kind::New => hyper::Request::post(format!("/new/{id}")),
+            Kind::Stream => hyper::Request::get("/stream"),
+        };
+        let request = request.header("host", DOMAIN).body(String::new())?;
+        let (head, body) = connection.send_request(request).await?.into_parts();
+        let body = body.collect().await?.to_bytes();
+        let body = String::from_utf8_lossy(&body).replace(char::is_control, " ");
+        ensure!(head.status.is_success(), "{}: {body:.200}", head.status);
+        self.connection = Some(connection);
+        Ok(())
+    }
+
+    /// Like a browser with several A records, it tries the next address if one takes no connection.
+    async fn connect(&self) -> Result<SendRequest<String>> {
+        for edge in &self.edges {
+            let connecting = TcpStream::connect((edge.as_str(), 443));
+            if let Ok(Ok(stream)) = timeout(CONNECT_TIMEOUT, connecting).await {
+                let stream = self.tls.connect(DOMAIN.try_into()?, stream).await?;
+                let (sender, connection) = handshake(TokioIo::new(stream)).await?;
+                tokio::spawn(connection);
+                return Ok(sender);
+            }
+        }
+        bail!("no edge takes a connection")
+    }
+}

@@ -1,0 +1,74 @@
+//! What steps can change in the description. `tests/shop/sequence.rs` reads its text.
+
+use serde::{Deserialize, Serialize};
+
+use crate::machines::Host;
+
+const PINS: &str = include_str!("../../../xtask/lurus/template/spec/images.toml");
+pub(crate) const STAGING_ADDRESS: &str = "10.0.0.200";
+/// Hosts reach no registry, so they get all tags of the application at the start, and releases take them in turn.
+pub(crate) const TAGS: usize = 8;
+
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Description {
+    pub(crate) hosts: Vec<Host>,
+    pub(crate) release: usize,
+    pub(crate) is_bad_release: bool,
+    /// How often the options have changed.
+    pub(crate) options: usize,
+    /// A team that upgrades Lurus keeps the description that it has.
+    pub(crate) has_released_template: bool,
+}
+
+impl Description {
+    /// A standby cannot start with lower limits than its primary, so each direction needs another order of restarts.
+    pub(crate) fn parameters(&self) -> [(&'static str, &'static str); 4] {
+        [
+            ("max_connections", ["200", "150", "220"]),
+            ("max_worker_processes", ["8", "12", "10"]),
+            ("max_files_per_process", ["1000", "2000", "1500"]),
+            ("work_mem", ["4MB", "3MB", "2MB"]),
+        ]
+        .map(|(name, values)| (name, values[self.options % 3]))
+    }
+
+    pub(crate) fn cache_mebibytes(&self) -> usize {
+        [256, 300, 200][self.options % 3]
+    }
+
+    /// The members of `etcd`, `pg` or `web`, with their hosts.
+    pub(crate) fn members(&self, component: &str) -> Vec<(String, Host)> {
+        let most = if component == "pg" { 4 } else { usize::MAX };
+        let names = (1..=most).map(|number| format!("{component}-{number}"));
+        names.zip(self.hosts.iter().copied()).collect()
+    }
+
+    pub(crate) fn text(&self) -> String {
+        let quality = if self.is_bad_release { "bad-" } else { "" };
+        let mut text = format!("release {quality}{}\n", self.release);
+        text += &format!("image web {}\n", application(self.release));
+        text += &format!("cache-memory {}MiB\n", self.cache_mebibytes());
+        for (name, image) in pins().filter(|(name, _)| *name != "web") {
+            text += &format!("image {name} {image}\n");
+        }
+        for host in &self.hosts {
+            text += &format!("host {host} {}\n", host.address());
+        }
+        for (name, value) in self.parameters() {
+            text += &format!("parameter {name} {value}\n");
+        }
+        if self.has_released_template {
+            text += "template released\n";
+        }
+        text
+    }
+}
+
+pub(crate) fn application(release: usize) -> String {
+    format!("lurus-test/ledger:1.0.{}", release % TAGS)
+}
+
+fn pins() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let lines = PINS.lines().filter(|line| !line.starts_with('#'));
+    lines.filter_map(|line| line.strip_suffix('"')?.split_once(" = \""))
+}

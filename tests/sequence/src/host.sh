@@ -1,0 +1,82 @@
+#!/usr/bin/env bash
+# What the test asks of a host, or does to it, behind the back of Lurus: `host.sh FUNCTION ARGUMENT…`.
+# Most functions print lines of a key, a tab and a value.
+set -euo pipefail
+
+inside() { docker exec "lurus-shop-$1-1" "${@:2}"; }
+sql() { inside "$1" psql -d app -XqAt -F $'\t' -v ON_ERROR_STOP=1 -c "$2"; }
+has_docker() { [ -S /run/docker.sock ]; }
+containers() { docker ps --filter label=com.docker.compose.project=lurus-shop --filter label=com.docker.compose.oneoff=False "$@"; }
+checksums() { { find "$@" -type f -exec md5sum {} + 2>/dev/null || true; } | awk '{ print "file " $2 "\t" $1 }'; }
+firewall() { if [ -x /usr/sbin/nft ]; then { nft --stateless list table inet lurus-shop 2>&1 || true; } | sed 's/\t//g; s/.*/firewall &\tloaded/'; fi; }
+
+# What a refusal must not change.
+snapshot() {
+    printf 'boot\t%s\n' "$(</proc/sys/kernel/random/boot_id)"
+    printf 'chrony\t%s\n' "$(systemctl show --value --property InvocationID chrony)"
+    checksums /opt/lurus/shop /etc/hosts /etc/nftables.conf /etc/systemd/system
+    firewall
+    has_docker || return 0
+    # A member that keeps crashing starts by itself.
+    containers --quiet | xargs --no-run-if-empty docker inspect --format \
+        $'member {{index .Config.Labels "com.docker.compose.service"}}\t{{.ID}} {{if lt .RestartCount 2}}{{.State.StartedAt}}{{end}}'
+}
+
+unready() { ! has_docker || containers --format '{{.Names}} {{.Status}}' | sed -E '/ Up [^(]*(\(healthy\))?$/d'; }
+image_of() { docker inspect --format '{{.Config.Image}}' "lurus-shop-$1-1"; }
+etcd() { inside "$1" etcdctl "--endpoints=https://$(hostname -I | cut -d ' ' -f 1):2379" "${@:2}"; }
+patroni() { inside "$1" patronictl -c /etc/patroni/patroni.yml "${@:2}"; }
+newest_backup() { inside "$1" pgbackrest info --output=json | grep -oP '"stop":\K\d+' | sort -n | tail -n 1; }
+secrets() { [ ! -e /opt/lurus/shop/.env ] || sed -n 's/^\([A-Z_]*\)=/\1\t/p' /opt/lurus/shop/.env; }
+
+# What etcd and Patroni count, as their members with this number say.
+member_lists() {
+    etcd "etcd-$1" member list | awk -F ', ' '{ split($4, url, "[/:]"); print $3 " at " url[4] "\t" ($2 $6 == "startedfalse" ? "up" : $2) }'
+    patroni "pg-$1" list --format tsv |
+        awk -F '\t' 'NR > 1 { state = $4 " " $5; print $2 " at " $3 "\t" (state ~ /^(Leader running|Quorum Standby streaming)$/ ? "up" : state) }'
+}
+
+# Disturbances of the member with this number. A command may have replaced it before the cure.
+freeze() { docker pause "lurus-shop-pg-$1-1"; }
+thaw() { containers --quiet --filter status=paused | xargs --no-run-if-empty docker unpause; }
+sicken() { inside "web-$1" touch /tmp/unready; }
+cure() { inside "web-$1" rm -f /tmp/unready || true; }
+leave_etcd() {
+    local id
+    id=$(etcd "etcd-$1" member list | grep ", etcd-$1," | cut -d , -f 1)
+    # The member may stop before it has answered.
+    etcd "etcd-$1" member remove "$id" || ! etcd "etcd-$1" endpoint health
+}
+
+# What an aged host and a new one have in common.
+system() {
+    checksums /opt/lurus/shop /etc/{hosts,nftables.conf,chrony,docker,sysctl.d,systemd/system}
+    find /opt/lurus/shop -type f -printf 'mode %p\t%m %u:%g\n'
+    firewall
+    systemctl list-unit-files --no-legend 'lurus-*' | awk '{ print "unit " $1 "\t" $2 }'
+    systemctl list-units --no-legend --plain 'lurus-*.timer' | awk '{ print "timer " $1 "\t" $3 }'
+    containers --format 'image {{.Names}}\t{{.Image}}'
+}
+
+# The same for the primary. The settings that are left out name the member or its peers.
+database() {
+    sql "$1" "SELECT 'rows of ' || tablename, md5(query_to_xml(format('SELECT t::text FROM %I t ORDER BY 1', tablename), true, true, '')::text)
+            FROM pg_tables WHERE schemaname = 'public'
+        UNION ALL SELECT 'role ' || rolname, (to_jsonb(r) - 'oid')::text FROM pg_roles r
+        UNION ALL SELECT 'grant ' || roleid::regrole || ' to ' || member::regrole, admin_option::text FROM pg_auth_members
+        UNION ALL SELECT 'setting ' || name, setting FROM pg_settings
+            WHERE name NOT IN ('listen_addresses', 'primary_conninfo', 'primary_slot_name', 'synchronous_standby_names')"
+    patroni "$1" show-config | sed 's/.*/patroni &\tset/'
+}
+
+backups=lurus-shop_backups-1-repository
+save_backups() {
+    docker stop lurus-shop-backups-1-1 >/dev/null
+    tar --numeric-owner --directory "/var/lib/docker/volumes/$backups/_data" --create .
+}
+load_backups() {
+    docker volume create --label com.docker.compose.project=lurus-shop --label "com.docker.compose.volume=${backups#*_}" $backups
+    tar --numeric-owner --directory "/var/lib/docker/volumes/$backups/_data" --extract
+}
+
+"$@"

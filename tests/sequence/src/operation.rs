@@ -1,0 +1,151 @@
+//! What the operator prepares and types for each operation.
+
+use std::collections::BTreeSet;
+use std::process::Command;
+
+use anyhow::{Context as _, Result, ensure};
+use fs_err as fs;
+
+use crate::description::STAGING_ADDRESS;
+use crate::machines::{Host, output};
+use crate::output::{confirmed, named_by_diff};
+use crate::requests::now;
+use crate::site::{ROLLOUT, Site};
+use crate::step::{Operation, Scope};
+
+#[derive(Default)]
+pub(crate) struct Intent {
+    /// `None` if there is nothing to type.
+    pub(crate) line: Option<String>,
+    /// What `diff` has named, if the files change.
+    pub(crate) named: Option<BTreeSet<String>>,
+    /// The hosts that reboot or are replaced.
+    pub(crate) hosts: Vec<Host>,
+    /// The time to which a restore returns.
+    pub(crate) target: Option<f64>,
+}
+
+impl Intent {
+    fn typing(words: &str) -> Self {
+        Self {
+            line: Some(confirmed(&format!("cargo xtask {words}"))),
+            ..Self::default()
+        }
+    }
+}
+
+pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> {
+    let mut next = site.description.clone();
+    let unused = site.machines.created.last().map_or(1, |host| host.0 + 1);
+    match operation {
+        Operation::Upgrade => {
+            ensure!(site.is_released, "begin the list with `start-released`");
+            site.is_released = false;
+            site.change_clone()?;
+        }
+        Operation::Release | Operation::BadRelease => {
+            next.release = site.history.len();
+            next.is_bad_release = *operation == Operation::BadRelease;
+        }
+        Operation::Options => next.options += 1,
+        Operation::Revert => next = site.previous.clone().context("nothing has changed yet")?,
+        Operation::Grow => {
+            ensure!(next.hosts.len() == 3, "the cluster has grown already");
+            next.hosts.extend([Host(unused), Host(unused + 1)]);
+        }
+        Operation::Shrink => {
+            ensure!(next.hosts.len() > 3, "the cluster has not grown");
+            next.hosts.truncate(3);
+        }
+        Operation::Move { host } => next.hosts[site.place(host)?] = Host(unused),
+        Operation::Replace { host } => {
+            return Ok(Intent {
+                hosts: vec![next.hosts[site.place(host)?]],
+                ..Intent::typing("rollout shop")
+            });
+        }
+        Operation::Rotate { what } => return Ok(rotate(what)),
+        Operation::Restart { component } => {
+            return Ok(Intent::typing(&format!("restart shop {component}")));
+        }
+        Operation::Reboot { host } => return reboot(site, host),
+        Operation::Switchover => return Ok(Intent::typing("switchover shop pg")),
+        Operation::Backup => return Ok(Intent::typing("backup shop pg")),
+        Operation::Restore { scope } => return restore(*scope),
+        Operation::Copy => return copy(site),
+        // A start and a rebuild have run before there could be clients.
+        Operation::Idle | Operation::Start | Operation::StartReleased | Operation::Rebuild => {
+            return Ok(Intent::default());
+        }
+    }
+    Ok(Intent {
+        line: Some(ROLLOUT.to_owned()),
+        named: Some(named_by_diff(&site.describe(next)?)),
+        ..Intent::default()
+    })
+}
+
+fn rotate(what: &str) -> Intent {
+    let what = match what {
+        "passwords" => String::new(),
+        "certificates" | "ca" => format!(" --{what}"),
+        name => format!(" {name}"),
+    };
+    Intent::typing(&format!("secrets rotate shop{what} --on hosts"))
+}
+
+fn reboot(site: &Site, host: &str) -> Result<Intent> {
+    let hosts = match host {
+        "all" => site.description.hosts.clone(),
+        _ => vec![site.description.hosts[site.place(host)?]],
+    };
+    for &host in &hosts {
+        site.machines
+            .ask(host, &["touch", "/run/reboot-required"])?;
+    }
+    Ok(Intent {
+        hosts,
+        ..Intent::typing("reboot shop --needed")
+    })
+}
+
+fn restore(scope: Scope) -> Result<Intent> {
+    let target = now();
+    let date = ["--utc", &format!("--date=@{target}"), "+%FT%T.%6NZ"];
+    let time = output(Command::new("date").args(date))?;
+    let what = match scope {
+        Scope::Table => "--table ledger --swap",
+        Scope::Database => "--database app --swap",
+        Scope::Store => "pg",
+    };
+    Ok(Intent {
+        target: Some(target),
+        ..Intent::typing(&format!("restore shop {what} --to {time}"))
+    })
+}
+
+fn copy(site: &mut Site) -> Result<Intent> {
+    if !std::mem::replace(&mut site.has_staging, true) {
+        let host = format!("staging={STAGING_ADDRESS}");
+        output(&mut site.machines.command(&["up", "--docker", &host]))?;
+        let scrub = "UPDATE ledger SET id = 'scrubbed-' || id;";
+        fs::write(site.folder().join("scrub.sql"), scrub)?;
+        site.describe(site.description.clone())?;
+        site.must("cargo xtask rollout shop-staging --yes")?;
+        site.must("cargo xtask secrets seal shop-staging")?;
+        site.commit()?;
+    }
+    Ok(Intent::typing("copy shop shop-staging --scrub scrub.sql"))
+}
+
+/// Drops what a swap has kept, as the manual tells its reader to.
+pub(crate) fn tidy(site: &Site, operation: &Operation) -> Result<()> {
+    if let Operation::Restore { scope } = operation {
+        match scope {
+            Scope::Table => drop(site.sql("DROP TABLE ledger_before")?),
+            Scope::Database => drop(site.sql("DROP DATABASE app_before")?),
+            Scope::Store => {}
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,158 @@
+//! What the clients have seen, and which of their failures have an excuse. Times are seconds since 1970.
+
+use std::fs::File;
+use std::ops::Range;
+use std::path::PathBuf;
+use std::process::{Child, Stdio};
+use std::time::UNIX_EPOCH;
+
+use anyhow::{Result, ensure};
+use fs_err as fs;
+use serde::{Deserialize, Serialize};
+
+use crate::machines::{Host, Machines};
+
+/// A disturbance explains nothing once all has gone well for so long.
+const CALM: f64 = 12.0;
+/// A request that takes longer has waited for something.
+const SLOW: f64 = 8.0;
+/// Nor does it explain more than a slow failover takes.
+pub(crate) const LONGEST_FAILOVER: f64 = 180.0;
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) enum Kind {
+    /// A write on connections that stay open, to the edge and to the database.
+    Kept,
+    /// A write on new ones.
+    New,
+    Stream,
+}
+
+impl Kind {
+    pub(crate) const ALL: [Self; 3] = [Self::Kept, Self::New, Self::Stream];
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Request {
+    pub(crate) kind: Kind,
+    pub(crate) id: String,
+    pub(crate) began: f64,
+    pub(crate) ended: f64,
+    pub(crate) error: Option<String>,
+}
+
+impl Request {
+    pub(crate) fn is_acknowledged_write(&self) -> bool {
+        self.kind != Kind::Stream && self.error.is_none()
+    }
+
+    pub(crate) fn overlaps(&self, time: &Range<f64>) -> bool {
+        self.ended >= time.start && self.began <= time.end
+    }
+}
+
+pub(crate) fn now() -> f64 {
+    UNIX_EPOCH.elapsed().unwrap_or_default().as_secs_f64()
+}
+
+/// The process of `clients`. It ends when this is dropped.
+pub(crate) struct Clients {
+    process: Child,
+    log: PathBuf,
+}
+
+impl Clients {
+    pub(crate) fn start(machines: &Machines, edges: &[Host]) -> Result<Self> {
+        let log = machines.path("requests");
+        let process = machines
+            .command(&["laptop", "admin"])
+            .arg(machines.path("bin/sequence"))
+            .arg("clients")
+            .arg(machines.path("tls.crt"))
+            .args(edges.iter().map(|host| host.address()))
+            .stdin(Stdio::piped())
+            .stdout(File::create(&log)?)
+            .spawn()?;
+        Ok(Self { process, log })
+    }
+
+    /// Those that have ended, by their beginning.
+    pub(crate) fn requests(&self) -> Result<Vec<Request>> {
+        let log = fs::read_to_string(&self.log)?;
+        let lines = log
+            .split_inclusive('\n')
+            .filter(|line| line.ends_with('\n'));
+        let mut requests: Vec<Request> =
+            lines.map(serde_json::from_str).collect::<Result<_, _>>()?;
+        requests.sort_by(|one, other| one.began.total_cmp(&other.began));
+        Ok(requests)
+    }
+
+    /// Succeeds if each kind of request has been answered since then.
+    pub(crate) fn served_since(&self, time: f64) -> Result<()> {
+        let mut requests = self.requests()?;
+        requests.retain(|request| request.began > time && request.error.is_none());
+        for kind in Kind::ALL {
+            let is_served = requests.iter().any(|request| request.kind == kind);
+            ensure!(is_served, "no request of the kind {kind:?} succeeds");
+        }
+        Ok(())
+    }
+
+    /// Succeeds once the trouble from a disturbance at that time is over.
+    pub(crate) fn calm_since(&self, time: f64) -> Result<()> {
+        self.served_since(aftermath(&self.requests()?, time).end + CALM)
+    }
+
+    pub(crate) fn stop(&mut self) -> Result<Vec<Request>> {
+        // This closes its input.
+        ensure!(self.process.wait()?.success(), "the clients have crashed");
+        self.requests()
+    }
+}
+
+/// The time from a disturbance until the clients are first served as usual.
+pub(crate) fn aftermath(requests: &[Request], struck: f64) -> Range<f64> {
+    let mut end = struck;
+    for request in requests {
+        let is_troubled = request.error.is_some() || request.ended - request.began > SLOW;
+        if is_troubled && request.began < end + CALM {
+            end = end.max(request.ended);
+        }
+    }
+    struck..end.min(struck + LONGEST_FAILOVER)
+}
+
+/// The kinds of requests that may fail, going by what a command has printed before it began.
+pub(crate) fn announced(plan: &str) -> &'static [Kind] {
+    let plan = Vec::from_iter(plan.split_whitespace()).join(" ");
+    if plan.contains("its clients fail") || plan.contains("connections are dropped") {
+        &[Kind::Kept, Kind::New]
+    } else if plan.contains("The old password is refused") {
+        &[Kind::New]
+    } else {
+        &[]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn failures(times: impl IntoIterator<Item = u16>) -> Vec<Request> {
+        let failure = |time| Request {
+            kind: Kind::New,
+            id: String::new(),
+            began: f64::from(time),
+            ended: f64::from(time + 1),
+            error: Some("503".into()),
+        };
+        times.into_iter().map(failure).collect()
+    }
+
+    #[test]
+    fn a_disturbance_explains_neither_a_second_outage_nor_an_endless_one() {
+        assert_eq!(aftermath(&failures([5, 21, 30, 60]), 20.0), 20.0..31.0);
+        assert_eq!(aftermath(&failures(20..900), 20.0), 20.0..200.0);
+    }
+}

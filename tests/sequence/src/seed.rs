@@ -1,0 +1,160 @@
+//! Makes a list from a seed. Pairs of an operation and a disturbance that no committed list has come first.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use anyhow::Result;
+use fastrand::Rng;
+use fs_err as fs;
+
+use crate::step::{Operation, Step, parse_list};
+
+const OPERATIONS: [&str; 21] = [
+    "upgrade",
+    "release",
+    "bad-release",
+    "options",
+    "revert",
+    "grow",
+    "shrink",
+    "replace HOST",
+    "move HOST",
+    "rotate PG_APP_PASSWORD",
+    "rotate passwords",
+    "rotate certificates",
+    "rotate ca",
+    "restart pg",
+    "reboot HOST",
+    "switchover",
+    "backup",
+    "restore table",
+    "restore database",
+    "restore store",
+    "copy",
+];
+
+const DISTURBANCES: [&str; 9] = [
+    "",
+    ", killed at WHEN",
+    ", lost-answer at WHEN",
+    ", host-returns HOST at WHEN",
+    ", host-lost HOST at WHEN",
+    ", frozen standby at start",
+    ", unready HOST at start",
+    ", other-clone at WHEN",
+    ", reverted at WHEN",
+];
+
+/// What the committed lists say about pairs.
+#[derive(Default)]
+pub(crate) struct Known {
+    tried: BTreeSet<(String, String)>,
+    /// A run ends at its first failure, so these would hide all later steps.
+    failing: BTreeSet<(String, String)>,
+}
+
+impl Known {
+    pub(crate) fn read(folder: &Path) -> Result<Self> {
+        let failing = lists_in(&folder.join("failing"))?;
+        let last_steps = failing.iter().filter_map(|list| list.last());
+        Ok(Self {
+            tried: lists_in(folder)?.iter().flatten().map(Step::pair).collect(),
+            failing: last_steps.map(Step::pair).collect(),
+        })
+    }
+
+    fn fails(&self, step: &Step) -> bool {
+        let undisturbed = (step.pair().0, String::new());
+        self.failing.contains(&step.pair()) || self.failing.contains(&undisturbed)
+    }
+}
+
+fn lists_in(folder: &Path) -> Result<Vec<Vec<Step>>> {
+    let mut lists = Vec::new();
+    // Git keeps no empty folder.
+    for entry in fs::read_dir(folder).into_iter().flatten() {
+        let path = entry?.path();
+        if path.extension().is_some_and(|ending| ending == "txt") {
+            lists.push(parse_list(&fs::read_to_string(path)?)?);
+        }
+    }
+    Ok(lists)
+}
+
+/// A start, `length` steps, and the end of a long run.
+pub(crate) fn list(seed: u64, length: usize, mut known: Known) -> String {
+    let mut random = Rng::with_seed(seed);
+    let is_upgrade = random.bool();
+    let mut lines = vec![
+        if is_upgrade {
+            "start-released"
+        } else {
+            "start"
+        }
+        .to_owned(),
+    ];
+    let (mut hosts, mut hosts_before_edit) = (3, None);
+    for number in 0..length {
+        let mut steps = all_pairs(&mut random);
+        steps.retain(|step| {
+            let operation = &step.operation;
+            (*operation == Operation::Upgrade) == (is_upgrade && number == 0)
+                && (*operation != Operation::Grow || hosts == 3)
+                && (*operation != Operation::Shrink || hosts == 5)
+                && (*operation != Operation::Revert || hosts_before_edit.is_some())
+        });
+        random.shuffle(&mut steps);
+        steps.sort_by_key(|step| (known.fails(step), known.tried.contains(&step.pair())));
+        let step = steps.swap_remove(0);
+        let is_undone = step.pair().1 == "reverted" || step.operation == Operation::BadRelease;
+        if step.operation.is_edit() && !is_undone {
+            let before = hosts_before_edit.replace(hosts);
+            hosts = match step.pair().0.as_str() {
+                "grow" => 5,
+                "shrink" => 3,
+                "revert" => before.unwrap_or(hosts),
+                _ => hosts,
+            };
+        }
+        known.tried.insert(step.pair());
+        lines.push(step.text);
+    }
+    lines.extend((1..=hosts).map(|place| format!("idle, host-returns {place} at start")));
+    lines.push("rebuild\n".to_owned());
+    lines.join("\n")
+}
+
+fn all_pairs(random: &mut Rng) -> Vec<Step> {
+    let mut steps = Vec::new();
+    for operation in OPERATIONS {
+        for disturbance in DISTURBANCES {
+            // With the same host in both places, the cluster never lacks two.
+            let is_standby = random.bool() || disturbance.contains("standby");
+            let line = format!("{operation}{disturbance}")
+                .replace("HOST", if is_standby { "standby" } else { "primary" })
+                .replace("WHEN", &format!("{}%", random.u8(1..10) * 10));
+            let is_gone = operation.starts_with("replace") && disturbance.ends_with("start");
+            steps.extend(Step::parse(&line).ok().filter(|_| !is_gone));
+        }
+    }
+    steps
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_seed_gives_one_list_of_untried_pairs() {
+        let known = || Known::read(Path::new("lists")).unwrap();
+        let text = list(7, 30, known());
+        assert_eq!(text, list(7, 30, known()));
+        assert_ne!(text, list(8, 30, known()));
+        let mut seen = known();
+        assert!(!seen.tried.is_empty());
+        for step in &parse_list(&text).unwrap()[1..=30] {
+            let is_new = seen.tried.insert(step.pair());
+            assert!(is_new && !seen.fails(step), "{}", step.text);
+        }
+    }
+}

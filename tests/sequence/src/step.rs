@@ -1,0 +1,233 @@
+//! A step of a list: `OPERATION [, DISTURBANCE at MOMENT]`.
+
+use anyhow::{Context as _, Result, bail, ensure};
+use clap::{Parser, ValueEnum};
+
+#[derive(Clone, Debug)]
+pub(crate) struct Step {
+    pub(crate) text: String,
+    pub(crate) operation: Operation,
+    pub(crate) disturbance: Option<(Disturbance, Moment)>,
+}
+
+/// What the operator wants. A HOST is its place in the inventory, from 1, or `primary` or `standby`.
+#[derive(Clone, Debug, PartialEq, Parser)]
+#[command(no_binary_name = true, disable_help_subcommand = true)]
+pub(crate) enum Operation {
+    /// Deploy the cluster onto three new hosts
+    Start,
+    /// The same with the last release of Lurus
+    StartReleased,
+    /// Roll out this version of Lurus, from a clone that has only a key
+    Upgrade,
+    /// Release the application, with a migration
+    Release,
+    /// Release a version that never becomes ready, and revert it
+    BadRelease,
+    /// Change options of PostgreSQL and Redis; limits fall and rise in turn
+    Options,
+    /// Revert the last change of the description
+    Revert,
+    /// Add two hosts, with members of etcd and PostgreSQL
+    Grow,
+    /// Remove them
+    Shrink,
+    /// Replace HOST with an empty machine at its address
+    Replace { host: String },
+    /// Replace HOST with one at a new address, while it runs
+    Move { host: String },
+    /// Rotate a secret by its name, or all `passwords`, the `certificates` or the `ca`
+    Rotate { what: String },
+    /// Restart a component
+    Restart { component: String },
+    /// Reboot HOST, or `all`
+    Reboot { host: String },
+    /// Make a standby the primary
+    Switchover,
+    /// Back up PostgreSQL
+    Backup,
+    /// Take a `table`, the `database` or the whole `store` back by a few seconds
+    Restore { scope: Scope },
+    /// Copy the database to staging, scrubbed
+    Copy,
+    /// Type no command
+    Idle,
+    /// Restore the site onto empty hosts, and compare it with the aged one
+    Rebuild,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, ValueEnum)]
+pub(crate) enum Scope {
+    Table,
+    Database,
+    Store,
+}
+
+/// What goes wrong.
+#[derive(Clone, Debug, PartialEq, Parser)]
+#[command(no_binary_name = true, disable_help_subcommand = true)]
+pub(crate) enum Disturbance {
+    /// The command gets SIGKILL
+    Killed,
+    /// An ssh call runs, but its answer is lost
+    LostAnswer,
+    /// HOST loses power, and boots once the command has ended
+    HostReturns { host: String },
+    /// HOST loses power, and an empty machine later takes its address
+    HostLost { host: String },
+    /// PostgreSQL on HOST is frozen until the command has ended
+    Frozen { host: String },
+    /// The instances on these hosts answer 503 until they are replaced, or the command has ended
+    Unready {
+        #[arg(required = true)]
+        hosts: Vec<String>,
+    },
+    /// The command is killed, and a new clone on another laptop continues
+    OtherClone,
+    /// The command gets Ctrl-C, and its change is reverted
+    Reverted,
+    /// Somebody removes the etcd member of HOST by hand
+    EtcdRemoved { host: String },
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Moment {
+    /// Before the command, long enough for the cluster to react.
+    Start,
+    /// When this share of the command's stages has begun.
+    Percent(usize),
+    /// When a stage begins whose title has this text.
+    Title(String),
+    /// At each further stage, or for lost answers at each kind of call, while the command is repeated.
+    Each,
+    /// After the command.
+    End,
+}
+
+pub(crate) fn parse_list(text: &str) -> Result<Vec<Step>> {
+    let (mut steps, mut mistakes) = (Vec::new(), Vec::new());
+    for (number, line) in (1..).zip(text.lines().map(str::trim)) {
+        if line.is_empty() || line.starts_with('#') {
+            continue;
+        }
+        match Step::parse(line) {
+            Ok(step) => steps.push(step),
+            Err(why) => mistakes.push(format!("line {number}, `{line}`: {why}")),
+        }
+    }
+    ensure!(mistakes.is_empty(), "{}", mistakes.join("\n"));
+    ensure!(!steps.is_empty(), "the list has no step");
+    Ok(steps)
+}
+
+impl Step {
+    pub(crate) fn parse(text: &str) -> Result<Self> {
+        let (operation, disturbance) = match text.split_once(',') {
+            Some((operation, rest)) => (operation, Some(parse_disturbance(rest)?)),
+            None => (text, None),
+        };
+        let operation: Operation = parse_words(operation)?;
+        if let Some((disturbance, moment)) = &disturbance {
+            operation.admits(disturbance, moment)?;
+        }
+        let text = text.to_owned();
+        Ok(Self {
+            text,
+            operation,
+            disturbance,
+        })
+    }
+
+    /// The operation and the disturbance, without hosts and moments.
+    pub(crate) fn pair(&self) -> (String, String) {
+        let (operation, disturbance) = self.text.split_once(',').unwrap_or((&self.text, ""));
+        let has_kind = matches!(
+            self.operation,
+            Operation::Rotate { .. } | Operation::Restore { .. }
+        );
+        let first =
+            |text: &str, count| Vec::from_iter(text.split_whitespace().take(count)).join(" ");
+        (
+            first(operation, if has_kind { 2 } else { 1 }),
+            first(disturbance, 1),
+        )
+    }
+}
+
+fn parse_words<T: Parser>(text: &str) -> Result<T> {
+    T::try_parse_from(text.split_whitespace()).or_else(|error| {
+        let error = error.to_string();
+        let first = error.trim_start_matches("error: ").split("\n\n").next();
+        bail!("{}; see `--help`", first.unwrap_or_default())
+    })
+}
+
+fn parse_disturbance(text: &str) -> Result<(Disturbance, Moment)> {
+    let (what, when) = text
+        .split_once(" at ")
+        .context("add when it strikes, such as `at 50%`")?;
+    let moment = match (when.trim(), when.trim().strip_suffix('%')) {
+        ("start", _) => Moment::Start,
+        ("each", _) => Moment::Each,
+        ("end", _) => Moment::End,
+        (_, Some(number)) => match number.parse() {
+            Ok(percent @ 0..=100) => Moment::Percent(percent),
+            _ => bail!("write a share from 0% to 100%"),
+        },
+        (title, None) => Moment::Title(title.to_owned()),
+    };
+    Ok((parse_words(what)?, moment))
+}
+
+impl Operation {
+    /// Whether it edits the description, and so can be reverted.
+    pub(crate) fn is_edit(&self) -> bool {
+        use Operation::{BadRelease, Grow, Move, Options, Release, Revert, Shrink};
+        matches!(
+            self,
+            Release | BadRelease | Options | Revert | Grow | Shrink | Move { .. }
+        )
+    }
+
+    pub(crate) fn is_start(&self) -> bool {
+        matches!(self, Self::Start | Self::StartReleased)
+    }
+
+    fn admits(&self, disturbance: &Disturbance, moment: &Moment) -> Result<()> {
+        use Disturbance::{Killed, LostAnswer, OtherClone, Reverted};
+        let needs_command = matches!(disturbance, Killed | LostAnswer | OtherClone | Reverted);
+        if self.is_start() || *self == Self::Rebuild {
+            bail!("this operation takes no disturbance");
+        } else if *self == Self::Idle && *moment != Moment::Start {
+            bail!("`idle` has no stages: write `at start`");
+        } else if needs_command && *moment == Moment::Start {
+            bail!("no command runs `at start`: write `at 0%`");
+        } else if *disturbance == Reverted && !self.is_edit() {
+            bail!("only a change of the description can be reverted");
+        } else if *moment == Moment::Each && !matches!(disturbance, Killed | LostAnswer) {
+            bail!("only `killed` and `lost-answer` strike `at each`");
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_title_may_have_commas() {
+        let step = Step::parse("rotate ca, host-lost standby at node-1, for new").unwrap();
+        assert_eq!(step.pair(), ("rotate ca".into(), "host-lost".into()));
+        let title = Moment::Title("node-1, for new".into());
+        assert_eq!(step.disturbance.unwrap().1, title);
+    }
+
+    #[test]
+    fn all_mistakes_are_named_with_their_lines() {
+        let list = "# a comment\nrelaese\nrelease\nbackup, reverted at 5%\nrelease, killed\n";
+        let mistakes = parse_list(list).unwrap_err().to_string();
+        let places = Vec::from_iter(mistakes.lines().map(|line| &line[..6]));
+        assert_eq!(places, ["line 2", "line 4", "line 5"]);
+    }
+}

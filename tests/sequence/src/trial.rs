@@ -1,0 +1,243 @@
+//! One step: its command, the way out of its disturbance by the printed advice alone, and the checks.
+
+mod checks;
+mod disturbance;
+mod effects;
+mod terminal;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use anyhow::{Context as _, Result, bail, ensure};
+
+pub(crate) use self::checks::none;
+use self::disturbance::Fault;
+use crate::description::Description;
+use crate::machines::{Facts, Host};
+use crate::operation::{self, Intent};
+use crate::output::{Outcome, verb};
+use crate::rebuild;
+use crate::requests::{Clients, Kind, LONGEST_FAILOVER, now};
+use crate::site::{ROLLOUT, STATUS, Site, eventually};
+use crate::step::{Disturbance, Moment, Operation, Step};
+
+/// The commands that may follow a disturbance. `status` and edits do not count.
+const MOST_COMMANDS: usize = 3;
+/// The seconds that a cluster may take to become healthy by itself.
+const SETTLING: f64 = 180.0;
+
+type Snapshot = BTreeMap<Host, Facts>;
+
+struct Trial<'a> {
+    site: &'a mut Site,
+    step: &'a Step,
+    clients: Clients,
+    before: Before,
+    intent: Intent,
+    fault: Fault,
+    /// When something has happened to the cluster that clients may notice.
+    shocks: Vec<f64>,
+    /// The failures that a plan has announced.
+    announced: Vec<(&'static [Kind], Range<f64>)>,
+    /// The commands that were meant to change something, and when each of their stages began.
+    commands: Vec<Outcome>,
+    stages: Vec<(f64, String)>,
+    /// The hosts at the beginning, before each command, and at the end.
+    snapshots: Vec<Snapshot>,
+    is_reverted: bool,
+    findings: Vec<String>,
+}
+
+struct Before {
+    time: f64,
+    description: Description,
+    secrets: Facts,
+    timeline: u32,
+}
+
+/// Returns a summary, or fails with every check that does not hold.
+pub(crate) fn run(site: &mut Site, step: &Step) -> Result<String> {
+    if step.operation.is_start() {
+        site.must(ROLLOUT)?;
+    } else if step.operation == Operation::Rebuild {
+        rebuild::run(site)?;
+    }
+    let mut trial = Trial {
+        clients: Clients::start(&site.machines, &site.description.hosts[..3])?,
+        before: Before {
+            time: now(),
+            description: site.description.clone(),
+            secrets: site.secrets()?,
+            timeline: effects::timeline(site)?,
+        },
+        fault: Fault::aim(site, step)?,
+        site,
+        step,
+        intent: Intent::default(),
+        shocks: Vec::new(),
+        announced: Vec::new(),
+        commands: Vec::new(),
+        stages: Vec::new(),
+        snapshots: Vec::new(),
+        is_reverted: false,
+        findings: Vec::new(),
+    };
+    let result = trial.operate();
+    let got_out = result.is_ok();
+    trial.note("advice", result);
+    let summary = trial.check(got_out)?;
+    ensure!(trial.findings.is_empty(), "{}", trial.findings.join("\n"));
+    if step.operation.is_edit() && !trial.is_reverted {
+        trial.site.previous = Some(trial.before.description);
+    }
+    Ok(summary)
+}
+
+impl Trial<'_> {
+    fn note(&mut self, check: &str, result: Result<()>) {
+        if let Err(why) = result {
+            self.findings.push(format!("  FAIL {check}: {why:#}"));
+        }
+    }
+
+    fn operate(&mut self) -> Result<()> {
+        self.snapshot()?;
+        eventually(SETTLING, || self.clients.served_since(self.before.time))?;
+        self.intent = operation::prepare(self.site, &self.step.operation)?;
+        if matches!(self.step.operation, Operation::Replace { .. }) {
+            self.shocks.push(now());
+            self.site.machines.install(&self.intent.hosts)?;
+        }
+        if self.strikes_at(&Moment::Start) {
+            self.strike(None)?;
+        }
+        self.wait_for_clients()?;
+        let first = match self.intent.line.clone() {
+            Some(line) => Some(self.type_until_undisturbed(&line)?),
+            None => None,
+        };
+        let is_bad = self.step.operation == Operation::BadRelease;
+        let has_succeeded = first.as_ref().is_none_or(Outcome::succeeded);
+        ensure!(!(is_bad && has_succeeded), "a bad release was rolled out");
+        if self.strikes_at(&Moment::End) {
+            self.strike(None)?;
+        }
+        if !self.fault.has_struck && !is_bad && !has_succeeded {
+            bail!("the command failed, although nothing had disturbed it");
+        }
+        let is_missed = self.step.disturbance.is_some() && !self.fault.has_struck;
+        // A bad release ends before most of its stages.
+        ensure!(
+            !is_missed || is_bad,
+            "the moment of the disturbance never came"
+        );
+        self.get_out(first.filter(|outcome| !outcome.succeeded()))
+    }
+
+    /// The cluster has to survive a disturbance without anybody's help.
+    fn wait_for_clients(&self) -> Result<()> {
+        let Some(&time) = self.shocks.last() else {
+            return Ok(());
+        };
+        let calm = eventually(LONGEST_FAILOVER, || self.clients.calm_since(time));
+        calm.context("the cluster does not survive the disturbance")
+    }
+
+    /// Ends the disturbance, and types what is advised until the operation is done and `status` is clean.
+    fn get_out(&mut self, mut failed: Option<Outcome>) -> Result<()> {
+        let limit = self.commands.len() + MOST_COMMANDS;
+        let is_bad = self.step.operation == Operation::BadRelease;
+        // A new host takes a while, and the change may be urgent.
+        let advice = failed.iter().flat_map(Outcome::advice);
+        let without = advice.into_iter().find(|line| line.contains("--without"));
+        if let Some(line) = without.filter(|_| self.fault.has_dead_host && !is_bad) {
+            self.type_line(&line)?;
+            failed = None;
+        }
+        let mut goal = self.intent.line.clone();
+        let is_done = |last: &Outcome| last.succeeded() && !last.line.contains("--without");
+        goal.take_if(|_| self.commands.last().is_some_and(is_done));
+        let mut next = self.heal()?;
+        if is_bad || self.is_disturbed_by(&Disturbance::Reverted) {
+            self.site.describe(self.before.description.clone())?;
+            self.is_reverted = true;
+            (goal, next) = (Some(ROLLOUT.to_owned()), Some(ROLLOUT.to_owned()));
+        }
+        let mut refused = BTreeSet::new();
+        let mut is_tidy = false;
+        loop {
+            if next.is_none() {
+                next = match &failed {
+                    Some(outcome) => Some(self.advised(outcome, goal.as_ref(), &refused)?),
+                    None => goal.clone(),
+                };
+            }
+            if next.is_none() {
+                if !std::mem::replace(&mut is_tidy, true) {
+                    operation::tidy(self.site, &self.step.operation)?;
+                }
+                next = self.advised_by_status()?;
+            }
+            let Some(line) = next.take() else {
+                return Ok(());
+            };
+            if self.commands.len() == limit {
+                bail!("{MOST_COMMANDS} commands did not get out; the next would be `{line}`");
+            }
+            let outcome = self.type_line(&line)?;
+            if outcome.is_refusal() {
+                refused.insert(line.clone());
+            } else {
+                refused.clear();
+            }
+            goal.take_if(|goal| outcome.succeeded() && verb(goal) == verb(&line));
+            failed = Some(outcome).filter(|outcome| !outcome.succeeded());
+        }
+    }
+
+    /// The first advice of a failed command, or else of `status`. The manual says that an interrupted command is repeated.
+    fn advised(
+        &self,
+        failed: &Outcome,
+        goal: Option<&String>,
+        refused: &BTreeSet<String>,
+    ) -> Result<String> {
+        let is_open = |line: &String| !refused.contains(line) && !line.contains("--without");
+        let mut advice = failed.advice().into_iter().chain(goal.cloned());
+        if let Some(line) = advice.find(is_open) {
+            return Ok(line);
+        }
+        let status = self.site.read(STATUS)?;
+        let line = status.advice().into_iter().find(is_open);
+        line.with_context(|| format!("all that is advised has been refused:\n{}", status.text))
+    }
+
+    /// `None` once `status` is clean. Its advice is followed only after a disturbance, and only if it is given twice.
+    fn advised_by_status(&self) -> Result<Option<String>> {
+        let mut earlier = None;
+        eventually(SETTLING, || {
+            let status = self.site.read(STATUS)?;
+            if status.succeeded() {
+                return Ok(None);
+            }
+            let advice = status.advice().into_iter().next();
+            if self.fault.has_struck && advice.is_some() && advice == earlier {
+                println!("$ {STATUS}\n{}", status.text);
+                return Ok(advice);
+            }
+            earlier = advice;
+            bail!("`status` is not clean:\n{}", status.text)
+        })
+    }
+
+    fn snapshot(&mut self) -> Result<Snapshot> {
+        let (machines, mut snapshot) = (&self.site.machines, Snapshot::new());
+        for &host in &machines.running {
+            // A killed command may have left the host rebooting.
+            let facts = eventually(SETTLING, || machines.facts(host, &["snapshot"]))?;
+            snapshot.insert(host, facts);
+        }
+        self.snapshots.push(snapshot.clone());
+        Ok(snapshot)
+    }
+}

@@ -1,0 +1,234 @@
+//! The checks that follow every step, whatever it did.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::{Result, ensure};
+
+use super::{Snapshot, Trial};
+use crate::machines::{Facts, differences};
+use crate::output::{Outcome, names, verb};
+use crate::requests::{Request, aftermath, now};
+use crate::site::{ROLLOUT, STATUS, eventually};
+
+impl Trial<'_> {
+    /// Notes each check that fails, and returns the figures of the step.
+    pub(super) fn check(&mut self, got_out: bool) -> Result<String> {
+        let (end, patience) = (now(), if got_out { 60.0 } else { 10.0 });
+        self.note("members", eventually(patience, || self.member_lists()));
+        if got_out {
+            self.snapshot()?;
+            self.note("rollout", self.nothing_to_do());
+            self.note("restarts", self.restarts());
+            self.note("description", self.runs_as_described());
+            self.note("secrets", self.secrets());
+            self.note("operation", self.had_its_effect());
+        }
+        if self.commands.last().is_none_or(Outcome::succeeded) {
+            let retired = self.retire_hosts();
+            self.note("former hosts", retired);
+        }
+        self.note(
+            "requests",
+            eventually(patience, || self.clients.served_since(end)),
+        );
+        let requests = self.clients.stop()?;
+        self.note("requests", self.failures_are_excused(&requests));
+        let writes = self.no_write_is_lost(&requests);
+        self.note("writes", writes);
+
+        let failed = requests.iter().filter(|request| request.error.is_some());
+        let writes = requests
+            .iter()
+            .filter(|request| request.is_acknowledged_write());
+        let slowest = writes
+            .map(|write| write.ended - write.began)
+            .fold(0.0, f64::max);
+        Ok(format!(
+            "commands: {}; {} of {} requests failed; slowest write {slowest:.1} s",
+            self.commands.len(),
+            failed.count(),
+            requests.len()
+        ))
+    }
+
+    fn no_write_is_lost(&mut self, requests: &[Request]) -> Result<()> {
+        let rows = self.site.sql("TABLE ledger")?;
+        let rows = BTreeSet::from_iter(rows.lines());
+        let given_up = self.given_up_by_restore();
+        for write in requests.iter().filter(|one| one.is_acknowledged_write()) {
+            if !given_up.as_ref().is_some_and(|time| write.overlaps(time)) {
+                self.site.acknowledged.insert(write.id.clone());
+            }
+        }
+        let lost = self
+            .site
+            .acknowledged
+            .iter()
+            .filter(|id| !rows.contains(id.as_str()));
+        none("acknowledged writes are lost", lost)?;
+
+        let first_stage = self.stages.first().map_or(0.0, |(time, _)| *time);
+        let undone = given_up.map_or(0.0..0.0, |time| time.start..first_stage);
+        let undone = requests
+            .iter()
+            .filter(|one| undone.contains(&one.began) && undone.contains(&one.ended));
+        let kept = undone
+            .map(|one| &one.id)
+            .filter(|id| rows.contains(id.as_str()));
+        none(
+            "writes from after the target of the restore are there",
+            kept,
+        )
+    }
+
+    /// From the target of a restore to the end of the stage that replaces the data.
+    fn given_up_by_restore(&self) -> Option<std::ops::Range<f64>> {
+        let is_announced = |command: &Outcome| command.text.contains("what was written");
+        let target = self
+            .intent
+            .target
+            .filter(|_| self.commands.iter().any(is_announced))?;
+        let is_later =
+            |title: &str| title.contains("start the restored") || title.contains("restart");
+        let later = self.stages.iter().find(|(_, title)| is_later(title));
+        let ended = self.announced.last().map(|(_, time)| time.end);
+        Some(target..later.map(|(time, _)| *time).or(ended)?)
+    }
+
+    fn failures_are_excused(&self, requests: &[Request]) -> Result<()> {
+        let explained = Vec::from_iter(self.shocks.iter().map(|time| aftermath(requests, *time)));
+        let mut failures = BTreeMap::<String, usize>::new();
+        for request in requests {
+            let mut announced = self.announced.iter();
+            if let Some(error) = &request.error
+                && !explained.iter().any(|time| request.overlaps(time))
+                && !announced
+                    .any(|(kinds, time)| kinds.contains(&request.kind) && request.overlaps(time))
+            {
+                let stage = self.stages.iter().rfind(|(time, _)| *time < request.ended);
+                let stage = stage.map_or("the beginning", |(_, title)| title);
+                let cause = format!("{:?} after \"{stage}\": {error}", request.kind);
+                *failures.entry(cause).or_default() += 1;
+            }
+        }
+        let total: usize = failures.values().sum();
+        none(
+            &format!("{total} failed that no plan announced and no disturbance explains"),
+            failures
+                .iter()
+                .map(|(cause, count)| format!("{count} {cause}")),
+        )
+    }
+
+    pub(super) fn changed_nothing(&mut self, before: &Snapshot) -> Result<()> {
+        let mut changes = Vec::new();
+        for (host, facts) in self.snapshot()? {
+            let keys = differences(&before[&host], &facts);
+            changes.extend(keys.iter().map(|key| format!("{host}: {key}")));
+        }
+        let edited = self.site.must("git status --porcelain")?;
+        changes.extend(edited.lines().map(str::to_owned));
+        none("a refused command has changed something", changes)
+    }
+
+    /// After a killed command, nobody may take the cluster for finished, or roll out over half a restore or rotation.
+    pub(super) fn interruption_is_known(&self, killed: &Outcome) -> Result<()> {
+        let has_begun = killed.stages().any(|stage| stage.number > 0);
+        let line = match verb(&killed.line) {
+            Some("restore") => &format!("{ROLLOUT} --anyway"),
+            Some("rotate") if !killed.line.contains(" --c") => ROLLOUT,
+            Some("rollout" | "reboot") => STATUS,
+            _ => return Ok(()),
+        };
+        let outcome = self.site.read(line)?;
+        let is_known = !outcome.succeeded() && outcome.text.contains("unfinished");
+        ensure!(is_known || !has_begun, "`{line}` says:\n{}", outcome.text);
+        Ok(())
+    }
+
+    fn nothing_to_do(&self) -> Result<()> {
+        let plan = self.site.must("cargo xtask rollout shop --plan")?;
+        ensure!(plan.contains("nothing to do"), "it has more to do:\n{plan}");
+        Ok(())
+    }
+
+    /// Asks the stores themselves, because `status` may count only containers.
+    fn member_lists(&self) -> Result<()> {
+        let (site, (_, host)) = (&self.site, self.site.primary()?);
+        let mut described = Facts::new();
+        for component in ["etcd", "pg"] {
+            for (member, host) in site.description.members(component) {
+                described.insert(format!("{member} at {}", host.address()), "up".into());
+            }
+        }
+        let number = (site.place("primary")? + 1).to_string();
+        let listed = site.machines.facts(host, &["member_lists", &number])?;
+        let wrong = differences(&described, &listed).into_iter().map(|member| {
+            let state = listed.get(member).map_or("not listed", String::as_str);
+            format!("{member}: {state}")
+        });
+        none(
+            "the stores' member lists differ from the description",
+            wrong,
+        )
+    }
+
+    /// Without a change of the files, the command's own stages have to name what restarts.
+    fn restarts(&self) -> Result<()> {
+        let [before, .., after] = self.snapshots.as_slice() else {
+            return Ok(());
+        };
+        let titles = self.stages.iter().map(|(_, title)| title);
+        let actions =
+            titles.filter(|title| !title.starts_with("wait") && !title.starts_with("check"));
+        let in_stages = actions.flat_map(|title| names(title)).collect();
+        let named = self.intent.named.as_ref().unwrap_or(&in_stages);
+        let mut surprises = Vec::new();
+        for (host, facts) in before {
+            if self.fault.has_struck || self.intent.hosts.contains(host) {
+                continue;
+            }
+            for key in differences(facts, &after[host]) {
+                if let Some(member) = key.strip_prefix("member ") {
+                    let component = member.rsplit_once('-').map_or(member, |(name, _)| name);
+                    let is_restored = self.intent.target.is_some() && named.contains(component);
+                    if !named.contains(member) && !is_restored {
+                        surprises.push(member.to_owned());
+                    }
+                } else if ["boot", "chrony"].contains(&key) {
+                    surprises.push(format!("{key} of {host}"));
+                }
+            }
+        }
+        none("these have restarted unannounced", surprises)
+    }
+
+    /// Turns off the hosts that are no longer described. They may have neither members nor secrets.
+    fn retire_hosts(&mut self) -> Result<()> {
+        let mut left = Vec::new();
+        for host in self.site.machines.running.clone() {
+            if !self.site.description.hosts.contains(&host) {
+                for key in self.site.machines.facts(host, &["snapshot"])?.keys() {
+                    if key.starts_with("member ") || key.ends_with(".env") || key.ends_with(".key")
+                    {
+                        left.push(format!("{host}: {key}"));
+                    }
+                }
+                self.site.machines.power_off(host)?;
+            }
+        }
+        none("something is left", left)
+    }
+}
+
+/// Fails with the first of these, if there are any.
+pub(crate) fn none(what: &str, items: impl IntoIterator<Item = impl ToString>) -> Result<()> {
+    const SHOWN: usize = 12;
+    let mut items = Vec::from_iter(items.into_iter().map(|item| item.to_string()));
+    if items.len() > SHOWN {
+        let more = items.split_off(SHOWN).len();
+        items.push(format!("and {more} more"));
+    }
+    ensure!(items.is_empty(), "{what}:\n    {}", items.join("\n    "));
+    Ok(())
+}

@@ -1,0 +1,160 @@
+//! Checks that a step has done what it was meant to, and only once. They ask the running programs.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Context as _, Result, ensure};
+
+use super::{Trial, none};
+use crate::description::application;
+use crate::machines::Host;
+use crate::site::Site;
+use crate::step::{Disturbance, Moment, Operation};
+
+/// It grows with each promotion.
+pub(super) fn timeline(site: &Site) -> Result<u32> {
+    let digits = site.sql("SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)")?;
+    Ok(u32::from_str_radix(&digits, 16)?)
+}
+
+impl Trial<'_> {
+    pub(super) fn runs_as_described(&self) -> Result<()> {
+        let (site, description) = (&self.site, &self.site.description);
+        let mut wrong = Vec::new();
+        let mut compare = |what: &str, found: String, described: String| {
+            if found != described {
+                wrong.push(format!("{what}: {found:?} in place of {described:?}"));
+            }
+        };
+        for (member, host) in description.members("web") {
+            let image = site.machines.ask(host, &["image_of", &member])?;
+            compare(&member, image, application(description.release));
+        }
+        let show = description
+            .parameters()
+            .map(|(name, _)| format!("SHOW {name};"));
+        let values = description.parameters().map(|(_, value)| value);
+        for (member, host) in description.members("pg") {
+            let live = site.machines.ask(host, &["sql", &member, &show.concat()])?;
+            compare(&member, live, values.join("\n"));
+        }
+        let memory = site.cache_settings()?.remove("redis maxmemory");
+        let described = description.cache_mebibytes() << 20;
+        compare("cache", memory.unwrap_or_default(), described.to_string());
+        let migrated = site.sql("TABLE migrations")?;
+        if !migrated
+            .lines()
+            .any(|row| row == description.release.to_string())
+        {
+            wrong.push("the migration has not run".to_owned());
+        }
+        none("members do not run as described", wrong)
+    }
+
+    /// Exactly the passwords that were rotated have changed.
+    pub(super) fn secrets(&self) -> Result<()> {
+        let now = self.site.secrets()?;
+        let wrong = self.before.secrets.iter().filter(|(name, value)| {
+            let is_rotated = matches!(&self.step.operation, Operation::Rotate { what } if what == *name || what == "passwords");
+            now.get(*name).is_none_or(|new| (new != *value) != is_rotated)
+        });
+        none(
+            "these have changed, or should have",
+            wrong.map(|(name, _)| name),
+        )
+    }
+
+    pub(super) fn had_its_effect(&self) -> Result<()> {
+        let operation = &self.step.operation;
+        let promotions = timeline(self.site)? - self.before.timeline;
+        // Stopped between two members, a command has no reason to repeat anything.
+        let is_orderly = match &self.step.disturbance {
+            Some((Disturbance::Killed, Moment::Title(_))) | None => true,
+            Some(_) => false,
+        };
+        if let Operation::Reboot { .. } = operation {
+            for &host in &self.intent.hosts {
+                let boots = self.changes(host, "boot");
+                ensure!(
+                    boots == 1 || boots > 1 && !is_orderly,
+                    "{host} rebooted {boots} times"
+                );
+            }
+            ensure!(promotions <= 1 || !is_orderly, "{promotions} failovers");
+        } else if let Operation::Restart { component } = operation {
+            let mut members = self.site.description.members(component);
+            members.retain(|(member, host)| self.changes(*host, &format!("member {member}")) == 0);
+            none(
+                "these have not restarted",
+                members.iter().map(|(member, _)| member),
+            )?;
+        } else if let Operation::Rotate { what } = operation {
+            match what.as_str() {
+                "certificates" => self.all_replaced("/tls.crt")?,
+                "ca" => self.all_replaced("/ca.crt")?,
+                _ if is_orderly => {
+                    ensure!(promotions <= 1, "{promotions} failovers");
+                    for (member, host) in self.site.description.members("pg") {
+                        let restarts = self.changes(host, &format!("member {member}"));
+                        ensure!(restarts <= 1, "{member} restarted again after the resume");
+                    }
+                }
+                _ => {}
+            }
+        } else if let Operation::Restore { .. } = operation {
+            let stages = self.commands.iter().flat_map(|command| command.stages());
+            let numbers = stages
+                .map(|stage| stage.number)
+                .filter(|number| *number > 0);
+            ensure!(
+                numbers.is_sorted() || self.fault.has_dead_host,
+                "a finished stage was repeated"
+            );
+        } else if *operation == Operation::Switchover {
+            ensure!(promotions > 0, "the primary is the same");
+        } else if *operation == Operation::Backup {
+            let (member, host) = self.site.primary()?;
+            let newest = self.site.machines.ask(host, &["newest_backup", &member])?;
+            ensure!(
+                newest.parse::<f64>()? > self.before.time,
+                "there is no new backup"
+            );
+        } else if *operation == Operation::Copy {
+            let copied = self
+                .site
+                .must("cargo xtask psql shop-staging -- -Atc 'TABLE ledger'")?;
+            let copied = BTreeSet::from_iter(
+                copied
+                    .lines()
+                    .filter_map(|row| row.strip_prefix("scrubbed-")),
+            );
+            let rows = self.site.acknowledged.iter();
+            none(
+                "staging lacks scrubbed rows",
+                rows.filter(|id| !copied.contains(id.as_str())),
+            )?;
+        }
+        Ok(())
+    }
+
+    /// How often the snapshots have seen a new value.
+    fn changes(&self, host: Host, key: &str) -> usize {
+        let values = self
+            .snapshots
+            .iter()
+            .filter_map(|hosts| hosts.get(&host)?.get(key));
+        BTreeSet::from_iter(values).len().saturating_sub(1)
+    }
+
+    fn all_replaced(&self, file: &str) -> Result<()> {
+        for (&host, facts) in self.snapshots.first().context("no snapshot")? {
+            let files = facts
+                .keys()
+                .filter(|key| key.contains("/tls.d/") && key.ends_with(file));
+            none(
+                &format!("{host} has kept these"),
+                files.filter(|key| self.changes(host, key) == 0),
+            )?;
+        }
+        Ok(())
+    }
+}

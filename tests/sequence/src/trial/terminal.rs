@@ -1,0 +1,126 @@
+//! Types a command, and watches its progress for the moment of the disturbance.
+
+use std::fs::File;
+use std::io::{BufRead as _, BufReader};
+use std::process::{Child, Command};
+use std::thread::sleep;
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use fs_err as fs;
+
+use super::Trial;
+use crate::machines::output;
+use crate::output::{Outcome, Stage};
+use crate::requests::{announced, now};
+use crate::step::{Disturbance, Moment};
+
+/// After so many seconds in one stage the operator presses Ctrl-C: if the cause is plain to see, and if not.
+const PATIENCE_WITH_FAULT: f64 = 90.0;
+const PATIENCE: f64 = 420.0;
+
+impl Trial<'_> {
+    /// Types a line once, or as often as a disturbance `at each` stops it.
+    pub(super) fn type_until_undisturbed(&mut self, line: &str) -> Result<Outcome> {
+        let (repeats, drops) = (
+            self.strikes_at(&Moment::Each),
+            self.site.machines.path("drops"),
+        );
+        if repeats && self.is_disturbed_by(&Disturbance::LostAnswer) {
+            fs::create_dir_all(drops.join("kinds"))?;
+            self.fault.has_struck = true;
+        }
+        loop {
+            let outcome = self.type_line(line)?;
+            let has_lost_answer = fs::remove_file(drops.join("lost")).is_ok();
+            fs::remove_file(drops.join("current")).ok();
+            if outcome.code.is_none() {
+                let result = self.interruption_is_known(&outcome);
+                self.note("interruption", result);
+            }
+            if !repeats || outcome.succeeded() || (outcome.code.is_some() && !has_lost_answer) {
+                return Ok(outcome);
+            }
+        }
+    }
+
+    pub(super) fn type_line(&mut self, line: &str) -> Result<Outcome> {
+        let before = self.snapshot()?;
+        println!("$ {line}");
+        // What a killed command leaves running would keep a pipe open.
+        let path = self.site.machines.path("terminal");
+        fs::remove_file(&path).ok();
+        let mut child = self.site.shell(line).stdout(File::create(&path)?).spawn()?;
+        let text = self.watch(&mut child, BufReader::new(File::open(&path)?))?;
+        let outcome = Outcome {
+            line: line.to_owned(),
+            text,
+            code: child.wait()?.code(),
+        };
+        if outcome.succeeded() {
+            for (_, time) in &mut self.announced {
+                time.end = time.end.min(now());
+            }
+        } else if outcome.is_refusal() {
+            let result = self.changed_nothing(&before);
+            self.note("refusal", result);
+        }
+        // A rotation changes the sealed secrets.
+        self.site.commit()?;
+        self.commands.push(outcome.clone());
+        let is_misused = outcome.code.is_some_and(|code| (2..128).contains(&code));
+        ensure!(!is_misused, "`{line}` exits with {:?}", outcome.code);
+        Ok(outcome)
+    }
+
+    /// Returns all that the command has printed.
+    fn watch(&mut self, child: &mut Child, mut terminal: BufReader<File>) -> Result<String> {
+        let (mut text, mut line) = (String::new(), String::new());
+        let (mut last_progress, mut has_begun) = (now(), false);
+        loop {
+            let has_ended = child.try_wait()?.is_some();
+            while terminal.read_line(&mut line)? > 0 && line.ends_with('\n') {
+                print!("{line}");
+                if let Some(stage) = Stage::parse(&line) {
+                    last_progress = now();
+                    self.stages.push((now(), stage.title.to_owned()));
+                    if stage.number > 0 && !std::mem::replace(&mut has_begun, true) {
+                        self.announced.push((announced(&text), now()..f64::MAX));
+                    }
+                    if !has_ended && self.is_due(&stage) {
+                        self.fault.stage = stage.number;
+                        self.strike(Some(child))?;
+                    }
+                }
+                text += &std::mem::take(&mut line);
+            }
+            if has_ended {
+                return Ok(text + &line);
+            }
+            let patience = match self.fault.is_lasting {
+                true => PATIENCE_WITH_FAULT,
+                false => PATIENCE,
+            };
+            if now() - last_progress > patience {
+                interrupt(child)?;
+                last_progress = now();
+            }
+            sleep(Duration::from_millis(50));
+        }
+    }
+
+    fn is_due(&self, stage: &Stage<'_>) -> bool {
+        let is_first = self.commands.is_empty() && !self.fault.has_struck;
+        match &self.step.disturbance {
+            Some((Disturbance::Killed, Moment::Each)) => stage.number > self.fault.stage,
+            Some((_, Moment::Percent(share))) => is_first && stage.number * 100 >= share * stage.of,
+            Some((_, Moment::Title(text))) => is_first && stage.title.contains(text),
+            _ => false,
+        }
+    }
+}
+
+pub(super) fn interrupt(child: &Child) -> Result<()> {
+    println!("^C");
+    output(Command::new("kill").args(["-INT", &child.id().to_string()])).map(drop)
+}

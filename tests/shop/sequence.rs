@@ -1,0 +1,115 @@
+//! The template's cluster for `tests/sequence`, which edits `spec/settings` in place of Rust, so that no step waits for rustc.
+//! The last release compiles this file too.
+
+// The literal macros refer to this name.
+extern crate lurus as lurus_spec;
+
+use std::any::Any;
+use std::process::ExitCode;
+
+use lurus::literal::DiskKind;
+use lurus::model::{Described as _, Host, ImagePin};
+use lurus::prelude::*;
+
+const LAN: NetworkRef = NetworkRef::new("lan");
+
+fn main() -> ExitCode {
+    lurus::run(|| {
+        let settings = Settings(std::fs::read_to_string("spec/settings").unwrap().leak());
+        let mut clusters = vec![production(settings)];
+        clusters.extend(settings.get("staging").map(|_| staging(settings)));
+        clusters
+    })
+}
+
+/// Lines of a key and its value.
+#[derive(Clone, Copy)]
+struct Settings(&'static str);
+
+impl Settings {
+    fn all(self, key: &str) -> impl Iterator<Item = &'static str> {
+        let lines = self.0.lines();
+        lines.filter_map(move |line| line.strip_prefix(key)?.strip_prefix(' '))
+    }
+
+    fn get(self, key: &str) -> Option<&'static str> {
+        self.all(key).next()
+    }
+
+    fn pairs(self, key: &str) -> impl Iterator<Item = (&'static str, &'static str)> {
+        self.all(key).filter_map(|value| value.split_once(' '))
+    }
+
+    /// An empty cluster on the hosts that have this key.
+    fn cluster(self, name: &'static str, key: &str) -> Cluster {
+        let hosts = self.pairs(key).map(|(name, address)| {
+            Host::new(name.parse().unwrap(), 4, size!("8GiB"), size!("100GiB"))
+                .at(name!("lan"), address.parse().unwrap())
+                .disk_kind(DiskKind::Ssd)
+        });
+        let images = self
+            .pairs("image")
+            .map(|(name, image)| ImagePin::new(name.parse().unwrap(), image.parse().unwrap()));
+        let networks = shop::inventory::production::inventory().networks().to_vec();
+        let inventory = Inventory::new(networks, hosts.collect(), images.collect());
+        Cluster::new(name, inventory).network(LAN).trusts(LAN)
+    }
+}
+
+fn production(settings: Settings) -> Cluster {
+    let hosts = Vec::from_iter(settings.pairs("host").map(|(name, _)| HostRef::new(name)));
+    let system = match settings.get("template") {
+        Some("released") => shop_0_4::system,
+        _ => shop::system,
+    };
+    let mut shop = system(settings.cluster("shop", "host"), &hosts, "shop.example.com");
+    edit(&mut shop, |etcd: Etcd| etcd.on(hosts.clone()));
+    edit(&mut shop, |cache: Redis| {
+        cache.max_memory(settings.get("cache-memory").unwrap())
+    });
+    edit(&mut shop, |mut pg: Patroni| {
+        for (name, value) in settings.pairs("parameter") {
+            pg = match name {
+                "max_connections" => pg.max_connections(value.parse::<u32>().unwrap()),
+                _ => pg.parameter(name, value),
+            };
+        }
+        pg.on(hosts.iter().copied().take(4))
+    });
+    let release = settings.get("release").unwrap();
+    let database = Patroni::new("pg").reference().primary().dsn("app");
+    edit(&mut shop, |_: Service| {
+        Service::new("web", ImageRef::new("web"))
+            .on(hosts.clone())
+            // The image is built on that of PostgreSQL.
+            .anonymous_volume("/var/lib/postgresql")
+            .port("http", 8000)
+            .env("DATABASE_URL", database.clone())
+            .env("RELEASE", release)
+            .migrate(["python3", "/ledger.py", "migrate"])
+            .readiness(Check::http("/ready"))
+            .start_timeout(if release.starts_with("bad") {
+                "20s"
+            } else {
+                "3m"
+            })
+    });
+    shop
+}
+
+fn staging(settings: Settings) -> Cluster {
+    let mut staging = settings.cluster("shop-staging", "staging").development();
+    let host = [HostRef::new("staging")];
+    let etcd = staging.add(Etcd::new("etcd").on(host));
+    staging.add(Patroni::new("pg").on(host).etcd(&etcd).database("app"));
+    staging
+}
+
+fn edit<T: Any + Clone>(cluster: &mut Cluster, change: impl Fn(T) -> T) {
+    for component in &mut cluster.components {
+        let component: &mut dyn Any = component.as_mut();
+        if let Some(component) = component.downcast_mut::<T>() {
+            *component = change(component.clone());
+        }
+    }
+}
