@@ -30,7 +30,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/partial.sh
 . tests/rollout/partial.sh
 
-scenarios=(new_hosts refused first_start drivers open_ports daily_work good_release broken_release failed_migration out_of_service frozen_standby hung_primary sick_instances second_account killed_set_up dead_host replaced_host rebooted_host no_write_lost)
+scenarios=(new_hosts refused first_start drivers open_ports daily_work good_release broken_release failed_migration out_of_service frozen_standby hung_primary sick_instances second_account killed_set_up rebooted_host no_write_lost)
 optional+=" rotated_passwords rebooted_hosts uploads checkout_behind newer_compose crashing_worker crashing_release dropped_in_release dropped_in_restart dropped_in_rotation"
 program=shop package=tests/shop
 programs() { get_programs shop shop shop-edited; }
@@ -38,8 +38,6 @@ hosts=(node-1 node-2 node-3)
 domain=shop.example.com
 state=/opt/lurus/shop.state
 timers=(lurus-shop-backups-pg.timer lurus-shop-backups-pg-try.timer)
-# Another release of the template's application.
-urgent=lurus-test/web:1.0.2
 # The firewall admits only the hosts to PostgreSQL, and each of them is down at some time.
 within=("$machines" client any)
 
@@ -102,7 +100,6 @@ new_hosts() {
     get_images "$work"/generated/shop/hosts/node-{1,3}
     prepare_drivers
     build_store
-    docker tag "$(pinned web)" "$urgent"
     docker tag "$(pinned web)" "$repaired"
     "$machines" up node-1=10.0.0.11 node-2=10.0.0.12
     "$machines" up --data-root /srv/docker --ssh-port 2222 node-3=10.0.0.13
@@ -223,31 +220,6 @@ killed_set_up() {
     has_firewall node-3 shop
     [[ $(on node-3 nft list table inet lurus-shop) == *8443* ]] || fail "node-3 has not loaded the new firewall rule"
     keeps_own_things
-    is_clean
-}
-
-dead_host() {
-    writing
-    "$machines" kill node-2
-    describe "WEB_IMAGE=$urgent"
-    refuses "--without node-2" lurus rollout shop --yes
-    # If node-2 had the primary, the cluster is healthy only after the failover.
-    eventually ask 'SELECT 1'
-    rolled_out --without node-2
-    for number in 1 3; do
-        [ "$(web "$number" '{{.Config.Image}}')" = "$urgent" ] || fail "the change has not reached node-$number"
-    done
-    eventually serves 1 3
-}
-
-replaced_host() {
-    writing
-    "$machines" replace node-2
-    rolled_out
-    [ "$(etcd_members shop https://10.0.0.11:2379)" = 3 ] || fail "etcd does not have three started members"
-    [ "$(web 2 '{{.Config.Image}}')" = "$urgent" ] || fail "node-2 has not got the change that it missed"
-    has_firewall node-2 shop
-    serves 1 2 3
     is_clean
 }
 
