@@ -137,6 +137,13 @@ fn both_move_the_ports_alike() {
         changes_nothing(&place, || xtask(&place, SECRETS, 1).says(why));
     }
     enter(&place, OFFSET, None);
+    let exported = format!("export {OFFSET}");
+    enter(&place, &exported, Some("10000"));
+    changes_nothing(&place, || script(&place, 1).says("without `export`"));
+    changes_nothing(&place, || {
+        xtask(&place, SECRETS, 1).says("without `export`")
+    });
+    enter(&place, &exported, None);
     xtask(&place, SECRETS, 0);
     assert!(!place.read("keys/local/.env").contains("LURUS_PORT"));
 }

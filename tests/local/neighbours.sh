@@ -25,12 +25,14 @@ taken() {
     docker network create --subnet 10.1.0.128/25 other
     ip link add vpn up type bridge
     ip route add 10.1.0.0/16 dev vpn
+    ip route add 10.1.0.77 dev vpn table 52
 
     if records lurus up shop-staging; then fail "up succeeded"; fi
     cat "$work/said"
     said 'port 5001/tcp, which haproxy-1 needs, is taken by the container published'
     said 'port 443/tcp, which edge-1 needs, is taken by another program'
     said 'overlaps the Docker network other'
+    said 'overlaps the route to 10.1.0.77/32 on vpn'
     [ -z "$(owned ps --all)$(owned network ls)" ] || fail "something was started"
     expect 'the whole cluster cannot start' without_rust sh "$folder/secrets.sh"
 }

@@ -27,7 +27,7 @@ pub(crate) fn offset(folder: &Utf8Path, plan: &Plan) -> Result<u16, Failure> {
     let is_valid = |offset: &u16| *offset <= most && offset.to_string() == text;
     text.parse().ok().filter(is_valid).ok_or_else(|| {
         Failure::Machine(format!(
-            "{PORT_OFFSET} in generated/{}/{} has to be one number from 0 to {most}, such as {}",
+            "{PORT_OFFSET} in generated/{}/{} has to be one number from 0 to {most}, such as {}, without quotes, spaces or a comment",
             plan.folder,
             Local.secrets_file(),
             most.min(10_000),

@@ -72,7 +72,14 @@ fn run(
     hidden: &BTreeSet<String>,
     longest: Duration,
 ) -> io::Result<(Option<ExitStatus>, String, String)> {
-    let (mut out, mut error) = (tempfile::tempfile()?, tempfile::tempfile()?);
+    let temporary = || {
+        tempfile::tempfile().map_err(|error| {
+            std::io::Error::other(format!(
+                "no file can be created in this machine's TMPDIR: {error}"
+            ))
+        })
+    };
+    let (mut out, mut error) = (temporary()?, temporary()?);
     let mut command = process::shell(line);
     for name in hidden {
         command.env_remove(name);

@@ -33,7 +33,7 @@ pub(super) fn parse(text: &str) -> (Found, Vec<String>) {
         });
         let Some((name, value)) = pair else {
             problems.push(format!(
-                "line {number} does not have the form NAME=value; a value must be on one line"
+                "line {number} does not have the form NAME=value, without `export` or spaces; a value must be on one line"
             ));
             continue;
         };
@@ -277,10 +277,10 @@ pub(super) mod tests {
         assert_eq!(
             parse(text).1,
             [
-                "line 4 does not have the form NAME=value; a value must be on one line",
-                "line 5 does not have the form NAME=value; a value must be on one line",
+                "line 4 does not have the form NAME=value, without `export` or spaces; a value must be on one line",
+                "line 5 does not have the form NAME=value, without `export` or spaces; a value must be on one line",
                 "line 6 sets A, as line 3 does: delete one of them",
-                "line 7 does not have the form NAME=value; a value must be on one line",
+                "line 7 does not have the form NAME=value, without `export` or spaces; a value must be on one line",
             ]
         );
     }

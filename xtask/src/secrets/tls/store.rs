@@ -252,7 +252,7 @@ impl<'a> Store<'a> {
         if !weak.is_empty() {
             self.repeat_phase()?;
             eprint(&format!(
-                "{WARNING}warning:{WARNING:#} replacing the weak certificates of {} on {}, which servers refuse\n",
+                "{WARNING}warning:{WARNING:#} replacing the weak certificates of {} for {} in this clone; running members get the new ones from `secrets rotate --certificates`\n",
                 weak.join(", "),
                 self.target
             ));
