@@ -2,7 +2,7 @@
 # The scenarios of `shop.sh` in which each kind of ssh call of a whole command fails in turn.
 # shellcheck disable=SC2154
 
-# despite_drops ARGUMENT…: repeats a command with the ssh of `lossy/` until it succeeds. Every other run has to exit with 1.
+# despite_drops ARGUMENT…: repeats a command with the lossy ssh of the sequence test until it succeeds. Every other run has to exit with 1.
 despite_drops() {
     local runs=1 status
     rm -rf "$work/drops"
@@ -19,11 +19,11 @@ despite_drops() {
     echo "${FUNCNAME[1]}: $(dropped_kinds) kinds of calls failed, in $runs runs"
     eventually is_clean
 }
-dropped_kinds() { find "$work/drops/kinds" -type f | wc -l; }
+dropped_kinds() { find "$work/drops/kinds" -mindepth 1 | wc -l; }
 with_lossy_ssh() {
     # `lurus` reads it.
     # shellcheck disable=SC2034
-    local via=("${laptop[@]}" env "PATH=$PWD/tests/rollout/lossy:$PATH" "DROPS=$work/drops" "REAL_SSH=$(command -v ssh)")
+    local via=("${laptop[@]}" env "PATH=$PWD/tests/sequence/laptop:$PATH" "SEQUENCE_DROPS=$work/drops")
     lurus "$@"
 }
 
