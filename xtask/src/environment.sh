@@ -6,6 +6,6 @@ export LC_ALL=C COPYFILE_DISABLE=1 KUBERC=off
 # Leaves out the files of file managers and editors.
 tar() {
     command tar --exclude=.DS_Store --exclude=Thumbs.db --exclude='._*' --exclude='*:Zone.Identifier' \
-        --exclude='*~' --exclude='.*.sw[op]' --exclude='.#*' --exclude='#*#' "$@"
+        --exclude='*~' --exclude='.[!/]*.sw[op]' --exclude='.#*' --exclude='#*#' "$@"
 }
 
