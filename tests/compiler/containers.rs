@@ -219,7 +219,7 @@ fn a_udp_port_is_opened_and_not_probed() {
             .lines()
             .any(|line| line.contains("udp dport") && line.contains("8443"))
     );
-    assert!(read(&compiled, "test/local/docker-compose.web.yml").contains("8443:8443/udp"));
+    assert!(read(&compiled, "test/local/docker-compose.web.yml").contains("8443}:8443/udp"));
     assert!(compiled.plans["hosts"].workloads[0].gate.is_none());
     let container = &pod(&compiled)["containers"][0];
     assert_eq!(container["ports"][1]["protocol"], "UDP");

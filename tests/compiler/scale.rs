@@ -72,7 +72,9 @@ fn a_tag_or_a_variable_changes_only_compose_files_and_the_settings() {
         let mut images = site.images().to_vec();
         images.retain(|pin| pin.name.as_str() != "web");
         images.push(ImagePin::new(name!("web"), image!("busybox:1.99.0")));
-        cluster.inventory = Inventory::new(site.networks().to_vec(), site.hosts().to_vec(), images);
+        let range = site.local_range(&name!("lan")).unwrap().clone();
+        cluster.inventory = Inventory::new(site.networks().to_vec(), site.hosts().to_vec(), images)
+            .with_local_range(name!("lan"), range);
         cluster
     };
     let before: Vec<Compiled> = shop::clusters().iter().map(compiled).collect();
