@@ -9,7 +9,7 @@ use std::process::Command;
 use crate::place::{End, Place};
 
 const STORE: &str = "keys/local/secrets/.env";
-const OFFSET: &str = "LURUS_PORT_OFFSET";
+const OFFSET: &str = "LOCAL_PORT_OFFSET";
 const SECRETS: &str = "secrets keys --on local";
 
 /// The generated files, and a double of Docker that has no volumes.
@@ -126,7 +126,7 @@ fn both_move_the_ports_alike() {
     assert!(
         place
             .read("keys/local/.env")
-            .contains("\nLURUS_PORT_443=10443\n")
+            .contains("\nLOCAL_PORT_443=10443\n")
     );
     changes_nothing(&place, || xtask(&place, SECRETS, 0).hides("warning"));
     xtask(&place, "gen --check", 0);
@@ -145,7 +145,7 @@ fn both_move_the_ports_alike() {
     });
     enter(&place, &exported, None);
     xtask(&place, SECRETS, 0);
-    assert!(!place.read("keys/local/.env").contains("LURUS_PORT"));
+    assert!(!place.read("keys/local/.env").contains("LOCAL_PORT"));
 }
 
 #[test]

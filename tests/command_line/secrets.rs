@@ -80,7 +80,7 @@ fn every_variable_of_a_compose_file_has_a_value_beside_it() {
             if path.extension().is_some_and(|extension| extension == "yml") {
                 let text = fs::read_to_string(&path).unwrap();
                 let variables = text.split("${").skip(1);
-                for rest in variables.filter(|rest| !rest.starts_with("LURUS_PORT_")) {
+                for rest in variables.filter(|rest| !rest.starts_with("LOCAL_PORT_")) {
                     let name = rest.split(":?").next().unwrap();
                     assert!(values.contains_key(name), "{}: {name}", path.display());
                     asked += 1;

@@ -91,7 +91,7 @@ fn movable_ports_and_a_single_build_restart_nothing() {
     let place = Place::fresh();
     let built = "\n  pg-2:\n    build: {context: ./build/patroni}\n";
     for (stack, now, before) in [
-        ("nats-cluster", "${LURUS_PORT_4222:-4222}", "4222"),
+        ("nats-cluster", "${LOCAL_PORT_4222:-4222}", "4222"),
         ("pg", "\n  pg-2:\n", built),
     ] {
         let compose = format!("minimal/local/docker-compose.{stack}.yml");

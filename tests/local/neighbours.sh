@@ -38,7 +38,7 @@ taken() {
 }
 
 advice_followed() {
-    grep -o 'LURUS_PORT_OFFSET=[0-9]*' "$work/said" >>"$folder/secrets/.env"
+    grep -o 'LOCAL_PORT_OFFSET=[0-9]*' "$work/said" >>"$folder/secrets/.env"
     sh -c "$(grep -o 'docker network rm [a-z]*' "$work/said")"
     records lurus up shop-staging || fail "$(<"$work/said")"
     said 'overlaps the route to 10.1.0.0/16 on vpn'

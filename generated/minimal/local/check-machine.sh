@@ -31,7 +31,7 @@ sockets_and_routes() {
     fi
 }
 
-moved_ports() { [ ! -e .env ] || sed -n 's/^LURUS_PORT_\([0-9]*\)=/moved \1 /p' .env; }
+moved_ports() { [ ! -e .env ] || sed -n 's/^LOCAL_PORT_\([0-9]*\)=/moved \1 /p' .env; }
 
 report() {
     awk -v cluster="$cluster" -v project="$project" '
@@ -98,7 +98,7 @@ report() {
             }
             if (must_move) {
                 for (offset = 10000; offset < 65535 && !is_free(offset); offset += 1000) continue
-                setting = ", or move all ports on this machine: set LURUS_PORT_OFFSET=" offset " in generated/" cluster "/local/secrets/.env"
+                setting = ", or move all ports on this machine: set LOCAL_PORT_OFFSET=" offset " in generated/" cluster "/local/secrets/.env"
                 print "  help: stop what has the port" (offset < 65535 ? setting : "")
             }
 

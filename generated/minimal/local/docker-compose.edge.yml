@@ -170,8 +170,8 @@ services:
     networks:
       app: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_80:-80}:80"
-      - "127.0.0.1:${LURUS_PORT_443:-443}:443"
+      - "127.0.0.1:${LOCAL_PORT_80:-80}:80"
+      - "127.0.0.1:${LOCAL_PORT_443:-443}:443"
     sysctls:
       net.ipv4.ip_unprivileged_port_start: "80"
     healthcheck:
@@ -229,8 +229,8 @@ services:
     networks:
       app: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_180:-180}:80"
-      - "127.0.0.1:${LURUS_PORT_543:-543}:443"
+      - "127.0.0.1:${LOCAL_PORT_180:-180}:80"
+      - "127.0.0.1:${LOCAL_PORT_543:-543}:443"
     sysctls:
       net.ipv4.ip_unprivileged_port_start: "80"
     healthcheck:
@@ -288,8 +288,8 @@ services:
     networks:
       app: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_280:-280}:80"
-      - "127.0.0.1:${LURUS_PORT_643:-643}:443"
+      - "127.0.0.1:${LOCAL_PORT_280:-280}:80"
+      - "127.0.0.1:${LOCAL_PORT_643:-643}:443"
     sysctls:
       net.ipv4.ip_unprivileged_port_start: "80"
     healthcheck:

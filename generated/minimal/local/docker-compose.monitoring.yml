@@ -22,7 +22,7 @@ services:
       monitoring:
         ipv4_address: "10.0.2.171"
     ports:
-      - "127.0.0.1:${LURUS_PORT_9093:-9093}:9093"
+      - "127.0.0.1:${LOCAL_PORT_9093:-9093}:9093"
     healthcheck:
       test:
         - CMD
@@ -77,7 +77,7 @@ services:
       monitoring:
         ipv4_address: "10.0.2.212"
     ports:
-      - "127.0.0.1:${LURUS_PORT_9193:-9193}:9093"
+      - "127.0.0.1:${LOCAL_PORT_9193:-9193}:9093"
     healthcheck:
       test:
         - CMD
@@ -132,7 +132,7 @@ services:
       monitoring:
         ipv4_address: "10.0.2.253"
     ports:
-      - "127.0.0.1:${LURUS_PORT_9293:-9293}:9093"
+      - "127.0.0.1:${LOCAL_PORT_9293:-9293}:9093"
     healthcheck:
       test:
         - CMD
@@ -183,7 +183,7 @@ services:
     networks:
       monitoring: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_8123:-8123}:8123"
+      - "127.0.0.1:${LOCAL_PORT_8123:-8123}:8123"
     healthcheck:
       test:
         - CMD
@@ -278,7 +278,7 @@ services:
     networks:
       monitoring: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_9091:-9091}:9091"
+      - "127.0.0.1:${LOCAL_PORT_9091:-9091}:9091"
     healthcheck:
       test:
         - CMD
@@ -340,7 +340,7 @@ services:
     networks:
       monitoring: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_3001:-3001}:3001"
+      - "127.0.0.1:${LOCAL_PORT_3001:-3001}:3001"
     healthcheck:
       test:
         - CMD
@@ -535,7 +535,7 @@ services:
       data: {}
       monitoring: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_9090:-9090}:9090"
+      - "127.0.0.1:${LOCAL_PORT_9090:-9090}:9090"
     healthcheck:
       test:
         - CMD
@@ -590,7 +590,7 @@ services:
       data: {}
       monitoring: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_9190:-9190}:9090"
+      - "127.0.0.1:${LOCAL_PORT_9190:-9190}:9090"
     healthcheck:
       test:
         - CMD

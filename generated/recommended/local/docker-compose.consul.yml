@@ -23,7 +23,7 @@ services:
         ipv4_address: "10.0.1.151"
       monitoring: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_8500:-8500}:8500"
+      - "127.0.0.1:${LOCAL_PORT_8500:-8500}:8500"
     healthcheck:
       test:
         - CMD
@@ -77,7 +77,7 @@ services:
         ipv4_address: "10.0.1.237"
       monitoring: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_8600:-8600}:8500"
+      - "127.0.0.1:${LOCAL_PORT_8600:-8600}:8500"
     healthcheck:
       test:
         - CMD
@@ -131,7 +131,7 @@ services:
         ipv4_address: "10.0.1.196"
       monitoring: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_8700:-8700}:8500"
+      - "127.0.0.1:${LOCAL_PORT_8700:-8700}:8500"
     healthcheck:
       test:
         - CMD

@@ -21,7 +21,7 @@ services:
       monitoring:
         ipv4_address: "10.0.2.171"
     ports:
-      - "127.0.0.1:${LURUS_PORT_9093:-9093}:9093"
+      - "127.0.0.1:${LOCAL_PORT_9093:-9093}:9093"
     healthcheck:
       test:
         - CMD
@@ -75,7 +75,7 @@ services:
       monitoring:
         ipv4_address: "10.0.2.212"
     ports:
-      - "127.0.0.1:${LURUS_PORT_9193:-9193}:9093"
+      - "127.0.0.1:${LOCAL_PORT_9193:-9193}:9093"
     healthcheck:
       test:
         - CMD
@@ -126,7 +126,7 @@ services:
     networks:
       monitoring: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_8123:-8123}:8123"
+      - "127.0.0.1:${LOCAL_PORT_8123:-8123}:8123"
     healthcheck:
       test:
         - CMD
@@ -221,7 +221,7 @@ services:
     networks:
       monitoring: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_9091:-9091}:9091"
+      - "127.0.0.1:${LOCAL_PORT_9091:-9091}:9091"
     healthcheck:
       test:
         - CMD
@@ -283,7 +283,7 @@ services:
     networks:
       monitoring: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_3001:-3001}:3001"
+      - "127.0.0.1:${LOCAL_PORT_3001:-3001}:3001"
     healthcheck:
       test:
         - CMD
@@ -1122,7 +1122,7 @@ services:
       data: {}
       monitoring: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_9090:-9090}:9090"
+      - "127.0.0.1:${LOCAL_PORT_9090:-9090}:9090"
     healthcheck:
       test:
         - CMD
@@ -1177,7 +1177,7 @@ services:
       data: {}
       monitoring: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_9190:-9190}:9090"
+      - "127.0.0.1:${LOCAL_PORT_9190:-9190}:9090"
     healthcheck:
       test:
         - CMD

@@ -22,7 +22,7 @@ services:
     networks:
       data: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_4222:-4222}:4222"
+      - "127.0.0.1:${LOCAL_PORT_4222:-4222}:4222"
     healthcheck:
       test:
         - CMD
@@ -80,7 +80,7 @@ services:
     networks:
       data: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_4322:-4322}:4222"
+      - "127.0.0.1:${LOCAL_PORT_4322:-4322}:4222"
     healthcheck:
       test:
         - CMD
@@ -138,7 +138,7 @@ services:
     networks:
       data: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_4422:-4422}:4222"
+      - "127.0.0.1:${LOCAL_PORT_4422:-4422}:4222"
     healthcheck:
       test:
         - CMD

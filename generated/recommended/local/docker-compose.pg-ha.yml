@@ -181,9 +181,9 @@ services:
       data:
         ipv4_address: "10.0.1.139"
     ports:
-      - "127.0.0.1:${LURUS_PORT_5000:-5000}:5000"
-      - "127.0.0.1:${LURUS_PORT_5001:-5001}:5001"
-      - "127.0.0.1:${LURUS_PORT_8404:-8404}:8404"
+      - "127.0.0.1:${LOCAL_PORT_5000:-5000}:5000"
+      - "127.0.0.1:${LOCAL_PORT_5001:-5001}:5001"
+      - "127.0.0.1:${LOCAL_PORT_8404:-8404}:8404"
     healthcheck:
       test:
         - CMD
@@ -238,9 +238,9 @@ services:
       data:
         ipv4_address: "10.0.1.143"
     ports:
-      - "127.0.0.1:${LURUS_PORT_5100:-5100}:5000"
-      - "127.0.0.1:${LURUS_PORT_5101:-5101}:5001"
-      - "127.0.0.1:${LURUS_PORT_8504:-8504}:8404"
+      - "127.0.0.1:${LOCAL_PORT_5100:-5100}:5000"
+      - "127.0.0.1:${LOCAL_PORT_5101:-5101}:5001"
+      - "127.0.0.1:${LOCAL_PORT_8504:-8504}:8404"
     healthcheck:
       test:
         - CMD
@@ -295,9 +295,9 @@ services:
       data:
         ipv4_address: "10.0.1.184"
     ports:
-      - "127.0.0.1:${LURUS_PORT_5200:-5200}:5000"
-      - "127.0.0.1:${LURUS_PORT_5201:-5201}:5001"
-      - "127.0.0.1:${LURUS_PORT_8604:-8604}:8404"
+      - "127.0.0.1:${LOCAL_PORT_5200:-5200}:5000"
+      - "127.0.0.1:${LOCAL_PORT_5201:-5201}:5001"
+      - "127.0.0.1:${LOCAL_PORT_8604:-8604}:8404"
     healthcheck:
       test:
         - CMD
@@ -697,7 +697,7 @@ services:
     networks:
       data: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_6432:-6432}:6432"
+      - "127.0.0.1:${LOCAL_PORT_6432:-6432}:6432"
     healthcheck:
       test:
         - CMD
@@ -750,7 +750,7 @@ services:
     networks:
       data: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_6532:-6532}:6432"
+      - "127.0.0.1:${LOCAL_PORT_6532:-6532}:6432"
     healthcheck:
       test:
         - CMD
@@ -803,7 +803,7 @@ services:
     networks:
       data: {}
     ports:
-      - "127.0.0.1:${LURUS_PORT_6632:-6632}:6432"
+      - "127.0.0.1:${LOCAL_PORT_6632:-6632}:6432"
     healthcheck:
       test:
         - CMD

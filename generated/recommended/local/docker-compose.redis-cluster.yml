@@ -18,7 +18,7 @@ services:
       data:
         ipv4_address: "10.0.1.213"
     ports:
-      - "127.0.0.1:${LURUS_PORT_7001:-7001}:7001"
+      - "127.0.0.1:${LOCAL_PORT_7001:-7001}:7001"
     healthcheck:
       test:
         - CMD
@@ -67,7 +67,7 @@ services:
       data:
         ipv4_address: "10.0.1.254"
     ports:
-      - "127.0.0.1:${LURUS_PORT_7002:-7002}:7002"
+      - "127.0.0.1:${LOCAL_PORT_7002:-7002}:7002"
     healthcheck:
       test:
         - CMD
@@ -116,7 +116,7 @@ services:
       data:
         ipv4_address: "10.0.1.168"
     ports:
-      - "127.0.0.1:${LURUS_PORT_7003:-7003}:7003"
+      - "127.0.0.1:${LOCAL_PORT_7003:-7003}:7003"
     healthcheck:
       test:
         - CMD
@@ -165,7 +165,7 @@ services:
       data:
         ipv4_address: "10.0.1.135"
     ports:
-      - "127.0.0.1:${LURUS_PORT_7004:-7004}:7004"
+      - "127.0.0.1:${LOCAL_PORT_7004:-7004}:7004"
     healthcheck:
       test:
         - CMD
@@ -214,7 +214,7 @@ services:
       data:
         ipv4_address: "10.0.1.176"
     ports:
-      - "127.0.0.1:${LURUS_PORT_7005:-7005}:7005"
+      - "127.0.0.1:${LOCAL_PORT_7005:-7005}:7005"
     healthcheck:
       test:
         - CMD
@@ -263,7 +263,7 @@ services:
       data:
         ipv4_address: "10.0.1.217"
     ports:
-      - "127.0.0.1:${LURUS_PORT_7006:-7006}:7006"
+      - "127.0.0.1:${LOCAL_PORT_7006:-7006}:7006"
     healthcheck:
       test:
         - CMD

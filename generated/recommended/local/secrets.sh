@@ -89,15 +89,15 @@ unchanged() {
 
 # ports NUMBER…: tells Compose where to publish them on this machine. The highest is last.
 ports() {
-    offset=$(value LURUS_PORT_OFFSET "$work/store") most=65535
+    offset=$(value LOCAL_PORT_OFFSET "$work/store") most=65535
     for port; do most=$((65535 - port)); done
-    wrong="LURUS_PORT_OFFSET in $folder/$store has to be one number from 0 to $most, such as $((most < 10000 ? most : 10000))"
+    wrong="LOCAL_PORT_OFFSET in $folder/$store has to be one number from 0 to $most, such as $((most < 10000 ? most : 10000))"
     case $offset in
         '' | 0) return ;;
         0* | *[!0-9]* | ??????*) fail "$wrong" ;;
     esac
     [ "$offset" -le "$most" ] || fail "$wrong"
-    for port; do echo "LURUS_PORT_$port=$((port + offset))"; done >> "$work/copy"
+    for port; do echo "LOCAL_PORT_$port=$((port + offset))"; done >> "$work/copy"
     echo "note: on this machine, add $offset to each port of 127.0.0.1 in clients.json and the runbook" >&2
 }
 

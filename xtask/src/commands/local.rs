@@ -18,7 +18,7 @@ Enter third-party secrets, such as a mail server's password, in generated/shop/l
 If one is missing, the command names it and starts nothing.
 
 A taken port or address range stops it before anything starts. To move all ports on this
-machine, add a line such as LURUS_PORT_OFFSET=10000 to the same file.
+machine, add a line such as LOCAL_PORT_OFFSET=10000 to the same file.
 
 Running services that have not changed are left alone. Changed ones are recreated by a rolling
 restart: primary last, with the component's own check between two members.

@@ -13,10 +13,10 @@ use crate::targets::local::address::Addresses;
 pub const CHECK_MACHINE: &str = "check-machine.sh";
 
 /// The setting that moves all published ports. It is in the file with the local secrets, which every repository ignores.
-pub const PORT_OFFSET: &str = "LURUS_PORT_OFFSET";
+pub const PORT_OFFSET: &str = "LOCAL_PORT_OFFSET";
 
 /// Followed by the number of a published port, the variable with its number on this machine.
-pub const PORT_PREFIX: &str = "LURUS_PORT_";
+pub const PORT_PREFIX: &str = "LOCAL_PORT_";
 
 pub(super) fn script(plan: &Plan, addresses: &Addresses) -> File {
     let mut needs = String::new();

@@ -88,9 +88,9 @@ impl Target for Local {
         let secrets = compose::local_secrets(&plan.folder);
         let mut steps = vec![
             BookStep::new(
-                "Create the missing secrets, and look for taken ports. If you move the ports with `LURUS_PORT_OFFSET`, add it to \
+                "Create the missing secrets, and look for taken ports. If you move the ports with `LOCAL_PORT_OFFSET`, add it to \
                  each port of this machine in this runbook:",
-                "生成缺少的密钥，并检查端口是否被占用。如果用 `LURUS_PORT_OFFSET` 平移了端口，本手册中的本机端口都要加上该值：",
+                "生成缺少的密钥，并检查端口是否被占用。如果用 `LOCAL_PORT_OFFSET` 平移了端口，本手册中的本机端口都要加上该值：",
                 secrets,
             ),
             BookStep::new(
