@@ -42,7 +42,7 @@ timers=(lurus-shop-backups-pg.timer lurus-shop-backups-pg-try.timer)
 within=("$machines" client any)
 
 writing() { write_to shop "host=10.0.0.11,10.0.0.12,10.0.0.13 port=5000 sslmode=require"; }
-rolled_out() { says "rolled out:" lurus rollout shop --yes "$@"; }
+rolled_out() { says "rolled out:" lurus rollout shop --yes; }
 is_clean() { lurus status shop --on hosts || fail "status is not clean"; }
 
 # web NUMBER FIELD…: what Docker says about this instance.

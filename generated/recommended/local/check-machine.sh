@@ -23,6 +23,8 @@ sockets_and_routes() {
         for table in tcp tcp6 udp udp6 route; do
             [ ! -r "/proc/net/$table" ] || sed "1d; s/^/proc ${table%6} /" "/proc/net/$table"
         done
+        # Tailscale and others keep their routes in a table of their own, which /proc does not show.
+        ip -4 route show table all 2> /dev/null | sed -n 's|^\([0-9][0-9./]*\) .*dev \([^ ]*\) table .*|route \1 \2|p'
     elif sockets=$(netstat -an); then
         # On macOS, Docker's networks are inside a virtual machine, and hide no route.
         printf '%s\n' "$sockets" | sed 's/^/netstat /'
@@ -80,6 +82,7 @@ report() {
             # Anything wider is a default route, or a half of one that a VPN has set.
             if (prefix >= 8) { route[++routes] = dotted($4) "/" prefix; device[routes] = $3 }
         }
+        $1 == "route" && $2 !~ /\/[0-7]$/ { route[++routes] = $2 (index($2, "/") ? "" : "/32"); device[routes] = $3 }
         # BSD lets a program listen on the loopback address while another has the port on all addresses.
         $1 == "netstat" && $5 ~ /^127\.0\.0\.1\./ && $6 == "*.*" { listening[substr($5, 11) "/" substr($2, 1, 3)] }
 

@@ -91,7 +91,10 @@ unchanged() {
 ports() {
     offset=$(value LOCAL_PORT_OFFSET "$work/store") most=65535
     for port; do most=$((65535 - port)); done
-    wrong="LOCAL_PORT_OFFSET in $folder/$store has to be one number from 0 to $most, such as $((most < 10000 ? most : 10000))"
+    wrong="LOCAL_PORT_OFFSET in $folder/$store has to be one number from 0 to $most, such as $((most < 10000 ? most : 10000)), without quotes, spaces or a comment"
+    if grep '^[^#]*LOCAL_PORT_OFFSET' "$work/store" | grep -qv '^LOCAL_PORT_OFFSET='; then
+        fail "write LOCAL_PORT_OFFSET=NUMBER in $folder/$store, without \`export\` or spaces"
+    fi
     case $offset in
         '' | 0) return ;;
         0* | *[!0-9]* | ??????*) fail "$wrong" ;;
@@ -294,6 +297,7 @@ website lurus-cn 'DNS:*.lurus.cn' '*.lurus.cn'
 write each value into $folder/$store after \`NAME=\`, and run this script again; if you only want to try the cluster, enter any text"
 [ ! -e fill-secrets.sh ] || sh fill-secrets.sh
 # A single stack may not need what is taken.
-sh check-machine.sh || echo 'warning: the whole cluster cannot start yet: fix the above, and run this script again' >&2
-echo "$folder/$store: $created created. Start the cluster with:"
+next=Start
+sh check-machine.sh || next='The whole cluster cannot start yet: fix the above, and run this script again. Then start'
+echo "$folder/$store: $created created. $next the cluster with:"
 echo "  docker compose -f generated/recommended/local/docker-compose.distributed.yml up --wait"
