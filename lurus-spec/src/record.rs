@@ -8,7 +8,7 @@ mod back;
 mod leftover;
 mod moved;
 mod renamed;
-mod resized;
+pub(crate) mod resized;
 mod unused;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -30,7 +30,7 @@ use self::moved::moved;
 pub(crate) use self::objects::Objects;
 use self::resized::{Earlier, earlier};
 pub(crate) use self::rounds::Round;
-pub(crate) use self::story::{Action, Stale, Turn, fits, forced_restarts, order};
+pub(crate) use self::story::{Action, Stale, fits, forced_restarts, order};
 use self::story::{Price, Reason, orders, overview, prices, reasons};
 use crate::commit::Commit;
 use crate::description::Description;

@@ -6,6 +6,7 @@
 mod folder;
 mod kubernetes;
 mod maintenance;
+pub(crate) mod member_lists;
 mod place;
 mod reach;
 #[cfg(test)]
@@ -41,6 +42,8 @@ pub(crate) use self::reach::Reach;
 /// Something that is not as described.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Finding {
+    /// The member or the host that does not work, if it is about one.
+    pub(crate) subject: Option<String>,
     pub(crate) kind: Kind,
     pub(crate) says: String,
     /// What to type to end it, line by line.
@@ -205,6 +208,7 @@ impl On {
             Ok(answer) => answer,
             Err(why) => {
                 return vec![Finding {
+                    subject: None,
                     kind: Kind::Unknown,
                     says: format!("{component}: cannot compare {}: {why}", comparison.what),
                     types: vec![match line.contains('\n') || line.len() > 200 {
@@ -222,11 +226,14 @@ impl On {
         let differences = answer.lines().filter(|line| !line.trim().is_empty());
         let findings = differences.map(|line| {
             let (says, ends) = line.split_once('\t').unwrap_or((line, ""));
+            let procedure = ends.strip_prefix("procedure ");
+            let procedure = procedure.map(|words| format!("cargo xtask run {} {words} --on {}", plan.folder, self.name()));
             let ends = (!ends.is_empty()).then(|| ["sh", "-c", ends].map(str::to_owned).to_vec());
             Finding {
+                subject: None,
                 kind: Kind::Differs,
                 says: format!("{component}: {says}"),
-                types: ends.and_then(typed).into_iter().collect(),
+                types: procedure.or_else(|| ends.and_then(typed)).into_iter().collect(),
             }
         });
         findings.collect()
@@ -260,7 +267,7 @@ impl fmt::Display for Kind {
 /// The findings as lines. What ends several of them is printed once, below the last one.
 pub(crate) fn text(findings: &[Finding]) -> String {
     let mut out = String::new();
-    for (at, Finding { kind, says, types }) in findings.iter().enumerate() {
+    for (at, Finding { kind, says, types, .. }) in findings.iter().enumerate() {
         let style = match kind {
             Kind::Unfinished | Kind::NotReady => ERROR,
             Kind::Differs | Kind::Unknown => WARNING,

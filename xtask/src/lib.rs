@@ -19,6 +19,7 @@ mod fixture;
 mod images;
 mod interrupt;
 mod maintenance;
+mod member_lists;
 mod members;
 mod neighbours;
 mod out_of_service;

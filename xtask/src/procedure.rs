@@ -11,6 +11,7 @@ mod request;
 mod site;
 mod step;
 mod time;
+mod without;
 
 use std::fs::File;
 use std::time::Instant;
@@ -26,6 +27,7 @@ pub(crate) use self::request::Request;
 use self::step::{Steps, label};
 use crate::deploy::history::Deployment;
 use crate::deploy::journal::{Journal, Journals, RESUMES, local_folder};
+use crate::deploy::missed;
 use crate::deploy::lock::HostLock;
 use crate::deploy::session::refuse;
 use crate::members::Running;
@@ -46,6 +48,8 @@ pub(crate) struct Run<'a> {
     pub(crate) name: &'a str,
     /// The folder with images for empty hosts.
     pub(crate) images: Option<&'a Utf8Path>,
+    /// The hosts that the operator has declared down.
+    pub(crate) without: &'a [String],
 }
 
 impl<'a> Run<'a> {
@@ -62,6 +66,7 @@ impl<'a> Run<'a> {
             source: None,
             name: cluster.plan.folder.as_str(),
             images: None,
+ without: &[],
         })
     }
 
@@ -98,7 +103,10 @@ impl<'a> Run<'a> {
         if approval.abandon {
             return lock.during(|| self.abandon(&runner, &journals));
         }
-        let lock = lock.planned_now(None)?.deploying(Deployment {
+        let answering = self.without.iter().filter(|host| !runner.down.contains(host) && journals.deployed.contains(*host));
+        refuse(answering.map(|host| format!("{host} answers, and its members would keep running: leave `--without {host}` out")).collect())?;
+        runner.down.extend_from_slice(self.without);
+        let lock = lock.with_way_around(self.has_way_around()).planned_now(None)?.deploying(Deployment {
             commit: None,
             changes: vec![self.title()],
         });
@@ -141,6 +149,10 @@ impl<'a> Run<'a> {
             start.elapsed().as_secs()
         ))?;
         Ok(Verdict::Fine)
+    }
+
+    fn has_way_around(&self) -> bool {
+        self.request.command == "restore" && self.cluster.on == On::Hosts && self.steps().iter().all(|step| step.effect != Effect::SetUp)
     }
 
     /// The component that declares it.
@@ -202,8 +214,10 @@ impl<'a> Run<'a> {
         let of_source = self
             .source
             .map(|source| source.checked(&Steps::new(source), Values::new()));
+        let mut values = of_source.transpose()?.unwrap_or_default();
+        without::note(&mut values, self.without);
         Ok(Journal {
-            values: self.checked(runner, of_source.transpose()?.unwrap_or_default())?,
+            values: self.checked(runner, values)?,
             began: jiff::Timestamp::now().to_string(),
             title: self.title(),
             command: self.request.typed.clone(),
@@ -227,13 +241,19 @@ impl<'a> Run<'a> {
                 journal.summary()
             )])?;
         }
+        let mut journal = journal.clone();
+        if without::has_lost_its_progress(self, &journal) {
+            print("the member that was being restored is left out, so another one begins again; what clients have written to the restored data is lost\n")?;
+            without::note(&mut journal.values, self.without);
+            journal.done = 0;
+        }
         self.must_reach(&self.steps()[journal.done..], journals)?;
         print(&format!(
             "resuming: {}\n{}",
             journal.summary(),
             request::echo(self.automation, &journal.values)
         ))?;
-        Ok(journal.clone())
+        Ok(journal)
     }
 
     /// Refuses steps for members that cannot take part. One that missed a restore would come back with the old data.
@@ -245,18 +265,28 @@ impl<'a> Run<'a> {
         let steps = steps.iter().filter(|step| step.effect != Effect::Restart);
         let acts = steps.flat_map(|step| step.acts(&Values::new()).unwrap_or_default());
         let named = acts.filter(|(pick, ..)| *pick == Pick::Named);
-        let hosts = Vec::from_iter(
-            named.filter_map(|(_, name, _)| Some(self.cluster.plan.member(&name)?.1.host.as_str())),
-        );
+        let plan = &self.cluster.plan;
+        let members = Vec::from_iter(named.filter_map(|(_, name, _)| plan.member(&name)));
+        let on = |host: &'_ str| Vec::from_iter(members.iter().filter(|(_, one)| one.host.as_str() == host));
+        let can_spare = |host: &str| self.has_way_around() && on(host).iter().all(|(group, _)| without::can_spare(plan, group));
         let is_silent = journals.remote_hosts().is_empty();
-        let absent = journals
-            .absent
-            .iter()
-            .filter(|(host, _)| is_silent || hosts.contains(&host.as_str()));
-        refuse(absent.map(|(_, why)| why.clone()).collect()).map_err(|failure| match is_silent {
-            true => failure.then(self.cluster.other_target().trim()),
-            false => failure.then("the procedure has steps there: bring the host back, or replace it and run `rollout`"),
-        })
+        let mut absent = journals.absent.clone();
+        if self.has_way_around() {
+            let empty = journals.remote_hosts().into_iter().filter(|host| !journals.deployed.contains(*host) && !journals.deployed.is_empty());
+            absent.extend(empty.map(|host| (host.to_owned(), format!("{host} is empty"))));
+        }
+        absent.retain(|(host, _)| is_silent || !(on(host).is_empty() || self.without.contains(host) && can_spare(host)));
+        let hosts = Vec::from_iter(absent.iter().map(|(host, _)| host.as_str()));
+        let advice = if is_silent {
+            self.cluster.other_target().trim().to_owned()
+        } else if hosts.iter().all(|host| can_spare(host)) {
+            missed::way_around(&hosts)
+        } else if journals.unfinished.is_some() {
+            "the procedure has steps there: bring the host back; or add `--abandon`, replace the host, run `rollout`, and begin again".to_owned()
+        } else {
+            "the procedure has steps there: bring the host back, or replace it and run `rollout`".to_owned()
+        };
+        refuse(absent.iter().map(|(_, why)| why.clone()).collect()).map_err(|failure| failure.then(&advice))
     }
 
     fn abandon(&self, runner: &Steps<'_>, journals: &Journals) -> Result<Verdict, Failure> {

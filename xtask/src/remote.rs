@@ -1,6 +1,7 @@
 //! How commands reach hosts, many of them at the same time, and the reason that a failed one gives.
 
 mod ask;
+mod command;
 #[cfg(test)]
 mod login_tests;
 pub(crate) mod process;
@@ -13,6 +14,7 @@ use lurus_spec::ir::Plan;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 use lurus_spec::targets::k3s::K3s;
 
+pub(crate) use self::command::Root;
 pub(crate) use self::ask::{ask, ask_within};
 use crate::threads;
 
@@ -45,6 +47,28 @@ fn is_relayed(settings: &str) -> bool {
 /// Shell lines that make `ssh HOST` use the address, user and port that the inventory says. What it does not say is left to
 /// ~/.ssh/config. In the root of the repository, they also make `kubectl` use the cluster's credentials.
 pub(crate) fn ssh_function(plan: &Plan) -> String {
+    ssh_function_with(plan, &[])
+}
+
+/// A name for a machine that the inventory does not have.
+#[derive(Debug)]
+pub(crate) struct Alias {
+    pub(crate) name: String,
+    /// The name under which ~/.ssh/config has its other settings.
+    pub(crate) host: String,
+    /// Such as `Port=22`.
+    pub(crate) options: Vec<String>,
+}
+
+/// The same, with further machines.
+pub(crate) fn ssh_function_with(plan: &Plan, aliases: &[&Alias]) -> String {
+    let aliases = aliases.iter().map(|Alias { name, host, options }| {
+        let options = Vec::from_iter(options.iter().map(|option| format!("-o{option}")));
+        let words = [name, host].into_iter().chain(&options).map(String::as_str);
+        let words = quoted(&Vec::from_iter(words));
+        format!("            {name}) connect_as \"${{is_shared:+$inventory_id.$word}}\" {words} \"$@\"; return ;;\n")
+    });
+    let aliases: String = aliases.collect();
     let said = plan.inventory.hosts().iter().filter_map(|host| {
         let options = host
             .ssh_options()
@@ -75,7 +99,7 @@ pub(crate) fn ssh_function(plan: &Plan) -> String {
             # Compression is set for a whole connection, and -G makes none.
             -oControlPath=* | -C | -G) is_shared='' && continue ;;
             -*) continue ;;
-{said}        esac
+{aliases}{said}        esac
         break
     done
     connect "${{is_shared:+$inventory_id.$word}}" "$@"

@@ -1,4 +1,11 @@
-//! Deploys the committed files to the hosts of a cluster, whatever they run now. [`Rollout::run`] lists the phases.
+//! Deploys the committed files to the hosts of a cluster, whatever they run now.
+//!
+//! | part | module | result |
+//! |---|---|---|
+//! | observe | [`observe`], [`roles`] | what runs on described and former hosts; who leads among the members that restart |
+//! | plan | [`change`], [`plan`] | what has to change, and the stages that do it. Neither asks a host |
+//! | check | [`check`] | a refusal, or notes on outages |
+//! | run | [`Session`] | |
 //!
 //! What the hosts run is read from them and not from the last commit: they may be behind it, and not all equally. Steps may be repeated, so
 //! the same command finishes an interrupted rollout.
@@ -6,20 +13,26 @@
 mod capacity;
 mod certificates;
 mod change;
+mod check;
 mod compare;
+mod departures;
 mod encryption;
 mod facts;
-mod gather;
+mod former;
 mod kubernetes;
-mod left;
+mod lists;
 pub(crate) mod local;
 mod membership;
-mod namesakes;
+mod moving;
+mod observe;
+mod order;
 mod outage;
 mod passes;
 #[cfg(test)]
 mod plans;
+mod plan;
 mod preflight;
+mod roles;
 mod problems;
 mod secrets;
 mod steps;
@@ -36,6 +49,7 @@ use lurus_spec::targets::hosts::Hosts;
 
 pub(crate) use self::encryption::Pass;
 use self::facts::HostFacts;
+use self::observe::Observed;
 pub(crate) use self::preflight::{must_be_committed, saved_images};
 use crate::commit::Checkout;
 use crate::deploy::history::{Deployment, ROLLOUT};
@@ -61,6 +75,8 @@ pub(crate) struct Options {
     pub(crate) checkout: Checkout,
     /// Whether it may lack the commit that the hosts run.
     pub(crate) rolls_back: bool,
+    /// A former host of which no described one knows.
+    pub(crate) from: Option<String>,
     pub(crate) extent: Extent,
 }
 
@@ -100,35 +116,52 @@ impl Rollout<'_> {
         options: &Options,
         plan_of: &dyn Fn(&Compiled) -> Plan,
     ) -> Result<(), Failure> {
-        let (_copies, hosts) = self.gather_facts(options.on)?;
-        self.check_procedures(options, &hosts)?;
-        self.check_commits(options, &hosts)?;
-        self.check_namesakes(options, &hosts)?;
-        self.check_hosts(&hosts, options.anyway)?;
-        self.warn_of_small_hosts(&hosts);
-        let passes = self.plan_passes(options, &hosts)?;
+        let (_copies, observed) = self.observe(options)?;
+        let hosts = &observed.hosts;
+        self.check_procedures(options, hosts)?;
+        self.check_commits(options, hosts)?;
+        self.check_hosts(&observed, options)?;
+        self.warn_of_small_hosts(hosts);
+        let passes = self.plan_passes(options, hosts)?;
         if passes.is_empty() {
-            return self.apply(options, &hosts);
+            return self.apply(options, &observed);
         }
-        let planned = Cell::new(Some(&hosts));
+        let planned = Cell::new(Some(hosts));
         self.in_passes(options, &passes, plan_of, |rollout, options| {
-            let (_copies, hosts) = rollout.gather_facts(options.on)?;
+            let (_copies, observed) = rollout.observe(options)?;
             match planned.take() {
-                Some(planned) => preflight::must_be_unchanged(planned, &hosts)?,
-                None => rollout.check_commits(options, &hosts)?,
+                Some(planned) => preflight::must_be_unchanged(planned, &observed.hosts)?,
+                None => rollout.check_commits(options, &observed.hosts)?,
             }
-            rollout.check_hosts(&hosts, options.anyway)?;
-            rollout.apply(options, &hosts)
+            rollout.check_hosts(&observed, options)?;
+            rollout.apply(options, &observed)
         })
     }
 
+    /// The checked stages that bring hosts with Compose to today's files; none if they run with them.
+    fn change_hosts(&self, options: &Options, observed: &Observed) -> Result<Vec<Stage>, Failure> {
+        // Whatever else has changed had a pass of its own, and the order of this one needs no person.
+        let anyway = options.anyway || self.pass.moves() && options.consent.plan.is_none();
+        let change = self.change(observed, anyway)?;
+        let roles = self.roles(observed, &change, anyway)?;
+        let cluster = check::cluster(self.plan, observed, &roles.leaders);
+        let mut stages = self.stages(observed, change, roles, anyway);
+        check::check(self.plan, cluster, &mut stages, options.anyway)?;
+        Ok(stages)
+    }
+
     /// The phases of one pass.
-    fn apply(&self, options: &Options, hosts: &BTreeMap<String, HostFacts>) -> Result<(), Failure> {
+    fn apply(&self, options: &Options, observed: &Observed) -> Result<(), Failure> {
+        let hosts = &observed.hosts;
         let plan = &self.order_components(options, hosts)?;
-        let rollout = Rollout { plan, ..*self };
+        let shell = &self.shell_with(&observed.former);
+        // A former host is missing from no group.
+        let in_use = former::in_use(plan);
+        let without = &Vec::from_iter(self.without.iter().filter(|host| in_use.contains(host.as_str())).cloned());
+        let rollout = Rollout { plan, shell, without, ..*self };
         let mut stages = match options.on {
             On::K3s => rollout.change_pods(options, hosts)?,
-            On::Hosts | On::Local => rollout.change_hosts(options, hosts)?,
+            On::Hosts | On::Local => rollout.change_hosts(options, observed)?,
         };
         if options.extent == Extent::SetUp {
             let starts = |stage: &Stage| {
@@ -148,7 +181,7 @@ impl Rollout<'_> {
         stages: &[Stage],
     ) -> Result<(), Failure> {
         let cluster = self.compiled.name.as_str();
-        let lock = self.lock(hosts).deploying(Deployment {
+        let lock = self.lock(hosts).with_way_around(options.on == On::Hosts).deploying(Deployment {
             commit: options.checkout.head.clone(),
             changes: self.summary(options, hosts)?,
         });

@@ -13,6 +13,7 @@ use lurus_spec::targets::hosts::Hosts;
 use serde_json::Value;
 
 use crate::deploy::history::History;
+use crate::drift::member_lists::MemberLists;
 use crate::drift::{Finding, Kind, Reach, few};
 use crate::remote::{each, last_line};
 
@@ -29,6 +30,8 @@ pub(crate) struct Vitals<'p> {
     running: BTreeMap<String, String>,
     /// Whether each instance passes its readiness check.
     ready: BTreeMap<String, bool>,
+    /// What stores say about their members.
+    lists: MemberLists,
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -47,12 +50,15 @@ impl<'p> Vitals<'p> {
                 .iter()
                 .map(|host| Hosts::vitals(plan, &index, host, &reach.dead, &history)),
         );
-        Self::read(
+        let mut vitals = Self::read(
             plan,
             hosts
                 .into_iter()
                 .zip(each(&lines, |line| reach.ask(line, None))),
-        )
+        );
+        let running = vitals.running.keys().map(String::as_str).collect();
+        vitals.lists = MemberLists::ask(plan, &running, &|line, input| reach.ask(line, input));
+        vitals
     }
 
     fn read(
@@ -65,6 +71,7 @@ impl<'p> Vitals<'p> {
             silent: Vec::new(),
             running: BTreeMap::new(),
             ready: BTreeMap::new(),
+ lists: MemberLists::default(),
         };
         for (host, printed) in hosts {
             for (question, answer) in printed.iter().flat_map(|text| answers(text)) {
@@ -172,7 +179,7 @@ impl<'p> Vitals<'p> {
     /// What does not serve, causes before their effects, except members and hosts that these findings have named.
     pub(crate) fn causes(&self, known: &[Finding]) -> Vec<Finding> {
         let cluster = &self.plan.folder;
-        let is_known = |start: String| known.iter().any(|one| one.says.starts_with(&start));
+        let is_known = |name: &str| known.iter().any(|one| one.subject.as_deref() == Some(name));
         let mut causes: Vec<(String, Option<String>)> = Vec::new();
         for (peer, hosts) in self
             .answers
@@ -213,7 +220,7 @@ impl<'p> Vitals<'p> {
             } else {
                 continue;
             };
-            if !is_known(format!("{name} on {host}:")) {
+            if !is_known(name) {
                 causes.push((
                     format!("{name} on {host}: {problem}"),
                     Some(format!("cargo xtask logs {cluster} {name}")),
@@ -250,6 +257,7 @@ impl<'p> Vitals<'p> {
             }),
         );
         let causes = causes.into_iter().map(|(says, hint)| Finding {
+            subject: None,
             kind: Kind::NotReady,
             says,
             types: Vec::from_iter(hint),
@@ -257,13 +265,14 @@ impl<'p> Vitals<'p> {
         let silent = self
             .silent
             .iter()
-            .filter(|(host, _)| !is_known(format!("{host} does not answer")));
+            .filter(|(host, _)| !is_known(host));
         let silent = silent.map(|(host, why)| Finding {
+            subject: None,
             kind: Kind::Unknown,
             says: format!("{host} cannot run its checks: {why}"),
             types: Vec::new(),
         });
-        causes.chain(silent).collect()
+        self.lists.findings.iter().cloned().chain(causes).chain(silent).collect()
     }
 
     /// A line for each kind of alert that fires, critical ones first. A dead host has only the one that says so.

@@ -403,7 +403,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "cb8a3adacadd5cc8"
+      lurus.config: "ab292fe0a92a098c"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -471,7 +471,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "8178fa4ef7bb5bd2"
+      lurus.config: "15c5b7b077bf85a3"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -539,7 +539,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "61c5fc9bce12c226"
+      lurus.config: "61d380ca3035d8d0"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
@@ -733,7 +733,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: node-1
-      lurus.config: "4ec1a07fc5772751"
+      lurus.config: "bc725d1da0c7731b"
   pgbouncer-2:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -786,7 +786,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: node-2
-      lurus.config: "d29f35e3ad6bab0b"
+      lurus.config: "609a2268daf11db2"
   pgbouncer-3:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -839,7 +839,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: node-3
-      lurus.config: "6c66b80e01306558"
+      lurus.config: "b178646847969032"
   pgbouncer-exporter-1:
     image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:

@@ -1155,7 +1155,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-1
-      lurus.config: "0e4bacdb04949ae2"
+      lurus.config: "f2ed4bb822320da5"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     command:
@@ -1210,7 +1210,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-2
-      lurus.config: "bd2d4e306177cd8f"
+      lurus.config: "52e4c0f36facf59f"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

@@ -403,7 +403,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-1
-      lurus.config: "c568b7bc50899423"
+      lurus.config: "08b5bcdb16ab3059"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -471,7 +471,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-2
-      lurus.config: "03104fe3f35cfd01"
+      lurus.config: "1ccdf26316114fae"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -539,7 +539,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-3
-      lurus.config: "7f37639f926b6761"
+      lurus.config: "9ec84b699a535f14"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
@@ -733,7 +733,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: app-1
-      lurus.config: "7cc6b0d3bffefbed"
+      lurus.config: "63ae05a40c2ccc92"
   pgbouncer-2:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -786,7 +786,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: app-2
-      lurus.config: "3ac2ee511fe23310"
+      lurus.config: "e647bd59eba68203"
   pgbouncer-3:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -839,7 +839,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: app-3
-      lurus.config: "b5f59407db9dbce4"
+      lurus.config: "342f10498b9f089c"
   pgbouncer-exporter-1:
     image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:

@@ -64,6 +64,10 @@ pub struct AutomatedStep {
     pub effect: Effect,
     /// What it does; for a check or a wait, the condition.
     pub title: String,
+    /// Whether it is a check whose commands all have to fail.
+    pub must_fail: bool,
+    /// The text after which the program of an `instead` is stopped.
+    pub until: Option<String>,
     lines: Vec<Vec<String>>,
 }
 
@@ -103,6 +107,8 @@ pub enum Pick {
     Any,
     /// The named one, or a container in its place if it does not run.
     At,
+    /// The named one if it runs and its host answers, and else nobody.
+    Running,
 }
 
 impl Automation {
@@ -201,8 +207,9 @@ impl AutomatedStep {
     /// Reads a block; `None` if its head names no effect.
     pub(super) fn read(head: &str, text: &str) -> Option<Self> {
         let (effect, title) = head.split_once(": ")?;
+        let must_fail = effect == "check-fails";
         let effect = match effect {
-            "check" => Effect::Check,
+            "check" | "check-fails" => Effect::Check,
             "change" => Effect::Change,
             "destroy" => Effect::Destroy,
             "try" => Effect::Try,
@@ -217,6 +224,8 @@ impl AutomatedStep {
         Some(Self {
             effect,
             title: title.to_owned(),
+            must_fail,
+            until: None,
             lines: lines_of_words(text),
         })
     }
@@ -233,6 +242,7 @@ impl AutomatedStep {
                 ("primary:", Pick::Primary),
                 ("any:", Pick::Any),
                 ("at:", Pick::At),
+("running:", Pick::Running),
             ] {
                 if let Some(member) = words.get(1).and_then(|word| word.strip_prefix(prefix)) {
                     (pick, words[1]) = (meant, member.to_owned());

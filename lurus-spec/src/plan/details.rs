@@ -5,6 +5,9 @@ use std::sync::LazyLock;
 
 use serde::Serialize;
 
+use super::member_list::MemberList;
+use super::temporary_login::TemporaryLogin;
+use crate::literal::SecretName;
 use super::automation::Automation;
 use super::container::Container;
 use super::{PortName, Text};
@@ -21,6 +24,17 @@ pub struct Details {
     pub(crate) probes: Vec<super::ClientProbe>,
     /// By the names of the edges.
     pub(crate) served: BTreeMap<crate::literal::DomainName, super::ServedDetails>,
+    pub(crate) temporary_logins: BTreeMap<SecretName, TemporaryLogin>,
+}
+
+/// The login that clients can use while this password is rotated.
+pub fn temporary_login<'d>(details: &'d Details, secret: &SecretName) -> Option<&'d TemporaryLogin> {
+    details.temporary_logins.get(secret)
+}
+
+/// The list that a workload keeps of its members.
+pub fn member_list<'d>(details: &'d Details, workload: &Name) -> Option<&'d MemberList> {
+    details.workload(workload).member_list.as_ref()
 }
 
 impl Details {
@@ -98,6 +112,12 @@ pub struct WorkloadDetails {
     pub before_first_run: Option<String>,
     /// A command that prints a few words for the table of `status`, or nothing. It runs in each member.
     pub summary: Option<Vec<Text>>,
+    /// Whether a member that starts empty at a new address gets its data from the others. Without that, members that talk to each
+    /// other cannot move to another host.
+    pub is_rebuilt_by_peers: bool,
+    /// The files and folders in its volumes that hold passwords. A host that leaves the cluster deletes them.
+    pub secret_files: Vec<&'static str>,
+    pub(crate) member_list: Option<MemberList>,
     /// A command that prints the active alerts as JSON: `data.alerts`, each with `state`, `labels` and `annotations`.
     #[doc(hidden)]
     pub firing: Option<Vec<Text>>,

@@ -180,6 +180,11 @@ impl Section {
             self.automations.push(Automation::declared(id, &text)?);
             return Ok(());
         }
+        if head == "auto until" {
+            let step = self.automations.last_mut().and_then(|command| command.steps.last_mut());
+            step.ok_or("`auto until` belongs to no step")?.until = Some(text.trim().to_owned());
+            return Ok(());
+        }
         let manual = self.steps.last_mut();
         let manual = manual.ok_or_else(|| format!("{text}: it belongs to no step"));
         let only_automated = head.strip_prefix("auto ");

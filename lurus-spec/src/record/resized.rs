@@ -4,6 +4,12 @@ use super::moved::read_address;
 use super::{Record, Subject};
 use crate::plan::{Cost, Member, MemberSteps, MostMembers, Steps, Workload};
 
+/// The values that a description has for an option.
+pub fn recorded<'r>(record: &'r Record, subject: &Subject, option: &str) -> Vec<&'r str> {
+    let said = record.said.get(&(subject.clone(), option.to_owned()));
+    said.into_iter().flatten().map(|said| said.value.as_str()).collect()
+}
+
 impl Record {
     /// The steps for members that are new while others of their group have data; `None` if the component is new too, or needs no
     /// steps.

@@ -219,7 +219,7 @@ fn moves_data(change: &Change) -> bool {
 fn undo(causes: &[&Change]) -> String {
     if let Some(hosts) = causes.iter().find_map(|change| in_order(change)) {
         return format!(
-            "members are numbered in the order of their hosts, so add and remove hosts at the end of the list, as in `{hosts}`"
+            "members are numbered in the order of their hosts, so add hosts at the end, and give the place of one that leaves to a new one or to the last, as in `{hosts}`"
         );
     }
     let mut renamed = causes.iter().filter_map(|change| match &change.subject {
@@ -253,13 +253,10 @@ fn counted(before: &str, after: &str) -> Option<String> {
         let was = before.iter().position(|other| other == host);
         was.is_some_and(|was| was != now)
     });
-    let new = after.iter().filter(|host| !before.contains(host));
-    let hosts: Vec<&str> = before
-        .iter()
-        .chain(new)
-        .copied()
-        .take(after.len())
-        .collect();
+    let keeps_place = |at: usize| before.get(at).copied().filter(|host| after.contains(host));
+    let kept = Vec::from_iter((0..after.len()).filter_map(keeps_place));
+    let mut others = after.iter().copied().filter(|host| !kept.contains(host));
+    let hosts = Vec::from_iter((0..after.len()).filter_map(|at| keeps_place(at).or_else(|| others.next())));
     is_moved.then(|| hosts.join(", "))
 }
 

@@ -1,9 +1,9 @@
-//! Finds members with data that a change puts on another machine. A member's name is its position in a list of hosts, so the new one
-//! would start empty under the name of the old one.
+//! Finds members with data that a change puts on another machine, and says how their data gets there.
 
 use std::fmt;
 
 use lurus_spec::ir::Plan;
+use lurus_spec::literal::Name;
 use lurus_spec::plan::{Member, Workload};
 use lurus_spec::record::{Change, Record, Subject};
 
@@ -19,11 +19,6 @@ impl Relocation<'_> {
     /// Whether only the address is new. The description cannot tell whether that is the same machine.
     pub(crate) fn keeps_host_name(&self) -> bool {
         self.from == self.member.host.as_str()
-    }
-
-    /// Whether it has no peers and no leader lock, so that nothing could mistake it for its namesake.
-    pub(crate) fn is_standalone(&self) -> bool {
-        self.workload.members.len() == 1 && self.workload.leads.is_none()
     }
 }
 
@@ -94,23 +89,49 @@ fn former_host<'c>(
     }
 }
 
-/// What to do instead, as indented lines.
-pub(crate) fn alternatives(plan: &Plan, relocations: &[Relocation<'_>]) -> String {
-    let cluster = &plan.folder;
-    let mut lines = vec![
-        format!(
-            "to replace a machine: undo this change, run `cargo xtask maintenance {cluster} HOST` if it still works, power it off for good, give the new one its name and addresses, and roll out; keep the old disk, because what only that host has, such as backups, starts empty"
-        ),
-        "to add or remove hosts: change only the end of each `.on(…)`".to_owned(),
-        format!(
-            "to give the same machine another address: keep its name, and follow \"Change host addresses\" in the runbook, generated/{cluster}/README.md"
-        ),
-    ];
-    if relocations
-        .iter()
-        .all(|moved| moved.is_standalone() && !moved.keeps_host_name())
-    {
-        lines.push("to start empty because the old host is down: keep that host in the inventory, and roll out with `--without HOST`".to_owned());
+/// How a member's data gets to another machine.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Transport {
+    /// It starts empty, and the other members send it their data.
+    Rebuilt,
+    /// It stops, and its volumes are copied.
+    Copied,
+}
+
+/// `None` if other members remember its address.
+pub(crate) fn transport(plan: &Plan, workload: &Workload) -> Option<Transport> {
+    let stores = plan.workloads.iter().filter(|group| group.component == workload.component && !group.volumes.is_empty());
+    let stores = Vec::from_iter(stores);
+    let is_store = |name: &Name| stores.iter().any(|group| group.name == *name);
+    let has_peers = stores.iter().map(|group| group.members.len()).sum::<usize>() > 1
+        && plan.flows.iter().any(|flow| is_store(&flow.from) && is_store(&flow.to));
+    match has_peers {
+        true => plan.details_of(workload).is_rebuilt_by_peers.then_some(Transport::Rebuilt),
+        false => Some(Transport::Copied),
     }
-    format!("  {}", lines.join("\n  "))
+}
+
+/// Why members of this group cannot move, and what works instead.
+pub(crate) fn obstacle(plan: &Plan, workload: &Workload) -> Option<String> {
+    transport(plan, workload).is_none().then(|| {
+        format!(
+            "the other members of {} remember its address; undo this change, run `cargo xtask maintenance {} HOST`, power the machine off for good, give the new one its name and addresses, and roll out",
+            workload.component, plan.folder
+        )
+    })
+}
+
+/// Whether a rollout carries out this move among all of a change, without being told more than the description.
+pub(crate) fn is_routine(plan: &Plan, before: &Record, moved: &Relocation<'_>, all: &[Relocation<'_>]) -> bool {
+    let peers = Vec::from_iter(all.iter().filter(|other| other.workload.name == moved.workload.name));
+    // Usually a host has left the middle of a list.
+    let is_shifted = peers.iter().any(|one| !one.keeps_host_name() && peers.iter().any(|other| other.from == one.member.host.as_str()));
+    let is_new = |host: &str| !before.has_members_on(host) || all.iter().any(|one| one.keeps_host_name() && one.from == host);
+    // Only a host that stays knows of the others.
+    let is_known = plan.members().any(|(_, member)| !is_new(member.host.as_str()));
+    is_known && !is_shifted && match transport(plan, moved.workload) {
+        Some(Transport::Rebuilt) => peers.len() * 2 <= moved.workload.members.len(),
+        Some(Transport::Copied) => true,
+        None => false,
+    }
 }

@@ -21,7 +21,7 @@ mod order;
 mod overview;
 
 pub(super) use self::order::orders;
-pub(crate) use self::order::{Action, Stale, Turn, forced_restarts, order};
+pub(crate) use self::order::{Action, Stale, forced_restarts, order};
 pub(crate) use self::overview::fits;
 pub(super) use self::overview::overview;
 

@@ -84,12 +84,13 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         ));
     }
     let down = Vec::from_iter(silent.into_iter().map(|(host, _)| host));
-    let runtime = runtime::without(on, plan, &down);
+    let runtime = runtime::with_readiness(on, plan, &down, |group| group.members.iter().any(|one| names.contains(&&one.name)), &|line| shell.ask(line));
     let states = runtime.observe(&hosts, &|line| shell.ask(line));
     let states = states.map_err(|silent| Failure::Machine(silent.join("\n")))?;
 
     let alerts = Alerts::now(on.target(), plan, &shell, |_, one| {
-        states.contains_key(one.name.as_str())
+        // While a host is down, its alerts begin to fire one by one.
+        (down.is_empty() || on != On::Hosts) && states.contains_key(one.name.as_str())
     });
     let mut stages = Vec::new();
     for turn in &plan.order {

@@ -3,6 +3,7 @@
 use camino::Utf8PathBuf;
 use clap::Args;
 
+use crate::deploy::missed;
 use crate::members::{Running, Where};
 use crate::outcome::{Failure, Verdict};
 use crate::procedure::{Approval, Request, Run};
@@ -54,6 +55,9 @@ pub(crate) struct Arguments {
     /// Overwrite a whole store although its current data cannot be backed up first
     #[arg(long, conflicts_with_all = ["site", "table", "database", "only"])]
     anyway: bool,
+    /// Restore a store without the members on this host, which is down. They follow the restored one when it is back. May be repeated
+    #[arg(long, value_name = "HOST", conflicts_with = "site")]
+    without: Vec<String>,
     #[command(flatten)]
     approval: Approval,
 }
@@ -83,6 +87,8 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         request.noun = format!("restore of `{part}`");
     }
     let mut run = Run::new(workspace, &cluster, &request)?;
+    missed::must_be_hosts(&cluster.plan, cluster.on, &arguments.without)?;
+    run.without = &arguments.without;
     run.images = arguments.images.as_deref();
     run.carry_out(&arguments.approval.anyway(arguments.anyway))
 }

@@ -2,6 +2,7 @@
 
 use camino::Utf8PathBuf;
 use clap::Args;
+use lurus_spec::literal::HostName;
 
 use crate::commit::Checkout;
 use crate::deploy::runner::Shell;
@@ -42,9 +43,12 @@ pub(crate) struct Arguments {
     /// Copy the images in this folder, saved by `cargo xtask images CLUSTER --save FOLDER`, to hosts that cannot reach a registry
     #[arg(long, value_name = "FOLDER")]
     images: Option<Utf8PathBuf>,
-    /// Leave out a host that is down; the next rollout catches it up. May be repeated
+    /// Leave out a host that is down; the next rollout catches it up. If members move away from it, it has to stay off. May be repeated
     #[arg(long, value_name = "HOST")]
     without: Vec<String>,
+    /// Move the members of this former host, with their data. It is needed only if no host stays, because the others know of it
+    #[arg(long, value_name = "HOST", value_parser = |name: &str| name.parse::<HostName>().map_err(|why| why.to_string()))]
+    from: Option<HostName>,
     /// How long an instance of a service may take to pass its readiness check [default: 180]
     #[arg(long, value_name = "SECONDS")]
     patience: Option<u64>,
@@ -91,6 +95,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         consent: consent.clone(),
         anyway: *anyway,
         checkout: Checkout::of(workspace, cluster),
+        from: arguments.from.as_ref().map(ToString::to_string),
         rolls_back: arguments.roll_back,
         extent: Extent::Whole,
     };
@@ -137,6 +142,7 @@ impl Arguments {
             ("--unlock", is_local && self.unlock),
             ("--plan FILE", is_local && self.consent.script().is_some()),
             ("--without", !on_hosts && !self.without.is_empty()),
+            ("--from", !on_hosts && self.from.is_some()),
             ("--patience", !on_hosts && self.patience.is_some()),
         ];
         match unused.into_iter().find(|(_, is_unused)| *is_unused) {

@@ -28,6 +28,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         on,
         yes,
         plan,
+ without,
     } = &arguments.request();
     let tls = certificates.then_some(Phase::Renew);
     let tls = tls.or(ca.then_some(Phase::TrustBoth));
@@ -69,7 +70,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         [word, cluster, names @ ..] if word == "rotate" => {
             if *ignore_unreachable {
                 return Err(Failure::Usage(
-                    "`rotate` needs every host that uses the secret: leave out `--ignore-unreachable`".to_owned(),
+                    "`rotate` has to know which hosts are down: replace `--ignore-unreachable` with `--without HOST`".to_owned(),
                 ));
             }
             if *allow_danger {
@@ -83,6 +84,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
                 names,
                 tls,
                 on.unwrap_or(On::Local),
+                without,
                 &Consent::new(*plan, *yes),
             )
         }

@@ -146,12 +146,24 @@ impl Report<'_> {
             )
         });
         let mut drift = drift?;
-        if let Some(journal) = journals?.unfinished {
+        let journals = journals?;
+        for host in &journals.behind {
+            self.findings(vec![Finding {
+                subject: None,
+                kind: Kind::Unfinished,
+                says: format!("{host} has missed a rotation; catch it up once it is back or replaced"),
+                types: vec![format!("cargo xtask rollout {}", plan.folder)],
+            }])?;
+        }
+        // The usual fixes would fetch its old secrets.
+        let has_hints = journals.behind.is_subset(&reach.dead);
+        if let Some(journal) = journals.unfinished {
             // The lock is its own, and so is the rollout of a site.
             drift
                 .findings
                 .retain(|finding| finding.kind != Kind::Unfinished);
             self.findings(vec![Finding {
+                subject: None,
                 kind: Kind::Unfinished,
                 says: format!(
                     "{}; unless it is still running, resume it before anything else",
@@ -162,6 +174,7 @@ impl Report<'_> {
             // The usual fixes would start members with half of their data.
             self.has_hints = false;
         }
+        self.has_hints &= has_hints;
         drift.findings.sort_by_key(|finding| finding.kind);
         let (causes, mut rest): (Vec<_>, Vec<_>) = drift
             .findings
@@ -182,6 +195,7 @@ impl Report<'_> {
         }
         let ending = secrets::tls::ending(workspace, on.target(), plan)?;
         rest.extend(ending.map(|(says, command)| Finding {
+            subject: None,
             kind: Kind::Differs,
             says,
             types: vec![command],
@@ -252,6 +266,7 @@ fn behind(workspace: &Workspace, vitals: &Vitals<'_>) -> Vec<Finding> {
         &vitals.histories(),
     );
     let finding = |says| Finding {
+        subject: None,
         kind: Kind::Differs,
         says,
         types: Vec::new(),
@@ -263,6 +278,7 @@ fn behind(workspace: &Workspace, vitals: &Vitals<'_>) -> Vec<Finding> {
 fn unfinished(workspace: &Workspace, compiled: &Compiled, on: On) -> Result<Vec<Finding>, Failure> {
     let begun = secrets::unfinished(workspace, compiled, Scope::of(on.name()))?.into_iter();
     let findings = begun.map(|(name, command)| Finding {
+        subject: None,
         kind: Kind::Unfinished,
         says: format!("the rotation of {name} is unfinished; resume it before anything else"),
         types: vec![command],

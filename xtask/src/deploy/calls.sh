@@ -87,7 +87,7 @@ ask() (
         [ $status != 0 ] || exit 0
         # sudo, Docker and kubectl exit with 1 for their own errors too.
         case $said in
-            *'is not running'* | *'is restarting'* | *'No such container'* | *'(NotFound)'* | *'container not found'* | *'not have a host assigned'*) exit 1 ;;
+            *'is not running'* | *'is restarting'* | *'No such container'* | *'docker: command not found'* | *'(NotFound)'* | *'container not found'* | *'not have a host assigned'*) exit 1 ;;
             *'sudo: '* | *' daemon'* | *'docker.sock'* | *'Error from server'* | *' to the server'* | 'error'[:\ ]*) ;;
             *) is_unknown $status || exit 1 ;;
         esac
@@ -102,3 +102,30 @@ back_off() {
     if [ "$1" -lt 4 ]; then sleep 0.25; elif [ "$1" -lt 30 ]; then sleep 1; else sleep 2; fi
 }
 
+
+# piped SENDER RECEIVER: fails if either end does. Not every sh has pipefail.
+piped() (
+    set +e
+    sent=$(mktemp) || exit 75
+    trap 'rm -f "$sent"' EXIT
+    { (eval "$1"); echo $? >"$sent"; } | (eval "$2") || exit
+    read -r status <"$sent" || exit 75
+    exit "$status"
+)
+
+# fed_by_first RECEIVER SENDER…: gives the receiver the output of the first sender that has any.
+fed_by_first() (
+    receiver=$1
+    shift
+    for sender; do
+        text=$(eval "$sender") || exit
+        [ -z "$text" ] || { printf '%s\n' "$text" | eval "$receiver"; exit; }
+    done
+)
+
+# with_status COMMAND: prints its status, a space, and its output and errors.
+with_status() (
+    set +e
+    printed=$(attempt "$1")
+    printf '%s %s\n' $? "$printed"
+)

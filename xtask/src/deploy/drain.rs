@@ -11,6 +11,7 @@ use lurus_spec::targets::Target;
 use lurus_spec::targets::hosts::quoted;
 
 use super::runner::Shell;
+use super::stage::Stage;
 use crate::remote::each;
 use crate::terminal::{WARNING, eprint};
 
@@ -34,6 +35,39 @@ pub(crate) fn take_out(
         on_edges(target, plan, edge, &words, without)
     });
     lines.collect()
+}
+
+/// Whether a load balancer can take members of this group out.
+pub(crate) fn is_routed(plan: &Plan, group: &Workload) -> bool {
+    edges(plan).any(|(_, draining)| group.members.iter().any(|member| draining.servers.contains_key(&member.name)))
+}
+
+/// Like [`take_out`], for members that the description may have elsewhere or not at all, in the load balancers that run.
+pub(crate) fn take_out_by_name(
+    target: &dyn Target,
+    plan: &Plan,
+    members: &[(&Workload, &Member)],
+    runs: impl Fn(&Member) -> bool,
+) -> Vec<String> {
+    let lines = edges(plan).filter_map(|(edge, draining)| {
+        let limit = members.iter().map(|(group, _)| group.stop.needed).max()?;
+        let servers = members.iter().map(|(_, member)| &member.name).collect();
+        let down = edge.members.iter().filter(|one| !runs(one)).map(|one| one.host.to_string());
+        on_edges(target, plan, edge, &with(&draining.take_out, limit.as_secs(), &servers), &Vec::from_iter(down))
+    });
+    lines.collect()
+}
+
+/// The stage that keeps requests from these instances on hosts that are down. They would return with an old release or password.
+pub(crate) fn keep_out(target: &dyn Target, plan: &Plan, members: &[&Member], without: &[String]) -> Stage {
+    let names = Vec::from_iter(members.iter().map(|member| member.name.as_str())).join(", ");
+    let title = format!("the other load balancers keep {names} out until a rollout has caught up");
+    let mut stage = Stage::alone(title, take_out(target, plan, members, without));
+    let edges = edges(plan).flat_map(|(edge, _)| &edge.members);
+    stage.notes.extend(edges.filter(|edge| without.contains(&edge.host.to_string())).map(|edge| {
+        format!("if {} returns before that, its own {} uses what it has: keep it out of DNS", edge.host, edge.name)
+    }));
+    stage
 }
 
 /// The lines that send requests to these members again. They have to be ready.
@@ -65,6 +99,14 @@ pub(crate) fn put_back_all(target: &dyn Target, plan: &Plan, without: &[String])
     let lines = edges(plan).filter_map(|(edge, draining)| {
         let words = with(&draining.put_back, 0, &BTreeSet::new());
         on_edges(target, plan, edge, &words, without)
+    });
+    lines.collect()
+}
+
+/// The same for these servers, described or not.
+pub(crate) fn put_back_by_name(target: &dyn Target, plan: &Plan, servers: &BTreeSet<Name>, without: &[String]) -> Vec<String> {
+    let lines = edges(plan).filter(|_| !servers.is_empty()).filter_map(|(edge, draining)| {
+        on_edges(target, plan, edge, &with(&draining.put_back, 0, &servers.iter().collect()), without)
     });
     lines.collect()
 }

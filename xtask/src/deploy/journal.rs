@@ -14,10 +14,10 @@ use super::lock::is_abandoned;
 use super::runner::Shell;
 use super::session::refuse;
 use crate::outcome::Failure;
-use crate::remote::each;
+use crate::remote::{Root, each};
 use crate::target::On;
 
-/// The file's name in a host's folder of state. `lock.sh` knows it too.
+/// The file's name in a host's folder of state. `lock.sh` and `journal.sh` know it too.
 pub(crate) const FILE: &str = "procedure";
 
 /// For the prelude of a shell that may take the lock although there is a journal.
@@ -67,6 +67,10 @@ pub(crate) struct Journals {
     pub(crate) absent: Vec<(String, String)>,
     /// Who has the lock.
     pub(crate) holder: Option<String>,
+    /// The hosts to which a rollout has brought files.
+    pub(crate) deployed: BTreeSet<String>,
+    /// The hosts that a rotation has left out.
+    pub(crate) behind: BTreeSet<String>,
     pub(crate) unfinished: Option<Journal>,
 }
 
@@ -110,12 +114,9 @@ impl Journals {
                 ..Self::default()
             },
         );
-        let script = format!(
-            r#"[ -d "$1" ] || exit 0; cd "$1"; for file in {FILE} {FILE}s-ended lock/by maintenance; do [ ! -e $file ] || awk '{{ print FILENAME, $0 }}' $file; done"#
-        );
         let answers = each(&hosts, |host| match dead.contains(*host) {
             true => Err("it is down".to_owned()),
-            false => shell.ask(&all.line(host, &script)),
+            false => shell.ask(&all.line(host, "read")),
         });
         let (mut copies, mut ended) = (Vec::<Journal>::new(), BTreeSet::new());
         for (host, answer) in hosts.into_iter().zip(&answers) {
@@ -136,6 +137,8 @@ impl Journals {
                         })?);
                     }
                     ("procedures-ended", began) => drop(ended.insert(began)),
+                    ("missed-rotation", other) => drop(all.behind.insert(other.to_owned())),
+                    ("deployed", _) => drop(all.deployed.insert(host.to_owned())),
                     ("lock/by", by) if !is_abandoned(by) => all.holder = Some(by.to_owned()),
                     ("maintenance", _) => all
                         .absent
@@ -169,33 +172,26 @@ impl Journals {
             journal.refusal().replace('\n', " "),
             serde_json::to_string(journal)?
         );
-        // A lost connection looks like the end of the input.
-        let script = format!(
-            "cat >{FILE}.new; [ $(wc -l <{FILE}.new) = 2 ]; sync {FILE}.new; mv {FILE}.new {FILE}; sync ."
-        );
-        self.write(shell, &text, &script)
+        self.write(shell, &text, "save")
     }
 
     pub(crate) fn end(&self, shell: &Shell<'_>, journal: &Journal) -> Result<(), Failure> {
         self.write(
             shell,
             &journal.began,
-            &format!("cat >>{FILE}s-ended; rm -f {FILE}"),
+            "end",
         )
     }
 
-    fn write(&self, shell: &Shell<'_>, text: &str, script: &str) -> Result<(), Failure> {
+    fn write(&self, shell: &Shell<'_>, text: &str, word: &str) -> Result<(), Failure> {
         if self.hosts.is_empty() {
             return Err(Failure::Machine(
                 "cannot record the progress, because no host answers by ssh".to_owned(),
             ));
         }
-        let (input, script) = (
-            quoted(&["printf", r"%s\n", text]),
-            format!(r#"mkdir -p "$1"; cd "$1"; {script}"#),
-        );
+        let input = quoted(&["printf", r"%s\n", text]);
         let results = each(&self.hosts, |host| {
-            let written = shell.ask(&format!("{input} | {}", self.line(host, &script)));
+            let written = shell.ask(&format!("{input} | {}", self.line(host, word)));
             written.map_err(|why| {
                 Failure::Machine(format!(
                     "cannot record the progress in {host}:{}: {why}",
@@ -208,11 +204,11 @@ impl Journals {
             .try_for_each(|written| written.map(drop))
     }
 
-    fn line(&self, host: &str, script: &str) -> String {
-        let line = quoted(&["sh", "-ec", script, "journal", &self.folder]);
+    fn line(&self, host: &str, word: &str) -> String {
+        let script = include_str!("journal.sh");
         match host {
-            "" => line,
-            _ => quoted(&["ssh", host, &format!("sudo -n {line}")]),
+            "" => quoted(&["sh", "-ec", script, "sh", &self.folder, word]),
+            _ => Root(host).script(script, &[&self.folder, word]),
         }
     }
 }

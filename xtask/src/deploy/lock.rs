@@ -20,13 +20,17 @@ use super::session::refuse;
 use crate::commit::Checkout;
 use crate::interrupt::{self, Deferred};
 use crate::outcome::Failure;
-use crate::remote::each;
+use crate::remote::{each, last_line};
 use crate::terminal::{WARNING, eprint};
 
 /// Shell words for the time, the account, and the person who started a CI job.
 const NOW: &str = "$(date -u '+%F %T')";
 const ACCOUNT: &str = "$(id -un) on $(uname -n)";
 const PERSON: &str = "${GITHUB_ACTOR:-${GITLAB_USER_LOGIN:-$(id -un)}} on $(uname -n)";
+
+/// The statuses of `lock` in `lock.sh`.
+const HELD: u8 = 10;
+const REFUSED: u8 = 11;
 
 pub(crate) struct HostLock<'a> {
     pub(super) plan: &'a Plan,
@@ -40,6 +44,8 @@ pub(crate) struct HostLock<'a> {
     id: String,
     /// The last entry of each host when the plan was made.
     seen: BTreeMap<&'a str, String>,
+    /// Whether the command has `--without`.
+    has_way_around: bool,
 }
 
 impl<'a> HostLock<'a> {
@@ -58,7 +64,13 @@ impl<'a> HostLock<'a> {
             deployment: Deployment::default(),
             id: digest(unique.as_bytes())[..16].to_owned(),
             seen: BTreeMap::new(),
+ has_way_around: false,
         }
+    }
+
+    /// If the work fails and hosts have died meanwhile, the failure names `--without`.
+    pub(crate) fn with_way_around(self, has_way_around: bool) -> Self {
+        Self { has_way_around, ..self }
     }
 
     pub(crate) fn deploying(self, deployment: Deployment) -> Self {
@@ -104,8 +116,10 @@ impl<'a> HostLock<'a> {
             Err(_) if interrupt::is_requested() => "interrupted",
             Err(_) => "failed",
         };
+        let mut silent = Vec::new();
         let was_interrupted = signals.clean_up(|| {
-            for kept in self.release(result, &holder) {
+            for (host, kept) in self.release(result, &holder) {
+                silent.push(host);
                 eprint(&format!("{WARNING}warning:{WARNING:#} {kept}\n"));
             }
         });
@@ -114,7 +128,11 @@ impl<'a> HostLock<'a> {
             let why = "interrupted: the same command does whatever is left";
             return Err(Failure::Machine(why.to_owned()));
         }
-        done
+        let others_answer = (1..self.hosts.len()).contains(&silent.len());
+        done.map_err(|failure| match self.has_way_around && others_answer {
+            true => failure.then(&super::missed::way_around(&silent)),
+            false => failure,
+        })
     }
 
     fn take(&self, holder: &str, time: &str) -> Result<(), Failure> {
@@ -129,46 +147,47 @@ impl<'a> HostLock<'a> {
         .join("\t");
         let refused = each(&self.hosts, |host| {
             let lock = quoted(&["lock", &state, host, holder, &entry, self.seen(host)]);
-            let mut why = self.shell.ask(&lock).err()?.to_string();
-            if is_abandoned(&why) {
-                let unlock = quoted(&["unlock", &state, host, "interrupted", &why]);
-                why = self
-                    .shell
-                    .ask(&format!("{unlock} && {lock}"))
-                    .err()?
-                    .to_string();
+            let mut answer = self.status_of(&lock);
+            if answer.0 == HELD && is_abandoned(&answer.1) {
+                let unlock = quoted(&["unlock", &state, host, "interrupted", &answer.1]);
+                answer = self.status_of(&format!("{unlock} && {lock}"));
             }
-            Some(
-                if why.starts_with("the plan is out of date") || why.contains(" is unfinished ") {
-                    why
-                } else if why.contains(" (process ") {
-                    format!(
-                        "{host} is locked by {why}; if that has ended, `cargo xtask rollout {cluster} --unlock` removes the lock"
-                    )
-                } else {
-                    format!("{host} cannot be locked: {why}")
-                },
-            )
+            match answer {
+                (0, _) => None,
+                (HELD, by) => Some(format!(
+                    "{host} is locked by {by}; if that has ended, `cargo xtask rollout {cluster} --unlock` removes the lock"
+                )),
+                (REFUSED, why) => Some(why),
+                (_, why) => Some(format!("{host} cannot be locked: {why}")),
+            }
         });
         let refused: BTreeSet<String> = refused.into_iter().flatten().collect();
         refuse(refused.into_iter().collect())
+    }
+
+    /// The exit status of a line, and the last that it has printed.
+    fn status_of(&self, line: &str) -> (u8, String) {
+        let answer = self.shell.ask(&quoted(&["with_status", line]));
+        let answer = answer.unwrap_or_else(|why| format!("255 {why}"));
+        let (status, text) = answer.split_once(' ').unwrap_or_default();
+        (status.parse().unwrap_or(255), last_line(text).unwrap_or("no answer").to_owned())
     }
 
     /// Removes the lock, whoever has it.
     pub(crate) fn force_release(&self) -> Result<(), Failure> {
         match self.release("interrupted", "").as_slice() {
             [] => Ok(()),
-            kept => Err(Failure::Machine(kept.join("\n"))),
+            kept => Err(Failure::Machine(Vec::from_iter(kept.iter().map(|(_, why)| why.as_str())).join("\n"))),
         }
     }
 
     /// Returns a message for each host that keeps the lock.
-    fn release(&self, result: &str, holder: &str) -> Vec<String> {
+    fn release(&self, result: &str, holder: &str) -> Vec<(&'a str, String)> {
         let state = Hosts::state_folder(self.plan);
         let kept = each(&self.hosts, |host| {
             let unlock = quoted(&["unlock", &state, host, result, holder]);
             let why = self.shell.ask(&unlock).err()?;
-            Some(format!("{host} keeps its lock, {state}/lock: {why}"))
+            Some((*host, format!("{host} keeps its lock, {state}/lock: {why}")))
         });
         kept.into_iter().flatten().collect()
     }

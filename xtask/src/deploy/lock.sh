@@ -2,20 +2,21 @@
 # lock STATE HOST HOLDER ENTRY SEEN: keeps others from changing the cluster on a host; prints the holder if there is another one. ENTRY is
 # for the host's history. Fails if the last entry there is neither SEEN nor ENTRY itself, unless SEEN is `any`. May be repeated.
 # While the journal of a procedure is there, it also fails unless `resumes_procedure` is set.
+# Its status is 10 for another holder, and 11 for the other two refusals.
 lock() {
     # shellcheck disable=SC2016
     on_host='read -r holder; read -r entry; read -r seen; read -r resumes
         install -d -m 700 "$1" "$1/lock"
         cd "$1"
-        (set -C; printf "%s\n" "$holder" >lock/by) 2>/dev/null || [ "$(cat lock/by)" = "$holder" ] || { cat lock/by >&2; exit 1; }
-        if [ -e procedure ] && [ -z "$resumes" ]; then rm -r lock; head -n 1 procedure >&2; exit 1; fi
+        (set -C; printf "%s\n" "$holder" >lock/by) 2>/dev/null || [ "$(cat lock/by)" = "$holder" ] || { cat lock/by >&2; exit 10; }
+        if [ -e procedure ] && [ -z "$resumes" ]; then rm -r lock; head -n 1 procedure >&2; exit 11; fi
         touch history
         last() { awk -F "\t" "NF > 5 { last = \$$1 } END { print last }" history; }
         id=$(last 2)
         if [ "$seen" != any ] && [ "$seen" != "${id:-none}" ] && [ "$id" != "${entry%%[!0-9a-f]*}" ]; then
             rm -r lock
             echo "the plan is out of date${id:+, because $(last 5) ran $(last 3) at $(last 4) UTC}: make it again" >&2
-            exit 1
+            exit 11
         fi
         printf "%s\n" "$entry" >lock/entry'
     printf '%s\n' "$3" "$4" "$5" "${resumes_procedure:-}" | ssh "$2" "sudo sh -ec '$on_host' lock $1"

@@ -1,6 +1,6 @@
 //! The rolling restart: turns "these members restart, for this reason" into stages, on every target.
 //!
-//! Members that are down start first, together. The others restart a few at a time and the primary last, after a switchover. Between two
+//! Members that are down start first, together. The others restart a few at a time, unready ones first and the primary last, after a switchover. Between two
 //! batches, the component has to pass its own check, and no new critical alert may fire. A member that load balancers route
 //! to is drained while it restarts. Nothing is run here.
 
@@ -15,7 +15,7 @@ use lurus_spec::targets::hosts::quoted;
 
 use super::checks::{When, health_check};
 use super::runtime::{Runtime, restart_time};
-use super::stage::{Stage, Step, StepKind};
+use super::stage::{Does, Stage, Step, StepKind};
 use super::watch::{Alerts, Watch, leads};
 use super::{crashes, drain};
 
@@ -217,7 +217,15 @@ impl RollingRestart<'_> {
         let times = unit
             .iter()
             .map(|one| restart_time(one.workload, runtime.patience()));
-        times.fold(Step::new(StepKind::Restart, title, lines), Step::allowing)
+        let mut step = times.fold(Step::new(StepKind::Restart, title, lines), Step::allowing);
+        for one in unit {
+            let switchover = self.switchover(one).map(|_| Does::SwitchOver);
+            let stop = one.is_running.then_some([Does::Drain, Does::Stop]);
+            for does in switchover.into_iter().chain(stop.into_iter().flatten()).chain([Does::Start]) {
+                step = step.that(does, one.workload, one.member);
+            }
+        }
+        step
     }
 
     fn leads(&self, one: &Restart<'_>) -> bool {
@@ -255,7 +263,7 @@ impl RollingRestart<'_> {
     }
 
     /// Units restart in the order of their ranks, and only those of one rank at the same time: never in two zones, nor twice on a host.
-    fn rank(&self, slot: usize, unit: &[Restart<'_>]) -> (bool, bool, Option<&Name>, usize) {
+    fn rank(&self, slot: usize, unit: &[Restart<'_>]) -> (bool, bool, bool, Option<&Name>, usize) {
         let plan = self.runtime.plan();
         // Checks run in the first member, and its old container may have no client certificate for the new ones.
         let store = plan.encrypted.get(self.component);
@@ -267,6 +275,8 @@ impl RollingRestart<'_> {
         let leads = unit.iter().any(|one| self.leads(one));
         (
             leads,
+            // The ready ones serve meanwhile.
+            !unit.iter().any(|one| self.runtime.is_unready(one.name())),
             !is_checker,
             host.and_then(|host| host.zone.as_ref()),
             slot,

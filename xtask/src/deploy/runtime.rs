@@ -14,7 +14,7 @@ use lurus_spec::plan::Workload;
 use lurus_spec::targets::Target;
 
 pub(crate) use self::docker::{ANY, keeps_up, ready, serves};
-pub(crate) use self::hosts::OnHosts;
+pub(crate) use self::hosts::{OnHosts, READINESS};
 pub(crate) use self::k3s::OnK3s;
 pub(crate) use self::local::OnLocal;
 use super::restart::{Reason, Restart};
@@ -78,6 +78,11 @@ pub(crate) trait Runtime: Sync {
         None
     }
 
+    /// Whether an instance is known to run without serving.
+    fn is_unready(&self, _member: &str) -> bool {
+        false
+    }
+
     /// The hosts that are known to be down.
     fn down_hosts(&self) -> &[String] {
         &[]
@@ -107,5 +112,19 @@ pub(crate) fn without<'p>(on: On, plan: &'p Plan, down: &[String]) -> Box<dyn Ru
         On::Local => Box::new(OnLocal::new(plan)),
         On::Hosts => Box::new(OnHosts::new(plan, None).without(down)),
         On::K3s => Box::new(OnK3s::new(plan)),
+    }
+}
+
+/// The same, after asking which instances of these groups are unready.
+pub(crate) fn with_readiness<'p>(
+    on: On,
+    plan: &'p Plan,
+    down: &[String],
+    is_meant: impl Fn(&Workload) -> bool,
+    ask: &Ask<'_>,
+) -> Box<dyn Runtime + 'p> {
+    match on {
+        On::Hosts => Box::new(OnHosts::new(plan, None).without(down).with_readiness(is_meant, ask)),
+        On::Local | On::K3s => without(on, plan, down),
     }
 }

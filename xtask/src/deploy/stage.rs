@@ -1,9 +1,11 @@
 //! What a command does to a cluster, step by step, as data: a person reads the list, a script has it, and the command carries
 //! it out. Stages run in order.
 
+use std::fmt;
 use std::time::Duration;
 
 use lurus_spec::literal::Name;
+use lurus_spec::plan::{Member, Workload};
 use lurus_spec::targets::hosts::quoted;
 
 use super::watch::Watch;
@@ -103,6 +105,57 @@ pub(crate) struct Step {
     pub(crate) lines: Vec<String>,
     /// The time for all lines together. After it, the runner stops them and the step fails.
     pub(crate) deadline: Duration,
+    /// What its lines do to members, in their order. The [checker](super::safety) reads only these.
+    pub(crate) effects: Vec<Effect>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Effect {
+    pub(crate) group: String,
+    pub(crate) to: Instance,
+    pub(crate) does: Does,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Does {
+    /// If it is the primary, another member takes over.
+    SwitchOver,
+    /// Load balancers send it no more requests.
+    Drain,
+    Stop,
+    /// It starts, becomes ready, and gets requests.
+    Start,
+    /// It gets a vote in its store.
+    Join,
+    /// Its store takes it off the member list.
+    Leave,
+    /// It gets the volumes of another one.
+    CopyFrom(Instance),
+    /// Its volumes are not used again.
+    Abandon,
+}
+
+/// A member on one machine. During a move, two machines have a member of one name.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Instance {
+    pub(crate) member: String,
+    pub(crate) host: String,
+}
+
+impl Instance {
+    pub(crate) fn new(member: &str, host: &str) -> Self {
+        Self { member: member.to_owned(), host: host.to_owned() }
+    }
+
+    pub(crate) fn of(member: &Member) -> Self {
+        Self::new(member.name.as_str(), member.host.as_str())
+    }
+}
+
+impl fmt::Display for Instance {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} on {}", self.member, self.host)
+    }
 }
 
 impl Step {
@@ -113,7 +166,15 @@ impl Step {
             title,
             lines,
             deadline,
+            effects: Vec::new(),
         }
+    }
+
+    /// Adds an effect.
+    pub(crate) fn that(mut self, does: Does, group: &Workload, member: &Member) -> Self {
+        let (group, to) = (group.name.to_string(), Instance::of(member));
+        self.effects.push(Effect { group, to, does });
+        self
     }
 
     /// Extends the deadline by a time that the description or the operator has set.

@@ -33,6 +33,17 @@ pub(crate) fn leaders(
     is_asked: impl Fn(&Workload, &Member) -> bool,
 ) -> Result<BTreeSet<String>, Failure> {
     let asked = plan.members().filter(|(group, one)| is_asked(group, one));
+    leaders_among(target, plan, shell, anyway, asked)
+}
+
+/// The same for members that may be elsewhere than the plan has them.
+pub(crate) fn leaders_among<'m>(
+    target: &dyn Target,
+    plan: &Plan,
+    shell: &Shell<'_>,
+    anyway: bool,
+    asked: impl Iterator<Item = (&'m Workload, &'m Member)>,
+) -> Result<BTreeSet<String>, Failure> {
     let asked =
         asked.filter_map(|(group, one)| Some((group, one, leads(target, plan, group, one)?)));
     let asked: Vec<_> = asked.collect();

@@ -56,7 +56,7 @@ impl Folder {
         let mut findings = Vec::new();
         let mut found = |says: String, types: Vec<String>| {
             let kind = Kind::Differs;
-            findings.push(Finding { kind, says, types });
+            findings.push(Finding { subject: None, kind, says, types });
         };
         let values = conflicts(&self.secrets, answers, "secrets");
         if !values.is_empty() {
@@ -108,6 +108,7 @@ impl Folder {
         let differ: BTreeSet<&str> = stale.chain(changed.map(|(path, _)| &**path)).collect();
         let differ = Vec::from_iter(differ);
         (!differ.is_empty()).then(|| Finding {
+            subject: None,
             kind: Kind::Differs,
             says: format!(
                 "files on {host} differ from the committed ones: {}",

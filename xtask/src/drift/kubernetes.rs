@@ -131,6 +131,7 @@ impl<'c> Cluster<'c> {
     fn nothing(&self) -> Finding {
         let (name, folder) = (&self.plan.folder, K3s.name());
         Finding {
+            subject: None,
             kind: Kind::NotReady,
             says: format!(
                 "nothing of {name} is in the Kubernetes that `kubectl` reaches; generated/{name}/book/{folder}/planned.md says how to start it"
@@ -158,6 +159,7 @@ impl<'c> Cluster<'c> {
         let findings = members.filter_map(|(group, member)| match pods.get(member.name.as_str()) {
             Some(own) => self.short(member, own),
             None => Some(Finding {
+                subject: None,
                 kind: Kind::NotReady,
                 says: format!("{}: not created", member.name),
                 types: self.creates(group, there),
@@ -180,6 +182,7 @@ impl<'c> Cluster<'c> {
         let host = pod["spec"]["nodeName"].as_str();
         let on = host.map_or_else(String::new, |host| format!(" on {host}"));
         Some(Finding {
+            subject: None,
             kind: Kind::NotReady,
             says: format!("{}{on}: {}", member.name, short.how),
             types: lines(command),
@@ -219,6 +222,7 @@ impl<'c> Cluster<'c> {
                 (false, false) => ("has not finished", Act::Logs),
             };
             Some(Finding {
+                subject: None,
                 kind: Kind::NotReady,
                 says: format!("{}: {how}", group.name),
                 types: lines(K3s.command(self.plan, group.members.first()?, &act)),
@@ -242,6 +246,7 @@ impl<'c> Cluster<'c> {
             let command = |act: Act| K3s.command(self.plan, member, &act);
             let mut find = |kind: Kind, how: &str, command: Option<String>| {
                 findings.push(Finding {
+                    subject: None,
                     kind,
                     says: format!("{}: {how}", group.name),
                     types: lines(command),
@@ -290,6 +295,7 @@ impl<'c> Cluster<'c> {
             let added = added(described, known);
             if !added.is_empty() {
                 findings.push(Finding {
+                    subject: None,
                     kind: Kind::Differs,
                     says: format!(
                         "{} has what is not described: {}",
@@ -318,6 +324,7 @@ impl<'c> Cluster<'c> {
         });
         let Some((object, why)) = refused else {
             return Finding {
+                subject: None,
                 kind: Kind::Unknown,
                 says: format!("cannot compare {}: {why}", manifest.path),
                 types: vec![format!(
@@ -333,6 +340,7 @@ impl<'c> Cluster<'c> {
         let delete = typed("delete", object);
         let apply = K3s::apply(self.plan);
         Finding {
+            subject: None,
             kind: Kind::Differs,
             says: format!("{} cannot become as described: {why}", title(object)),
             types: match object["kind"].as_str().unwrap_or_default() {
@@ -360,6 +368,7 @@ impl<'c> Cluster<'c> {
             let names: Vec<String> = objects.iter().map(|object| path(object)).collect();
             let delete = format!("kubectl -n {space} delete {}", names.join(" "));
             objects.into_iter().map(move |object| Finding {
+                subject: None,
                 kind: Kind::Differs,
                 says: format!("{} is not described", title(object)),
                 types: vec![delete.clone()],
@@ -394,6 +403,7 @@ fn silent(why: &str) -> Finding {
         ),
     };
     Finding {
+        subject: None,
         kind: Kind::Unknown,
         says,
         types,
@@ -413,6 +423,7 @@ fn changed(versions: &[[Value; 2]], ends: &str) -> Vec<Finding> {
             format!(": {}", few(&fields))
         };
         Some(Finding {
+            subject: None,
             kind: Kind::Differs,
             says: format!("{}{how}", title(after)),
             types: vec![ends.to_owned()],
@@ -427,6 +438,7 @@ fn secret(given: &Given, ask: &Ask<'_>) -> Vec<Finding> {
     match answer.and_then(|answer| versions(&answer)) {
         Ok(versions) => changed(&versions, &given.give),
         Err(_) => vec![Finding {
+            subject: None,
             kind: Kind::Unknown,
             says: format!(
                 "cannot compare the values in {} with Kubernetes",

@@ -9,6 +9,7 @@ use crate::target::On;
 pub(super) fn out_of_service(plan: &Plan, on: On, host: &str, purpose: Purpose) -> Finding {
     let (says, command) = purpose.explain(plan, on, host);
     Finding {
+        subject: None,
         kind: Kind::Unfinished,
         says,
         types: vec![command],
@@ -22,6 +23,7 @@ pub(super) fn cordoned(plan: &Plan, ask: &Ask<'_>) -> Vec<Finding> {
         Ok(answer) => answer,
         Err(why) => {
             return vec![Finding {
+                subject: None,
                 kind: Kind::Unknown,
                 says: format!("cannot tell whether a host is in maintenance: {why}"),
                 types: vec![line.to_owned()],

@@ -113,6 +113,7 @@ impl Place<'_> {
     pub(super) fn silent(&self, why: &str) -> Finding {
         let why = last_line(why).unwrap_or("it printed nothing");
         Finding {
+            subject: self.host.map(str::to_owned),
             kind: Kind::Unknown,
             says: match self.host {
                 Some(host) => format!("{host} does not answer: {why}"),
@@ -152,7 +153,7 @@ impl Place<'_> {
             Files::Older if has_files => self.up(plan, &stopped, Files::Current),
             Files::Current | Files::Older | Files::Elsewhere => self.up(plan, &stopped, files),
         };
-        let finding = |kind, says, types| Finding { kind, says, types };
+        let finding = |kind, says, types| Finding { subject: None, kind, says, types };
         if containers.is_empty() && !stopped.is_empty() {
             let here = match self.host {
                 Some(_) => on,
@@ -183,7 +184,7 @@ impl Place<'_> {
                 "starting" => Vec::new(),
                 _ => self.logs(plan, name),
             };
-            findings.push(finding(Kind::NotReady, format!("{name}{on}: {how}"), types));
+            findings.push(Finding { subject: Some(name.to_owned()), ..finding(Kind::NotReady, format!("{name}{on}: {how}"), types) });
         }
         if let Err(why) = services {
             let why = last_line(why).unwrap_or_default();
@@ -236,6 +237,7 @@ impl Place<'_> {
                 .service;
             let (group, _) = plan.members().find(|(_, one)| one.name.as_str() == name)?;
             group.connections.is_some().then(|| Finding {
+                subject: Some(name.clone()),
                 kind: Kind::NotReady,
                 says: format!(
                     "{name}{on}: has crashed {count} times, last in the past two minutes"
@@ -292,6 +294,7 @@ impl Place<'_> {
                 && !left_alone.lines().any(|own| own == *path)
         });
         let findings = differ.map(|(path, _)| Finding {
+            subject: None,
             kind: Kind::Differs,
             says: format!("{path} on {host} differs from the committed one"),
             types: rollout(plan),
@@ -317,7 +320,7 @@ fn unfinished(plan: &Plan, host: &str, answers: &Answers<'_>) -> Option<Finding>
         return None;
     };
     let kind = Kind::Unfinished;
-    Some(Finding { kind, says, types })
+    Some(Finding { subject: None, kind, says, types })
 }
 
 /// The scheduled tasks of a host that failed or are paused.
@@ -329,6 +332,7 @@ fn tasks(plan: &Plan, host: &str, answer: Result<&str, &str>) -> Vec<Finding> {
             Trouble::Paused => (Kind::Differs, "the schedule is paused", Act::Resume),
         };
         Finding {
+            subject: None,
             kind,
             says: format!("{} on {host}: {how}", member.name),
             types: Hosts.command(plan, member, &act).into_iter().collect(),
@@ -370,5 +374,5 @@ fn filter(
             (Kind::Unknown, says, vec![list])
         }
     };
-    Some(Finding { kind, says, types })
+    Some(Finding { subject: None, kind, says, types })
 }

@@ -77,6 +77,7 @@ impl Reach {
         let findings = dead.map(|(host, why)| {
             self.dead.insert(host.to_owned());
             Finding {
+                subject: Some(host.to_owned()),
                 kind: Kind::Unknown,
                 says: format!("{host} does not answer: {why}"),
                 types: vec![format!("ssh {host} sudo -n docker ps")],

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use lurus_spec::ir::Plan;
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::k3s::K3s;
 
 use crate::deploy::runner::Shell;
@@ -104,5 +104,5 @@ if [ -e /run/reboot-required ] || [ -n "$kernels" ]; then echo needed; fi
 
 /// The line that runs a script on a host as root, and fails at its first error.
 pub(super) fn as_root(host: &str, script: &str) -> String {
-    quoted(&["ssh", host, &quoted(&["sudo", "sh", "-ec", script])])
+    crate::remote::Root(host).run(&["sh", "-ec", script])
 }

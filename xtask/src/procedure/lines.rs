@@ -6,6 +6,7 @@ use lurus_spec::targets::Access;
 use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::k3s::K3s;
 
+use super::without;
 use crate::deploy::answer::Answer;
 use crate::deploy::restart::{Reason, Restart};
 use crate::deploy::runner::Shell;
@@ -23,6 +24,8 @@ pub(super) type Placed<'p> = (&'p Workload, &'p Member, Act);
 pub(super) struct Lines<'a> {
     pub(super) cluster: &'a Running,
     pub(super) shell: &'a Shell<'a>,
+    /// The hosts that are out of service.
+    pub(super) down: &'a [String],
 }
 
 impl<'a> Lines<'a> {
@@ -35,6 +38,10 @@ impl<'a> Lines<'a> {
             let known = self.cluster.plan.member(&name);
             let (group, named) =
                 known.ok_or_else(|| format!("the procedure names {name}, which is no member"))?;
+            let named = without::acting(&self.cluster.plan, group, named, values);
+            if pick == Pick::Named && self.is_down(named) && without::can_spare(&self.cluster.plan, group) && step.effect != Effect::Restart {
+                return Ok(None);
+            }
             let chosen = match pick {
                 Pick::Named => Some(named),
                 Pick::Primary => self.primary(group)?,
@@ -42,14 +49,15 @@ impl<'a> Lines<'a> {
                     None => self.first_with(&group.members, &[Text::literal("true")])?,
                     primary => primary,
                 },
-                Pick::At => {
+                Pick::At | Pick::Running => {
                     self.first_with(std::slice::from_ref(named), &[Text::literal("true")])?
                 }
             };
             match (chosen, act) {
-                (Some(member), act) => Ok((group, member, act)),
+                (Some(member), act) => Ok(Some((group, member, act))),
+(None, _) if pick == Pick::Running => Ok(None),
                 (None, Act::Run(words)) if pick != Pick::Primary => {
-                    Ok((group, named, Act::Instead(literal(&words))))
+                    Ok(Some((group, named, Act::Instead(literal(&words)))))
                 }
                 (None, _) => Err(format!(
                     "{} has no primary: see `cargo xtask status {} --on {}`",
@@ -59,7 +67,7 @@ impl<'a> Lines<'a> {
                 )),
             }
         });
-        let mut acts = acts.collect::<Result<Vec<_>, _>>()?;
+        let mut acts = acts.filter_map(Result::transpose).collect::<Result<Vec<_>, _>>()?;
         if acts.iter().all(|(_, _, act)| *act == Act::Stop) {
             // The primary stops last, or a replica would be promoted.
             let mut groups = Vec::from_iter(
@@ -73,6 +81,11 @@ impl<'a> Lines<'a> {
             acts.sort_by_key(|(_, member, _)| primaries.contains(&Some(*member)));
         }
         Ok(acts)
+    }
+
+    /// Kubernetes runs members on hosts that ssh does not reach.
+    fn is_down(&self, member: &Member) -> bool {
+        self.cluster.on == On::Hosts && self.down.iter().any(|host| host == member.host.as_str())
     }
 
     fn primary(&self, group: &'a Workload) -> Result<Option<&'a Member>, String> {
@@ -94,7 +107,7 @@ impl<'a> Lines<'a> {
                 .on
                 .target()
                 .asks(&self.cluster.plan, member, test);
-            line.map_or(Answer::No, |line| Answer::to(self.shell, &line))
+            line.filter(|_| !self.is_down(member)).map_or(Answer::No, |line| Answer::to(self.shell, &line))
         });
         let mut found = Ok(None);
         for (member, answer) in members.iter().zip(answers) {
@@ -135,9 +148,11 @@ impl<'a> Lines<'a> {
                 });
             }
             let line = self.line(workload, member, act)?;
-            lines.extend(line.map(|line| match step.effect == Effect::Wait {
-                true => quoted(&["until_done", &line]),
-                false => line,
+            lines.extend(line.map(|line| match &step.until {
+                Some(text) => quietly(&quoted(&["once", &self.cluster.plan.identity().project(), member.host.as_str(), member.name.as_str(), text, &line])),
+                None if step.must_fail => quoted(&["must_fail", &step.title, member.name.as_str(), &line]),
+                None if step.effect == Effect::Wait => quoted(&["until_done", &line]),
+                None => line,
             }));
         }
         // A store may take hours, and has a step of its own for that.

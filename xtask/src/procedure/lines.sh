@@ -35,10 +35,12 @@ end_one_off() {
     return 1
 }
 
-# piped SENDER RECEIVER: fails if either end does. Not every sh has pipefail.
-piped() {
-    sent=$(mktemp "${LURUS_RUN_DIR:?}/sent.XXXXXX") || return 75
-    { (eval "$1"); echo $? >"$sent"; } | (eval "$2") || return
-    read -r status <"$sent" || return 75
-    return "$status"
+# must_fail CLAIM MEMBER COMMAND
+must_fail() {
+    ask "$3"
+    case $? in
+        0) echo "this procedure is only for the case that $1, and $2 shows otherwise" >&2 && return 1 ;;
+        1) return 0 ;;
+        *) return 75 ;;
+    esac
 }

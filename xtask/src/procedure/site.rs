@@ -44,7 +44,7 @@ pub(super) fn must_be_empty(run: &Run<'_>, journals: &Journals) -> Result<(), Fa
         "do not erase or replace a host that has data: it may have the only copy, and newer writes than any backup
 `--site` is for the loss of all hosts; the runbook in generated/{0}/README.md has the other cases:
   a minority of the hosts is lost: replace only those, and run `cargo xtask rollout {0}`
-  most hosts are lost: recover each store from its surviving member, beginning with \"Quorum is lost permanently\" if the runbook has it
+  most hosts are lost: `cargo xtask status {0} --on hosts` names the commands that recover from a survivor
   the hosts work, but data is wrong: `cargo xtask restore {0} STORE`",
         plan.folder
     );
@@ -132,7 +132,8 @@ fn with_rollout(
         consent,
         anyway: false,
         checkout: Checkout::of(workspace, cluster),
-        rolls_back: false,
+        from: None,
+rolls_back: false,
         extent,
     };
     let mut shell = run.cluster.deploy_shell();

@@ -10,6 +10,8 @@ use lurus_spec::targets::hosts::quoted;
 use super::Run;
 use super::lines::{FUNCTIONS, Lines, Placed};
 use crate::deploy::checks::{When, health_check};
+use crate::deploy::missed::can_be_checked;
+use crate::target::On;
 use crate::deploy::restart::{Reason, Restart, RollingRestart};
 use crate::deploy::runner::{Secrets, Shell, Stopped};
 use crate::deploy::runtime;
@@ -44,6 +46,7 @@ impl<'a> Steps<'a> {
         Lines {
             cluster: self.run.cluster,
             shell: &self.shell,
+ down: &self.down,
         }
     }
 
@@ -74,6 +77,7 @@ impl<'a> Steps<'a> {
                 let components = BTreeSet::from_iter(members.iter().map(|own| &own.0.component));
                 components
                     .into_iter()
+                    .filter(|own| self.run.cluster.on != On::Hosts || can_be_checked(plan, &self.down, own))
                     .flat_map(|own| health_check(target, plan, own, When::SETTLED))
                     .collect()
             }),
@@ -87,6 +91,10 @@ impl<'a> Steps<'a> {
             | Effect::Deploy => self.lines().of(step, values),
         };
         let planned = planned(step, lines.map_err(refused)?).allowing(LONGEST);
+        if step.effect == Effect::Healthy && planned.lines.is_empty() && !self.down.is_empty() {
+            eprint(&format!("{WARNING}not checked, because a host is down:{WARNING:#} {}\n", step.title));
+            return Ok(());
+        }
         let said = self
             .shell
             .hear(start, number, &planned)

@@ -25,3 +25,15 @@ connect() (
     exit $status
 )
 
+
+# connect_as NAME ALIAS HOST ARGUMENT…: the same, with HOST in place of the first argument that is ALIAS.
+connect_as() (
+    name=$1 alias=$2 host=$3
+    shift 3
+    for word; do
+        shift
+        if [ -n "$alias" ] && [ "$word" = "$alias" ]; then word=$host alias=''; fi
+        set -- "$@" "$word"
+    done
+    connect "$name" "$@"
+)

@@ -9,22 +9,22 @@ use fs_err as fs;
 use lurus_spec::file_tree::TreePath;
 use lurus_spec::plan::Platform as _;
 use lurus_spec::record::NAME;
-use lurus_spec::targets::compose::ComposeService;
+use lurus_spec::targets::compose::{ComposeService, is_compose_file};
 use lurus_spec::targets::hosts::Hosts;
 use walkdir::WalkDir;
 
 use super::Rollout;
 use super::facts::HostFacts;
+use super::former::with_aliases;
+use super::observe::Observed;
 use crate::outcome::Failure;
 use crate::sync::{Before, Comparison};
 
 impl Rollout<'_> {
-    /// How today's files differ from those that the hosts run with.
-    pub(super) fn compare(
-        &self,
-        hosts: &BTreeMap<String, HostFacts>,
-    ) -> Result<Comparison, Failure> {
-        let tree = self.description.tree();
+    /// How today's files differ from those of the last finished rollout. `with_attempts`, a file that is the same as then is compared
+    /// with what unfinished rollouts have installed since.
+    pub(super) fn compare(&self, observed: &Observed, with_attempts: bool) -> Result<Comparison, Failure> {
+        let (tree, hosts) = (self.description.tree(), &observed.hosts);
         let place = format!("{}/{}/", self.compiled.name, Hosts.name());
         let settings = format!("{}/{NAME}", self.compiled.name);
         let mut files = Vec::new();
@@ -38,7 +38,7 @@ impl Rollout<'_> {
             }
         }
         if let (Some(text), Ok(path)) = (self.settings(hosts), TreePath::new(&settings)) {
-            files.push((path, text.into_bytes(), false));
+            files.push((path, with_aliases(&text, &observed.former).into_bytes(), false));
         }
         for (host, facts) in hosts {
             for entry in WalkDir::new(&facts.runs).into_iter().flatten() {
@@ -48,7 +48,15 @@ impl Rollout<'_> {
                 if let (true, Ok(path)) = (is_file, path) {
                     // Whether it may be executed changes nothing that runs.
                     let executable = tree.get(&path).is_some_and(|file| file.executable);
-                    files.push((path, fs::read(entry.path())?, executable));
+                    let mut text = fs::read(entry.path())?;
+                    // The containers themselves show which Compose file they were made from.
+                    let attempts = facts.attempts.iter().filter(|_| with_attempts && !is_compose_file(path.as_str()));
+                    for other in attempts.map(|folder| folder.as_std_path().join(inside)) {
+                        if other.exists() && tree.get(&path).is_some_and(|file| file.text.as_bytes() == text) {
+                            text = fs::read(other)?;
+                        }
+                    }
+                    files.push((path, text, executable));
                 }
             }
         }
@@ -58,8 +66,10 @@ impl Rollout<'_> {
     /// The settings that the hosts were described with. If somebody has copied the files in another way, they are not there, and those
     /// of today stand for them, but for components that no host has.
     pub(super) fn settings(&self, hosts: &BTreeMap<String, HostFacts>) -> Option<String> {
-        let mut kept = hosts.values();
-        let kept = kept.find_map(|facts| fs::read_to_string(facts.runs.join(NAME)).ok());
+        // A new host has only those of the rollout that is bringing it in.
+        let mut kept = Vec::from_iter(hosts.values());
+        kept.sort_by_key(|facts| facts.marks.contains("first"));
+        let kept = kept.into_iter().find_map(|facts| fs::read_to_string(facts.runs.join(NAME)).ok());
         if kept.is_some() {
             return kept;
         }

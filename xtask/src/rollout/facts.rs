@@ -18,6 +18,7 @@ use lurus_spec::targets::hosts::{Hosts, quoted};
 use super::capacity::Capacity;
 use crate::deploy::history::History;
 use crate::deploy::runner::Shell;
+use crate::deploy::runtime::READINESS;
 
 /// The name of the compose file of a host.
 const COMPOSE: &str = "docker-compose.yml";
@@ -73,6 +74,14 @@ pub(super) struct HostFacts {
     pub(super) runs: Utf8PathBuf,
     /// The settings that it was deployed with: two during an unfinished rollout, and none if other tools have copied its files.
     pub(super) settings: BTreeSet<String>,
+    /// The settings of interrupted rollouts, which may name hosts that no others do.
+    pub(super) remembered: BTreeSet<String>,
+    /// The folders with copies of what unfinished rollouts have installed. Members may have read any of it.
+    pub(super) attempts: Vec<Utf8PathBuf>,
+    /// The instances that fail their readiness check.
+    pub(super) unready: BTreeSet<String>,
+    /// Whether other hosts know that a rotation went on without it.
+    pub(super) has_missed_rotation: bool,
     /// Whether an earlier rollout was not done.
     pub(super) is_unfinished: bool,
     /// The services that its members were made from.
@@ -88,7 +97,7 @@ impl HostFacts {
     /// The script with which hosts are asked.
     pub(super) fn script(plan: &Plan) -> String {
         format!(
-            "project={} home={} state={} notes={}\nread_history() {{ {}; }}\n{}{}",
+            "project={} home={} state={} notes={}\nread_history() {{ {}; }}\n{READINESS}{}{}",
             plan.identity().project(),
             Hosts::folder(plan),
             Hosts::state_folder(plan),
@@ -164,6 +173,12 @@ impl HostFacts {
             true => copy("before")?,
             false => now.clone(),
         };
+        if facts.is_unfinished {
+            facts.attempts.push(now.clone());
+            if facts.marks.contains("attempted") {
+                facts.attempts.push(copy("attempted")?);
+            }
+        }
         let settings =
             [&now, &facts.runs].map(|folder| fs::read_to_string(folder.join(record::NAME)));
         facts.settings = settings.into_iter().flatten().collect();
@@ -221,8 +236,15 @@ impl HostFacts {
         let certificates = certificates.filter_map(|line| line.split_once("  ./"));
         Ok(Self {
             certificates: certificates
-                .map(|(digest, path)| (path.to_owned(), digest.to_owned()))
+                .map(|(digest, path)| {
+                    // A member that may have read either of two has to read today's in any case.
+                    let mut others = part("unsettled").lines().filter_map(|line| line.split_once("  ./"));
+                    let is_unknown = others.any(|(other, at)| at == path && other != digest);
+                    (path.to_owned(), if is_unknown { "unknown" } else { digest }.to_owned())
+                })
                 .collect(),
+            unready: part("unready").lines().map(str::to_owned).collect(),
+            remembered: format!("{}\n", part("settings")).split("<end>\n").filter(|text| !text.trim().is_empty()).map(str::to_owned).collect(),
             ahead: part("clock").parse().map_or(0, |facts: i64| facts - now),
             sudo: part("sudo").to_owned(),
             connection: match part("connection").split(' ').collect::<Vec<_>>()[..] {
@@ -320,6 +342,15 @@ impl HostFacts {
     pub(super) fn has_container(&self, member: &str) -> bool {
         let mut containers = self.containers.iter();
         containers.any(|own| own.container.service == member)
+    }
+
+    /// Whether it has anything of the cluster.
+    pub(super) fn has_cluster(&self) -> bool {
+        !self.project.is_empty() || !self.marks.is_empty() || !self.containers.is_empty()
+    }
+
+    pub(super) fn is_ready(&self, member: &str) -> bool {
+        self.runs(member) && !self.unready.contains(member) && self.broken().all(|(made, _)| made.container.service != member)
     }
 
     /// Whether a member has a container that runs.

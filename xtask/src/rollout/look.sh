@@ -1,5 +1,5 @@
 # What a rollout has to know about a host before it begins. Runs as root, and changes nothing. Whoever sends it sets `project`, `home`,
-# `state`, `notes` and `folder`, and defines `read_history`, first.
+# `state`, `notes` and `folder`, and defines `read_history` and `unready`, first.
 say() { printf '@%s\n' "$1"; }
 
 # The files that the members were made from, while a rollout is not done. Release 0.2 kept them beside the folder.
@@ -8,7 +8,11 @@ before=$state/before
 
 # An archive of Lurus's files, without secrets. The folder may have files of others too.
 files() (
-    if [ "$1" = before ]; then from=$before; else from=$folder; fi
+    case $1 in
+        before) from=$before ;;
+        attempted) exec tar -C "$state/attempted" --exclude=./provided -cf - . ;;
+        *) from=$folder ;;
+    esac
     cd "$from" 2>/dev/null && [ -e docker-compose.yml ] || exit 0
     if [ "$from" = "$home" ] && [ -e "$state/brought" ]; then
         cat "$state/brought"
@@ -55,6 +59,13 @@ look() {
     say certificates
     # Until a rollout is done, members may not have read the newer ones.
     ({ cd "$before/provided" || cd "$folder/provided"; } && find . -name '*.crt' -exec sha256sum {} +) 2>/dev/null
+    say unsettled
+    [ ! -d "$before" ] || for copy in "$folder" "$state/attempted"; do
+        (cd "$copy/provided" && find . -name tls.crt -exec sha256sum {} +) 2>/dev/null
+    done
+    say unready; if [ -d "$before" ]; then unready "$before"; else unready "$folder"; fi
+    say settings
+    for file in "$state"/former-settings/* "$state/next/settings.txt"; do [ ! -e "$file" ] || { cat "$file" && echo '<end>'; }; done
     say k3s; k3s --version 2>/dev/null
     say images; ! command -v k3s >/dev/null || k3s ctr images list --quiet 2>/dev/null
     say done; ls "$notes/done" 2>/dev/null

@@ -13,10 +13,9 @@ use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::encryption::ordered_line;
 use super::outage;
-use crate::deploy::answer::Answer;
 use crate::deploy::stage::{Stage, Step, StepKind};
 use crate::deploy::watch::leads;
-use crate::terminal::{WARNING, eprint};
+use crate::remote::Root;
 
 /// The lines that let a member without data into a group that runs, before its first ordinary start. They start over if they are
 /// repeated: a mark tells what an interrupted try has written from data that has to be kept.
@@ -29,13 +28,13 @@ pub(super) fn joins(plan: &Plan, member: &Member, joining: &Joining) -> Option<V
     let names = [&project, member.host.as_str(), member.name.as_str()];
     let once = |words: &[&str]| quoted(&[&["once"], &names[..], words].concat());
     Some(vec![
-        format!("ssh {host} sudo touch {mark}"),
+        Root(host.as_str()).run(&["touch", &mark]),
         once(&[]),
         order(&joining.forget),
         Hosts.command(plan, member, &Act::Erase)?,
         order(&joining.admit),
         once(&[&joining.until, &first]),
-        format!("ssh {host} sudo rm {mark}"),
+        Root(host.as_str()).run(&["rm", &mark]),
     ])
 }
 
@@ -61,12 +60,11 @@ pub(super) fn leaves(
     all.collect()
 }
 
-/// By component, the stage that switches over from members that leave: load balancers forget them before they stop. One that does not
-/// answer is only a warning, because it may be removed for being dead.
+/// By component, the stage that switches over from members that leave: load balancers forget them before they stop.
 pub(super) fn switchovers(
     plan: &Plan,
     before: &Record,
-    ask: impl Fn(&str) -> Answer,
+    runs: impl Fn(&Member) -> bool,
 ) -> BTreeMap<Name, Stage> {
     let groups = plan
         .workloads
@@ -80,15 +78,8 @@ pub(super) fn switchovers(
             let mut members = plan.members();
             !members.any(|(own, one)| own.component == group.component && one.host == gone.host)
         });
-        let lines = leaving.into_iter().filter_map(|member| {
+        let lines = leaving.into_iter().filter(&runs).filter_map(|member| {
             let leads = leads(&Hosts, plan, group, &member)?;
-            if let Answer::Unknown(why) = ask(&leads) {
-                let name = &member.name;
-                eprint(&format!(
-                    "{WARNING}warning:{WARNING:#} cannot tell whether {name} is the primary, so it is removed without a switchover: {why}\n"
-                ));
-                return None;
-            }
             let switchover = Hosts.asks(plan, &member, words)?;
             Some(quoted(&[
                 "if_primary",
@@ -136,7 +127,7 @@ mod tests {
         let plan = &compiled.plans["hosts"];
         let coordinator = plan.workload(&"pg".parse().unwrap()).unwrap();
         assert_eq!(compiled.record.leaving(coordinator).len(), 1);
-        assert!(switchovers(plan, &compiled.record, |_| Answer::No).is_empty());
+        assert!(switchovers(plan, &compiled.record, |_| true).is_empty());
     }
 
     #[test]
@@ -146,14 +137,14 @@ mod tests {
             "component pg on = \"node-1, node-2, node-3, old\"\nhost old address = \"10.0.1.99 on data\"",
         );
         let stages =
-            |answer: Answer| switchovers(&compiled.plans["hosts"], &before, |_| answer.clone());
-        let (_, stage) = stages(Answer::No).pop_first().unwrap();
+            |runs: bool| switchovers(&compiled.plans["hosts"], &before, |_| runs);
+        let (_, stage) = stages(true).pop_first().unwrap();
         let line = &stage.steps[0].lines[0];
         assert!(line.starts_with("if_primary pg-4 "), "{line}");
         assert!(
             line.contains("ssh old ") && line.contains("10.0.1.99:8008"),
             "{line}"
         );
-        assert!(stages(Answer::Unknown("timed out".to_owned())).is_empty());
+        assert!(stages(false).is_empty());
     }
 }

@@ -5,18 +5,11 @@
 use std::collections::BTreeSet;
 
 use lurus_spec::ir::Plan;
-use lurus_spec::literal::Name;
 use lurus_spec::plan::{Kind, Member, Workload};
 
 use super::change::runs;
 use super::steps::FactsByHost;
-
-/// How many members of a group are on the hosts that are left out.
-fn missing(workload: &Workload, without: &[String]) -> usize {
-    let members = workload.members.iter();
-    let missing = members.filter(|member| without.iter().any(|host| host == member.host.as_str()));
-    missing.count()
-}
+use crate::deploy::missed::missing;
 
 /// Why these running members must not restart while hosts are left out. A store's own check cannot pass without all of its members, so
 /// nothing could tell when the next one may go.
@@ -44,19 +37,6 @@ pub(super) fn too_risky(
         ))
     });
     risky.collect()
-}
-
-/// Whether the check of a component can pass while hosts are left out. It may look at what the component connects to.
-pub(super) fn can_be_checked(plan: &Plan, without: &[String], component: &Name) -> bool {
-    let own = || {
-        let groups = plan.workloads.iter();
-        groups.filter(|workload| &workload.component == component)
-    };
-    let is_complete = |workload: &Workload| missing(workload, without) == 0;
-    let has_data = own().any(|workload| !workload.volumes.is_empty());
-    let mut turns = plan.order.iter();
-    let watches = turns.any(|turn| &turn.component == component && turn.watches);
-    without.is_empty() || (has_data && !watches && own().all(is_complete))
 }
 
 /// Whether a member has neither a container nor data, while most of its group runs: its host has been replaced. So has one whose
@@ -92,6 +72,7 @@ mod tests {
     use lurus_spec::targets::compose::{ComposeFile, ObservedContainer};
 
     use super::*;
+    use crate::deploy::missed::can_be_checked;
     use crate::rollout::facts::HostFacts;
 
     fn plan() -> Plan {

@@ -93,7 +93,8 @@ impl<'d> Commit<'d> {
             consent: Consent::GIVEN,
             anyway: false,
             checkout: Checkout::of(&self.workspace, "shop"),
-            rolls_back: false,
+            from: None,
+rolls_back: false,
             extent: Extent::Whole,
         };
         let mut rollout = Rollout {

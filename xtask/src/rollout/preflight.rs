@@ -7,7 +7,11 @@ use fs_err as fs;
 use lurus_spec::ir::Plan;
 use lurus_spec::targets::compose::ComposeFile;
 
+use super::departures::Departures;
 use super::facts::HostFacts;
+use super::lists::{self, ListChange};
+use super::observe::Observed;
+use crate::target::On;
 use super::problems::{self, problems};
 use super::{Extent, Options, Rollout, certificates, refuse};
 use crate::commit::uncommitted;
@@ -62,22 +66,33 @@ impl Rollout<'_> {
     /// Refuses to begin while anything speaks against it.
     pub(super) fn check_hosts(
         &self,
-        hosts: &BTreeMap<String, HostFacts>,
-        anyway: bool,
+        observed: &Observed,
+        options: &Options,
     ) -> Result<(), Failure> {
+        let (hosts, anyway) = (&observed.hosts, options.anyway);
+        let lists = ListChange::all(self.plan, observed);
+        // These are the causes of what follows, and `--anyway` would lose data.
+        if options.on == On::Hosts && options.extent == Extent::Whole {
+            let departures = Departures::of(self.plan, &self.compiled.record, observed);
+            refuse(lists::refusals(self.plan, observed, &departures, &lists))?;
+            refuse(departures.refusals(self.plan, observed, self.without))?;
+        }
         let mut found = Vec::new();
         let mut locks = BTreeSet::new();
         for (host, facts) in hosts {
             let secrets = self.unchanged_secrets(host, facts)?;
             found.extend(problems(self.plan, host, facts, &secrets));
-            if !anyway && facts.broken().next().is_some() {
+            if !anyway && !facts.has_missed_rotation && facts.broken().next().is_some() {
                 let new = fs::read_to_string(self.folder(host).join("docker-compose.yml"));
                 let new = ComposeFile::read(&new.unwrap_or_default()).unwrap_or_default();
                 let renewed = self.with_new_secrets(&[(host.as_str(), facts)].into())?;
                 let gets_secret = |name: &str| renewed.contains_key(name);
-                found.extend(problems::broken(self.plan, host, facts, &new, gets_secret));
+                let rejoins = |name: &str| lists.iter().flat_map(|list| &list.joining).any(|one| one.name.as_str() == name);
+                let is_gone = |name: &str| !new.services.contains_key(name) && facts.before.services.contains_key(name);
+                let broken = problems::broken(self.plan, host, facts, &new, gets_secret).into_iter();
+                found.extend(broken.filter(|(name, _)| !rejoins(name) && !is_gone(name)).map(|(_, problem)| problem));
             }
-            if certificates::has_other_authority(&self.folder(host), facts) {
+            if !facts.has_missed_rotation && certificates::has_other_authority(&self.folder(host), facts) {
                 found.push(format!(
                     "{host} trusts another CA than this clone has: run `git pull`; if the secrets are not sealed, `cargo xtask secrets fetch {0}` gets the certificates of the hosts",
                     self.plan.folder

@@ -135,7 +135,7 @@ fn lockout(plan: &Plan, host: &Host, facts: &HostFacts) -> Option<String> {
 }
 
 /// The secrets that a host has with other values.
-fn others<'t>(facts: &'t HostFacts, secrets: &str) -> Vec<&'t str> {
+pub(super) fn others<'t>(facts: &'t HostFacts, secrets: &str) -> Vec<&'t str> {
     let here = secrets
         .lines()
         .filter_map(|line| line.split_once('=').map(|(name, _)| (name, line)));
@@ -148,7 +148,7 @@ fn others<'t>(facts: &'t HostFacts, secrets: &str) -> Vec<&'t str> {
     others.map(|(name, _)| name.as_str()).collect()
 }
 
-/// Members that do not work. An instance of an application does not count if the host's `new` Compose file replaces it: that is how a
+/// Members that do not work, each with a sentence. An instance of an application does not count if the host's `new` Compose file replaces it: that is how a
 /// bad release ends. Nor does one that gets a new third-party secret, because the old one may have been revoked.
 pub(super) fn broken(
     plan: &Plan,
@@ -156,7 +156,7 @@ pub(super) fn broken(
     facts: &HostFacts,
     new: &ComposeFile,
     gets_secret: impl Fn(&str) -> bool,
-) -> Vec<String> {
+) -> Vec<(String, String)> {
     let broken = facts.broken().filter_map(|(made, how)| {
         let name = &made.container.service;
         let mut members = plan.members();
@@ -167,7 +167,7 @@ pub(super) fn broken(
             facts.described.services.get(name) != Some(service) || made.differs(service, digest).is_some()
         });
         (!is_application || !is_replaced).then(|| {
-            format!("{name} on {host} is {how}: fix that first, or add `--anyway` if this rollout is the fix")
+            (name.clone(), format!("{name} on {host} is {how}: fix that first, or add `--anyway` if this rollout is the fix"))
         })
     });
     broken.collect()

@@ -86,8 +86,12 @@ impl Rollout<'_> {
         logins::must_work(plan)
     }
 
-    /// The variables of third-party secrets that have an earlier value on a host, which this rollout replaces.
+    /// The variables that this rollout replaces on a host: third-party secrets with an earlier value, and those of a rotation that it missed.
     fn outdated_secrets(&self, host: &str, facts: &HostFacts) -> Result<BTreeSet<String>, Failure> {
+        let file = self.folder(host).join(".env");
+        if facts.has_missed_rotation && file.exists() {
+            return Ok(super::problems::others(facts, &fs::read_to_string(file)?).into_iter().map(str::to_owned).collect());
+        }
         earlier::outdated(self.workspace, self.compiled, host, &facts.secrets)
     }
 

@@ -18,14 +18,16 @@ use lurus_spec::record::{NAME, Record};
 use lurus_spec::targets::hosts::Hosts;
 
 use super::facts::HostFacts;
-use super::{membership, outage};
+use super::lists::ListChange;
+use super::membership;
+use crate::deploy::missed::can_be_checked;
 use crate::changes::Action;
 use crate::deploy::checks::When;
 use crate::deploy::drain;
 use crate::deploy::migration::Migrations;
 use crate::deploy::restart::{Reason, Restart, RollingRestart};
 use crate::deploy::runtime::{ANY, OnHosts, keeps_up, ready, serves};
-use crate::deploy::stage::{Stage, Step, StepKind};
+use crate::deploy::stage::{Does, Stage, Step, StepKind};
 use crate::deploy::watch::Alerts;
 use crate::images::SavedImages;
 
@@ -39,7 +41,14 @@ pub(super) struct Known<'t> {
     /// Images that hosts get from files.
     pub(super) images: &'t SavedImages,
     pub(super) alerts: Option<Alerts>,
-    /// What is done once the hosts are ready for the change, before the first member changes.
+    /// The instances that run without serving.
+    pub(super) unready: BTreeSet<String>,
+    /// What is done once the hosts are ready for the change, before any of them installs its files.
+    pub(super) vacate: Vec<Stage>,
+    /// The copies of volumes, each with the component before whose start it is made.
+    pub(super) copies: Vec<(Name, Stage)>,
+    pub(super) lists: &'t [ListChange<'t>],
+    /// What is done after that, before the first member changes.
     pub(super) first: Vec<Stage>,
     /// What takes the lead from the leaving members of a component. A rolling restart may have given it to them.
     pub(super) switchovers: BTreeMap<Name, Stage>,
@@ -121,7 +130,10 @@ pub(super) fn stages(
         prepared: 0,
         released: Vec::new(),
     };
+    builder.runtime.unready.clone_from(&known.unready);
     builder.prepare(actions);
+    let mut vacate = Some(&known.vacate).filter(|stages| !stages.iter().all(Stage::is_empty));
+    let mut copies = known.copies.clone();
     builder.prepared = builder.stages.len();
     let mut first = Some(&known.first).filter(|first| !first.is_empty());
     let is_first_start = builder.is_first_start();
@@ -134,6 +146,12 @@ pub(super) fn stages(
     let mut begun = BTreeSet::new();
     for group in actions.chunk_by(|one, next| is_joint(one) && is_joint(next)) {
         let action = &group[0];
+        if let Some(vacate) = vacate.take_if(|_| action.component().is_some()) {
+            // Whatever can fail on a new host comes before an old one stops.
+            builder.images(actions, false);
+            builder.has_images = true;
+            builder.stages.extend(vacate.iter().cloned());
+        }
         if let Some(first) = first.take_if(|_| action.component().is_some()) {
             // The files say to whoever goes on after an interruption that this has begun.
             let take = hosts
@@ -152,6 +170,8 @@ pub(super) fn stages(
             continue;
         }
         if let Action::Start(component, ..) | Action::Exchange(component, ..) = action {
+            let due = copies.extract_if(.., |(owner, _)| owner == *component);
+            builder.stages.extend(due.map(|(_, stage)| stage));
             builder.migrate(component);
         }
         if let Some(component) = action.component().filter(|own| begun.insert(*own)) {
@@ -159,6 +179,7 @@ pub(super) fn stages(
         }
         builder.action(action);
     }
+    builder.stages.extend(vacate.into_iter().flatten().cloned());
     builder.end(actions);
     let stages = builder.stages.into_iter();
     stages.filter(|stage| !stage.is_empty()).collect()
@@ -243,7 +264,7 @@ impl<'p> Builder<'p, '_> {
                     .filter_map(|name| self.member(name));
                 if started.any(|(workload, _)| workload.component == **component) {
                     let again = format!(
-                        "members that still use the old value restart once more: writes to {component} may wait again"
+                        "members that still use the old value restart once more; if a limit falls, so does the primary of {component}, and its clients fail for some seconds"
                     );
                     stage.notes.push(again);
                 }
@@ -251,7 +272,8 @@ impl<'p> Builder<'p, '_> {
             }
             Action::Exchange(component, round, _) => {
                 for (host, members) in &round.hosts {
-                    let members = self.restarts(host, members, Reason::Replacement);
+                    let mut members = self.restarts(host, members, Reason::Replacement);
+                    self.join_lists(&mut members);
                     self.restart(component, &members);
                 }
                 self.has_replaced = true;
@@ -298,6 +320,12 @@ impl<'p> Builder<'p, '_> {
         let is_running = hosts.iter().flatten().any(|one| one.is_running);
         self.resume(component, is_running);
         let mut others = Vec::new();
+        let (mut joining, hosts): (Vec<_>, Vec<_>) = hosts.into_iter().partition(|members| members.iter().any(|one| self.list_of(one).is_some()));
+        joining.sort_by_key(|members| members[0].member.index);
+        for mut members in joining {
+            self.join_lists(&mut members);
+            self.restart(component, &members);
+        }
         for members in hosts {
             let joins = self.joins(&members);
             if joins.is_empty() {
@@ -315,6 +343,25 @@ impl<'p> Builder<'p, '_> {
         self.stages
             .extend(self.known.switchovers.get(component).cloned());
         self.check(component, false);
+    }
+
+    /// The list that a member has to join.
+    fn list_of(&self, one: &Restart<'_>) -> Option<&ListChange<'_>> {
+        self.known.lists.iter().find(|list| list.joining.contains(&one.member))
+    }
+
+    /// Lets members of one host join their stores. They then only have to become ready.
+    fn join_lists(&mut self, members: &mut [Restart<'p>]) {
+        for one in members {
+            if let Some(mut step) = self.list_of(one).and_then(|list| list.join(one.member)) {
+                step.lines.splice(..0, self.runtime.install(one.host()));
+                self.stages.push(step.alone());
+                one.is_running = false;
+                if one.reason == Reason::Forced {
+                    one.reason = Reason::Changed;
+                }
+            }
+        }
     }
 
     /// These members of a host, each with the reason for its restart.
@@ -340,7 +387,13 @@ impl<'p> Builder<'p, '_> {
     }
 
     fn restart(&mut self, component: &Name, members: &[Restart<'p>]) {
-        let stages = self.rolling(component, false).stages(members);
+        let mut rolling = self.rolling(component, false);
+        // No other replica may stop while a new one is still cloning.
+        rolling.is_resumed = members.iter().any(|one| {
+            let is_new = self.hosts.get(one.host()).is_some_and(|facts| !facts.has_container(one.name()));
+            is_new && one.workload.switchover.is_some() && self.plan.details_of(one.workload).is_rebuilt_by_peers
+        });
+        let stages = rolling.stages(members);
         self.stages.extend(stages);
         self.released
             .extend(members.iter().filter(|one| one.is_release()));
@@ -358,7 +411,7 @@ impl<'p> Builder<'p, '_> {
         let mut order = self.plan.order.iter();
         let watches = order.any(|turn| &turn.component == component && turn.watches);
         let is_checked =
-            watches == is_end && outage::can_be_checked(self.plan, self.known.without, component);
+            watches == is_end && can_be_checked(self.plan, self.known.without, component);
         let mut containers = self.hosts.values().flat_map(|facts| &facts.containers);
         let older_members = containers.any(|own| {
             let group = self.member(&own.container.service).map(|(group, _)| group);
@@ -404,7 +457,7 @@ impl<'p> Builder<'p, '_> {
                 StepKind::Change,
                 format!("{name} on {host}, which an earlier run has started"),
                 serves.into_iter().chain(ready).chain(put_back).collect(),
-            )
+            ).that(Does::Start, workload, member)
         });
         let steps: Vec<Step> = steps.collect();
         let is_resumed = !steps.is_empty();
@@ -421,7 +474,8 @@ impl<'p> Builder<'p, '_> {
         }
         let new = members.iter().filter(|one| {
             let facts = self.hosts.get(one.host());
-            !facts.is_some_and(|facts| facts.has_container(one.name()))
+            let has_list = self.known.lists.iter().any(|list| list.group.name == one.workload.name);
+            !has_list && !facts.is_some_and(|facts| facts.has_container(one.name()))
         });
         let joins = new.filter_map(
             |&Restart {
@@ -493,7 +547,7 @@ impl<'p> Builder<'p, '_> {
             let is_left = |name: &str| {
                 self.plan
                     .members()
-                    .all(|(_, member)| member.name.as_str() != name)
+                    .all(|(_, member)| member.name.as_str() != name || member.host.as_str() != *host)
             };
             if facts
                 .containers

@@ -14,6 +14,8 @@ mod order;
 mod pods;
 mod running;
 mod steps;
+mod temporary;
+mod without;
 #[cfg(test)]
 mod tests;
 
@@ -44,7 +46,7 @@ use crate::engine::must_answer;
 use crate::outcome::{Failure, Verdict};
 use crate::sync::Lock;
 use crate::target::On;
-use crate::terminal::{GOOD, count, eprint, print};
+use crate::terminal::{GOOD, WARNING, count, eprint, print};
 use crate::workspace::Workspace;
 
 impl On {
@@ -67,6 +69,7 @@ pub(crate) fn rotate(
     secrets: &[String],
     tls: Option<Phase>,
     on: On,
+    without: &[String],
     consent: &Consent,
 ) -> Result<Verdict, Failure> {
     let description = compiled(workspace, name)?;
@@ -80,6 +83,7 @@ pub(crate) fn rotate(
                 on.name()
             )));
         };
+        crate::deploy::missed::must_be_hosts(plan, on, without)?;
         if on == On::Local {
             must_answer()?;
         }
@@ -108,7 +112,7 @@ pub(crate) fn rotate(
             compiled,
             plan,
             on,
-            runtime: &*runtime::of(on, plan),
+            runtime: &*runtime::with_readiness(on, plan, without, |_| true, &|line| shell.ask(line)),
             ask: &|line| shell.ask(line),
             shell: &shell,
         };
@@ -123,7 +127,10 @@ pub(crate) fn rotate(
         };
         // The team needs the state of an interrupted rotation too.
         let reminded = seals.then(|| sealed::remind(workspace, compiled));
-        rotated?;
+        rotated.map_err(|failure| match failure {
+            Failure::Machine(_) if on == On::Hosts => rotation.cluster.with_way_around(failure),
+            Failure::Machine(_) | Failure::Usage(_) | Failure::Refused => failure,
+        })?;
         reminded.transpose()?;
     }
     Ok(Verdict::Fine)
@@ -167,7 +174,7 @@ impl Rotation<'_> {
         let written = self.written(&values)?;
         let go_on = stepwise_change(cluster, &[], on.name());
         self.must_have_two_values(&olds, &written, &go_on)?;
-        let changes = changes(
+        let mut changes = changes(
             plan,
             self.workspace.shown(&self.store()),
             names,
@@ -175,7 +182,13 @@ impl Rotation<'_> {
             &olds,
             &written,
         )?;
-        if changes.is_empty() {
+        if on == On::Hosts {
+            changes.iter_mut().for_each(|change| change.use_temporary_login(plan));
+            // The others then follow each other, and can share their restarts.
+            changes.sort_by_key(Change::restarts_as_usual);
+        }
+        let postponed = self.leave_hosts_out(&mut changes, &olds, &written)?;
+        if changes.is_empty() && postponed.is_empty() {
             return print("there is no secret to rotate\n");
         }
         let tasks = changes.iter().flat_map(|change| {
@@ -197,7 +210,7 @@ impl Rotation<'_> {
                 problems.join("\n  ")
             ))
         })?;
-        let said: String = changes.iter().map(|change| change.text(plan)).collect();
+        let said: String = changes.iter().map(Change::text).collect();
         print(&said)?;
         let what = format!(
             "{} of {cluster} on {}",
@@ -223,10 +236,49 @@ impl Rotation<'_> {
                 failure.then("no member was changed: run the same command again")
             })?;
             eprint(&format!("if this is interrupted, `{go_on}` resumes it\n"));
+            self.take_back(&postponed)?;
             self.carry_out(&changes, has_begun, &go_on)
         })?;
         let names: Vec<&str> = changes.iter().map(|change| change.name.as_str()).collect();
         self.tell_of_others(&names)
+    }
+
+    /// Removes the steps for hosts that are left out, and the changes that cannot do without them. Returns those of these that have begun.
+    fn leave_hosts_out<'p>(
+        &self,
+        changes: &mut Vec<Change<'p>>,
+        olds: &BTreeMap<String, Old>,
+        written: &BTreeMap<String, String>,
+    ) -> Result<Vec<Change<'p>>, Failure> {
+        // The copies get a value only after its store has accepted it.
+        let was_told = |name: &String| olds.contains_key(name) && !written.contains_key(name);
+        let mut postponed = Vec::from_iter(changes.extract_if(.., |change| self.cluster.is_out_of_reach(change) && !was_told(&change.name)));
+        let why = postponed.iter().map(|change| {
+            format!("{} keeps its value, because {} is only on hosts that are left out: rotate it when they are back", change.name, change.secret.owner)
+        });
+        if changes.is_empty() && olds.is_empty() {
+            return crate::deploy::session::refuse(why.collect()).map(|()| Vec::new());
+        }
+        why.for_each(|why| eprint(&format!("{WARNING}skipped:{WARNING:#} {why}\n")));
+        for change in changes {
+            for phase in &mut change.stages {
+                phase.steps.retain(|task| self.cluster.takes_part(task.member));
+            }
+            change.stages.retain(|phase| !phase.steps.is_empty());
+        }
+        postponed.retain(|change| olds.contains_key(&change.name));
+        Ok(postponed)
+    }
+
+    /// Ends changes that have not reached their store. The new value stays as a comment, in case only the answer was lost.
+    fn take_back(&self, changes: &[Change<'_>]) -> Result<(), Failure> {
+        changes.iter().try_for_each(|Change { name, new, old, .. }| {
+            self.edit(|text| {
+                let command = stepwise_change(self.cluster.plan.folder.as_str(), &[], self.cluster.on.name());
+                let swapped = begun(&ended(&text, name, false), name, old, &Old { value: new.clone(), command });
+                Ok(finished::without(&ended(&swapped, name, true), name))
+            })
+        })
     }
 
     /// Writes the new values into the store, each with the old one in the next line. `text` is what the store had when the operator

@@ -127,10 +127,13 @@ fn of_group(vitals: &Vitals<'_>, group: &Workload) -> Vec<String> {
         0 => String::new(),
         count => format!(", {count} unknown"),
     };
+    // A quorum counts the members on the store's own list.
+    let list = vitals.lists.agreed.get(&group.name);
+    let is_listed = |name: &&str| list.is_none_or(|list| list.iter().any(|entry| entry.votes && entry.name == *name));
     let serving = format!(
         "{} of {} {state}{unknown}",
-        names().filter(serves).count(),
-        group.members.len()
+        names().filter(serves).filter(is_listed).count(),
+        list.map_or(0, Vec::len).max(group.members.len())
     );
     if group.connections.is_some() {
         let images = names().filter_map(|name| vitals.running.get(name));

@@ -944,7 +944,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: node-1
-      lurus.config: "dfac076c7c4968e3"
+      lurus.config: "bfdaf35a1bb76747"
   pgbouncer-exporter-1:
     image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:

@@ -1200,7 +1200,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: node-2
-      lurus.config: "2bc5aa53f0a57010"
+      lurus.config: "e6ce18307463bdf2"
   pgbouncer-exporter-2:
     image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:

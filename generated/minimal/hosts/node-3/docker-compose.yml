@@ -1101,7 +1101,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: node-3
-      lurus.config: "6f30631a46fdbe48"
+      lurus.config: "e79ad24ee1735bad"
   pgbouncer-exporter-3:
     image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:

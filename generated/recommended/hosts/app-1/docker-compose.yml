@@ -608,7 +608,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: app-1
-      lurus.config: "01df755660217498"
+      lurus.config: "11460716b79fb9aa"
   pgbouncer-exporter-1:
     image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:

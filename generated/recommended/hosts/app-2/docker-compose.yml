@@ -608,7 +608,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: app-2
-      lurus.config: "8453f82e58fcf1dc"
+      lurus.config: "1e201029069b28b8"
   pgbouncer-exporter-2:
     image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:

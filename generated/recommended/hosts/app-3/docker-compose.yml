@@ -608,7 +608,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: app-3
-      lurus.config: "604eb8ac53621ea4"
+      lurus.config: "0fcc32adf2639b1d"
   pgbouncer-exporter-3:
     image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:

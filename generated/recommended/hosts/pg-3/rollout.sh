@@ -19,6 +19,10 @@
 #   revert MEMBER          starts this member from the older files again
 #   done                   deletes the older files and old images, and starts the timers that a rollout has added or changed
 #   put                    `take` and `done` at once
+#   adopt MEMBER…          notes that these members were told their new passwords, and need no restart
+#   log-in-as TEMPORARY USER VARIABLE MEMBER…
+#                          recreates these members with another user in the URLs that have this password
+#   vacate                 stops the timers and gives up virtual IPs, before members move away
 #   leave                  stops the cluster on this host and removes its files; volumes and the firewall stay
 set -eu
 umask 022
@@ -526,6 +530,37 @@ note_hashes() {
     done > "$state/hashes.new" && mv "$state/hashes.new" "$state/hashes"
 }
 
+# After a rotation that has told these members their new passwords, their containers count as up to date.
+adopt() {
+    find_folder
+    note_hashes
+    containers=$(container_hashes lurus-recommended)
+    for member; do
+        hash=$(printf '%s\n' "$containers" | awk -v member="$member" '$1 == member { print $2 }')
+        [ -n "$hash" ] || fail "$member has no container on pg-3"
+        sed -i "s/^$hash .*/$hash $(definition "$folder" "$member")/" "$state/hashes"
+    done
+}
+
+# log_in_as TEMPORARY USER VARIABLE MEMBER…
+log_in_as() {
+    sed "s|://$2:[$][{]$3:|://$1:\${$3:|g" $home/docker-compose.yml > "$state/temporary.yml"
+    shift 3
+    docker compose --project-directory $home --file "$state/temporary.yml" up -d --no-deps "$@"
+    rm "$state/temporary.yml"
+}
+
+# An unfinished rollout has installed other files than these. Members may have read them, so they are kept until `done`.
+keep_attempt() {
+    own_files $home | grep -v -e '^\.env$' -e '\.key$' | while IFS= read -r file; do
+        if [ ! -e "$home/$file" ] || cmp -s "$file" "$home/$file"; then continue; fi
+        # `take` leaves these in place.
+        case $file in provided/*) [ -e "$file" ] || continue ;; esac
+        rm -rf "$state/renewed"
+        cmp -s "$state/before/$file" "$home/$file" || install -D -m 644 "$home/$file" "$state/attempted/$file"
+    done
+}
+
 take() {
     find_folder
     make_state
@@ -537,6 +572,8 @@ take() {
         rm -rf "$state/copied" && mkdir "$state/copied"
         own_files "$folder" | tar -C "$folder" --ignore-failed-read -T - -cf - | tar -C "$state/copied" -xpf -
         mv "$state/copied" "$state/before"
+    else
+        keep_attempt
     fi
     [ "$folder" = $home ] || echo "$folder" > "$state/former"
     own_files $home > "$state/had"
@@ -608,19 +645,35 @@ finish() {
     # Renamed first: half of it would pass for the files that the members were made from.
     rm -rf "$state/copied"
     [ ! -e "$state/before" ] || mv "$state/before" "$state/copied"
-    rm -rf "$state/copied" "$state/renewed" "$state/first" "$state"/migrated-* "$state/next"
+    rm -rf "$state/copied" "$state/attempted" "$state/renewed" "$state/first" "$state"/migrated-* "$state/next"
+}
+
+vacate() {
+    find_folder
+    make_state
+    list_system
+    # If the host stays after all, its next set-up starts them again.
+    echo vacated >> "$state/pending"
+    { sed -n 's|.*/\(.*\.timer\)$|\1|p' "$state/system"; cat "$state/units"; } | while IFS= read -r unit; do
+        case $unit in chrony | nftables) continue ;; esac
+        ! systemctl --quiet is-active "$unit" || systemctl stop "$unit"
+    done
 }
 
 leave() {
     find_folder
     make_state
-    docker compose -f "$folder/docker-compose.yml" down --remove-orphans
+    # By the project's name, because an interrupted run may have deleted the files.
+    ! command -v docker > /dev/null || (cd / && docker compose --project-name lurus-recommended down --remove-orphans)
     list_system
     remove_others 'chrony nftables' "$firewall /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf"
     name_hosts < /dev/null
     systemctl daemon-reload
-    own_files "$folder" | delete "$folder"
+    # Members write keys there too.
+    rm -rf $home/provided
+    [ ! -d "$folder" ] || { own_files "$folder" && echo .env; } | delete "$folder"
     rmdir "$folder" 2> /dev/null || true
+    rm -rf "$state/attempted" "$state/copied" "$state/put" "$state/renewed" "$state/first" "$state/former-settings" "$state/maintenance"
     rm -rf "$state/pending" "$state/timers" "$state/brought" "$state/hashes" "$state/before" "$state/next"
 }
 
@@ -778,6 +831,9 @@ case $word in
     revert) revert "$1" ;;
     done) finish ;;
     put) take; finish ;;
+    adopt) adopt "$@" ;;
+    log-in-as) log_in_as "$@" ;;
+    vacate) vacate < /dev/null ;;
     leave) leave < /dev/null ;;
     *) sed -n '/^set /q; 3,$s/^# \?//p' "$(basename "$0")" >&2; exit 2 ;;
 esac

@@ -21,7 +21,7 @@ use crate::component::{
 };
 use crate::literal::{Duration, Port, Size};
 use crate::model::{Meta, Refused, Setting};
-use crate::plan::{ClientAccess, Procedure, Workload};
+use crate::plan::{ClientAccess, Details, Procedure, Workload};
 use crate::product::probe;
 use crate::words::Words;
 
@@ -166,6 +166,10 @@ impl Component for Alertmanager {
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
         lower::lower(self, lowering)
+    }
+
+    fn lower_details(&self, _: &Lowering<'_>, details: &mut Details) {
+        details.workload_mut(&self.meta.name.value).is_rebuilt_by_peers = true;
     }
 
     fn client_access(&self, lowering: &Lowering<'_>) -> Vec<ClientAccess> {

@@ -154,7 +154,7 @@ pub(super) fn command(
     .collect()
 }
 
-fn at(address: &Symbol, port: &'static str) -> String {
+pub(super) fn at(address: &Symbol, port: &'static str) -> String {
     format!("{address}:{}", Symbol::OwnPort(port.into()))
 }
 

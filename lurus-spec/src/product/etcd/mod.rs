@@ -8,6 +8,7 @@
 mod check;
 mod growth;
 mod lower;
+mod member_list;
 mod observe;
 mod operations;
 mod tls;
@@ -21,7 +22,7 @@ use crate::component::{
 };
 use crate::literal::{Duration, Port, Size};
 use crate::model::{Meta, Setting, Upgrade, VersionStep};
-use crate::plan::{ClientAccess, Comparison, Encrypted, PlatformService, Procedure, Workload};
+use crate::plan::{ClientAccess, Comparison, Details, Encrypted, PlatformService, Procedure, Workload};
 use crate::product::probe;
 use crate::words::Words;
 
@@ -167,6 +168,13 @@ impl Component for Etcd {
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
         lower::lower(self, lowering)
+    }
+
+    fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        let members = details.workload_mut(&self.meta.name.value);
+        members.is_rebuilt_by_peers = true;
+        members.member_list = Some(member_list::of(self, lowering));
+        operations::automate(self, lowering, details);
     }
 
     fn client_access(&self, lowering: &Lowering<'_>) -> Vec<ClientAccess> {

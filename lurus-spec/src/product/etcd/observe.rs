@@ -35,7 +35,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
     let one = |metric: &str| format!("{metric}{{$job,instance=\"a\"}}");
     let size = one("etcd_mvcc_db_total_size_in_bytes");
     let quota = one("etcd_server_quota_backend_bytes");
-    let group = RuleGroup::of(name).procedures(&[("EtcdMemberDown", "member-fails"), ("EtcdQuorumAtRisk", "member-fails"), ("EtcdQuorumLost", "majority-fails"), ("EtcdNoLeader", "majority-fails"), ("EtcdDatabaseNearQuota", "quota")])
+    let group = RuleGroup::of(name).procedures(&[("EtcdMemberDown", "member-fails"), ("EtcdQuorumAtRisk", "member-fails"), ("EtcdMemberListDiffers", "remove-members"), ("EtcdQuorumLost", "majority-fails"), ("EtcdNoLeader", "majority-fails"), ("EtcdDatabaseNearQuota", "quota")])
         .record(
             "job:etcd_disk_wal_fsync_duration_seconds:p99_5m",
             "histogram_quantile(0.99, sum by (job, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket{$job}[5m])))",
@@ -146,6 +146,24 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
     if members < 3 {
         return group;
     }
+    // etcd 3.5 has no metric for its list, but somebody sends heartbeats to each member on it.
+    let listed = format!(
+        "count by (job) (count by (job, To) (rate(etcd_network_peer_sent_bytes_total{{$job}}[2m]) > 0 \
+         or rate(etcd_network_peer_sent_failures_total{{$job}}[2m]) > 0)) > {members}"
+    );
+    let sent = Vec::from_iter((1..=members).map(|id| format!("etcd_network_peer_sent_bytes_total{{$job,To=\"{id}\"}}")));
+    let sent = Vec::from_iter(sent.iter().map(|series| (series.as_str(), "0+9x60")));
+    let with_stray = |values| [&sent[..], &[("etcd_network_peer_sent_failures_total{$job,To=\"z\"}", values)]].concat();
+    let group = group.alert(
+        Alert::new("EtcdMemberListDiffers", Severity::Critical, Duration::minutes(10), listed)
+            .says(
+                "etcd lists more members than are described",
+                "They count towards the quorum, so the cluster may not survive the loss of a host. `cargo xtask status` names them, \
+                 and `cargo xtask rollout` removes them.",
+            )
+            .fires(&with_stray("0+9x60"), &[("job", "$name")])
+            .silent(&with_stray("9x60")),
+    );
     group.alert(
         Alert::new("EtcdQuorumAtRisk", Severity::Warning, Duration::minutes(5), at_risk)
             .says(

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::component::Lowering;
 use crate::model::Encryption;
-use crate::plan::{Procedure, Remembered, Text, runbook, runbook_words};
+use crate::plan::{Details, PlatformService, Procedure, Remembered, Text, runbook, runbook_words};
 use crate::product::etcd::{CLIENT, Etcd, lower, tls};
 use crate::words::Words;
 
@@ -14,6 +14,19 @@ use crate::words::Words;
 const FIRST: usize = 3;
 
 pub(super) fn operations(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Procedure> {
+    let (english, chinese) = (include_str!("runbook.md.hbs"), include_str!("runbook.zh.md.hbs"));
+    data(etcd, lowering).map_or_else(Vec::new, |data| runbook(english, chinese, &data))
+}
+
+pub(super) fn automate(etcd: &Etcd, lowering: &Lowering<'_>, details: &mut Details) {
+    // Only a rollout on hosts lets the others join again.
+    let is_supported = lowering.site.is_production() && !lowering.site.does(PlatformService::Election);
+    if let Some(data) = data(etcd, lowering).filter(|data| is_supported && data["count"] != 1) {
+        details.automate(&etcd.meta.name.value, include_str!("commands.md.hbs"), &data);
+    }
+}
+
+fn data(etcd: &Etcd, lowering: &Lowering<'_>) -> Option<Value> {
     let name = &etcd.meta.name.value;
     let state = lowering.site.encryption(name);
     let clients = lowering.peers(name, CLIENT);
@@ -35,11 +48,9 @@ pub(super) fn operations(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Procedure>
         })
     });
     let members: Vec<Value> = members.collect();
-    let Some((first, others)) = members.split_first() else {
-        return Vec::new();
-    };
+    let (first, others) = members.split_first()?;
     let majority = count / 2 + 1;
-    let data = json!({
+    Some(json!({
         "members": members,
         "scheme": tls::scheme(state),
         // During a step of encryption, members name either.
@@ -55,12 +66,7 @@ pub(super) fn operations(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Procedure>
         "election": etcd.election().value.to_string(),
         "existing": command(count),
         "peer_port": peers.first().map(|peer| peer.port),
-    });
-    runbook(
-        include_str!("runbook.md.hbs"),
-        include_str!("runbook.zh.md.hbs"),
-        &data,
-    )
+    }))
 }
 
 /// The addresses of other members that each member keeps in its data: `--initial-cluster` is used only at the first start.

@@ -11,7 +11,7 @@ IFS=$(printf '\t')
 
 # Only 5xx and silence count: during a release, new instances may not have the former path.
 request='printf "%s\r\n" "GET $0 HTTP/1.1" "$@" "Connection: close" ""
-read -r -t 3 _ status _ || exit 1
+read -r -t 3 _ status _ || exit 3
 lines=0
 while read -r -t 1 _ && [ $((lines += 1)) -lt 50 ]; do :; done
 case $status in [1-4]*) ;; *) exit 1 ;; esac'
@@ -25,13 +25,20 @@ check() {
     elif nc -w 3 "${address%:*}" "${address##*:}" -e sh -c "$request" "$@"; then
         failures=0 passes=$((passes + 1))
         [ $passes -lt 100 ] || needed=1
-        if [ -e "$failing/$server" ] && [ $passes -ge "$needed" ]; then rm "$failing/$server" && touch /tmp/eject.due; fi
+        if [ -e "$failing/$server" ] && [ $passes -ge "$needed" ]; then
+            echo "$server passes its readiness check again"
+            rm "$failing/$server" && touch /tmp/eject.due
+        fi
     else
+        [ $? = 3 ] && how=silent || how=failing
         failures=$((failures + 1)) passes=0
         if [ ! -e "$failing/$server" ] && [ $failures -ge 2 ]; then
             # Each change is a reload, so a server that flaps stays out for longer each time.
             [ "$needed" -ge 16 ] || needed=$((needed * 2))
-            touch "$failing/$server" /tmp/eject.due
+        fi
+        if [ $failures -ge 2 ] && ! grep -qsx $how "$failing/$server"; then
+            echo "$server is $how at its readiness check, and is ejected if others can take its requests"
+            echo $how > "$failing/$server" && touch /tmp/eject.due
         fi
     fi
     printf '%s\t%s\t%s\n' $failures $passes "$needed" > "$counts/$server"
@@ -49,3 +56,4 @@ while read -r owner < /tmp/eject.pid && [ "$owner" = $$ ] && [ -e /tmp/checks.ts
     wait
     if [ -e /tmp/eject.due ] && sh /tmp/nginx.sh apply; then rm /tmp/eject.due; fi
 done
+exit 0

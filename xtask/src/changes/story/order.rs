@@ -19,7 +19,7 @@ use lurus_spec::targets::local::Local;
 use self::host::Host;
 use super::filter;
 use crate::changes::Compose;
-use crate::changes::relocated::{alternatives, relocations};
+use crate::changes::relocated::{Relocation, obstacle, relocations};
 use crate::changes::rounds::Round;
 use crate::description::Description;
 use crate::sync::Comparison;
@@ -119,13 +119,9 @@ pub(in crate::changes) fn orders(
         }
         let before = comparison.before(&format!("{}/{NAME}", compiled.name));
         let before = Record::parse(&before.unwrap_or_default());
-        let mut relocated = relocations(plan, &before, &compiled.record);
-        relocated.retain(|moved| !moved.keeps_host_name());
-        if let Some(first) = relocated.first() {
-            out += &format!(
-                "{HEADING}{place}{HEADING:#} moves members without their data, such as {first}: do not copy these files by hand; `rollout` refuses them, unless all hosts are new\n{}\n",
-                alternatives(plan, &relocated)
-            );
+        let relocated = relocations(plan, &before, &compiled.record);
+        if relocated.iter().any(|moved| !moved.keeps_host_name()) {
+            out += &format!("{HEADING}{place}{HEADING:#} {}", moves(plan, &before, &relocated));
             continue;
         }
         // Its passes have files that no commit has, and commands that members get together.
@@ -141,7 +137,7 @@ pub(in crate::changes) fn orders(
             continue;
         }
         let how = match get_other_addresses(&changes) {
-            true => "`rollout` refuses new addresses: if the machines stay the same, follow \"Change host addresses\" in the runbook".to_owned(),
+            true => "if the machines stay the same, follow \"Change host addresses\" in the runbook; onto a new machine, `rollout` moves the members".to_owned(),
             false => format!("`cargo xtask rollout {}` does it", compiled.name),
         };
         out += &format!(
@@ -172,17 +168,37 @@ pub(in crate::changes) fn orders(
     out
 }
 
+/// What to do about members that move. Their order depends on what runs, so only `rollout` knows it.
+fn moves(plan: &Plan, before: &Record, relocated: &[Relocation<'_>]) -> String {
+    let (cluster, first) = (&plan.folder, &relocated[0]);
+    let obstacles = BTreeSet::from_iter(relocated.iter().filter_map(|moved| {
+        Some(format!("  {} cannot move: {}\n", moved.member.name, obstacle(plan, moved.workload)?))
+    }));
+    let how = if !obstacles.is_empty() {
+        "`rollout` refuses them, unless all hosts are new".to_owned()
+    } else if plan.members().any(|(_, member)| before.has_members_on(member.host.as_str())) {
+        format!("`cargo xtask rollout {cluster}` moves them")
+    } else {
+        format!("no host stays, so the data moves only with `cargo xtask rollout {cluster} --from {}`", first.from)
+    };
+    format!("moves members, such as {first}: do not copy these files by hand; {how}\n{}", String::from_iter(obstacles))
+}
+
 /// The steps that bring the hosts of a cluster to its files. `stale` names members that are recreated although their files are as they were.
+/// `is_absent` says whether a host lacks the container of one of those.
 pub(crate) fn order<'p>(
     compiled: &'p Compiled,
     plan: &'p Plan,
     compose: &BTreeMap<TreePath, Compose>,
     comparison: &Comparison,
     stale: &Stale,
+    is_absent: impl Fn(&str, &str) -> bool,
 ) -> Vec<Turn<'p>> {
     let mut hosts = hosts(compiled, plan, compose, comparison);
     for (host, members) in stale {
-        hosts.entry(host).or_default().stale = members.iter().map(String::as_str).collect();
+        let entry = hosts.entry(host).or_default();
+        entry.stale = members.iter().map(String::as_str).collect();
+        entry.absent = entry.stale.iter().copied().filter(|member| is_absent(host, member)).collect();
     }
     ordered(plan, &hosts, &changes(compiled, comparison))
 }
@@ -428,7 +444,7 @@ fn told<'p>(
         for member in members {
             let name = member.name.as_str();
             let restarts = host.recreates(name);
-            if restarts && (!grows || exchanges || host.is_new(name)) {
+            if restarts && (!grows || exchanges || host.lacks(name)) {
                 continue;
             }
             for cost in host.costs(name) {
@@ -467,7 +483,7 @@ fn grows(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, component: &Name) -> boo
     let stores = groups.filter(|group| group.component == *component && !group.volumes.is_empty());
     stores.flat_map(|group| &group.members).any(|member| {
         let host = hosts.get(member.host.as_str());
-        host.is_some_and(|host| host.is_new(member.name.as_str()))
+        host.is_some_and(|host| host.lacks(member.name.as_str()))
     })
 }
 

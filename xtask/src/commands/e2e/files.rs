@@ -160,7 +160,8 @@ impl Files {
             consent: Consent::GIVEN,
             anyway: false,
             checkout: Checkout::of(workspace, name),
-            rolls_back: false,
+            from: None,
+rolls_back: false,
             extent: Extent::Whole,
         };
         rollout.run(&options, &plan_of).map_err(Refusal)

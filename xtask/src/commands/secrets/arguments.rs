@@ -76,6 +76,8 @@ pub(super) struct Request {
     pub(super) yes: bool,
     #[arg(skip)]
     pub(super) plan: bool,
+    #[arg(skip)]
+    pub(super) without: Vec<String>,
 }
 
 #[derive(Subcommand)]
@@ -106,8 +108,7 @@ Members restart as in a rollout: under the lock on the hosts, primary last, with
 own check between two members. A new critical alert stops the rotation.
 
 The old value stays in the secrets file until the last step is done. If the command is interrupted,
-run it again to resume. If a host was lost for good in between, first remove it from the
-description and run `gen`.
+run it again to resume. If a host has died in between, add `--without HOST`.
 
 After new certificates or a new CA, the command connects to every TLS port, and fails if the serial
 number of the served certificate differs from the file's. Both options also work after a
@@ -128,6 +129,9 @@ struct Rotate {
     /// Replace the CA, and with it all members' certificates
     #[arg(long, alias = "authority")]
     ca: bool,
+    /// Leave out a host that is down; the next rollout catches it up. May be repeated
+    #[arg(long, value_name = "HOST")]
+    without: Vec<String>,
     /// Show the steps, and change nothing
     #[arg(long)]
     plan: bool,
@@ -188,6 +192,7 @@ impl Arguments {
                 ca: rotate.ca,
                 yes: rotate.yes,
                 plan: rotate.plan,
+ without: rotate.without.clone(),
             },
             Some(Verb::Team(verb)) => {
                 let (verb, of) = verb.parts();

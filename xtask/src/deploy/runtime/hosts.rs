@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
 use lurus_spec::ir::Plan;
-use lurus_spec::plan::Act;
+use lurus_spec::plan::{Act, Workload};
 use lurus_spec::targets::Target;
 use lurus_spec::targets::compose::{FILL_SECRETS, has_secret_files};
 use lurus_spec::targets::hosts::{Hosts, quoted};
@@ -14,7 +14,10 @@ use super::docker::{
 };
 use super::{Ask, PATIENCE, Runtime, States, start_limit};
 use crate::deploy::restart::{Reason, Restart};
-use crate::remote::each;
+use crate::remote::{Root, each};
+
+/// The shell function `unready`.
+pub(crate) const READINESS: &str = include_str!("../readiness.sh");
 
 pub(crate) struct OnHosts<'p> {
     plan: &'p Plan,
@@ -24,6 +27,10 @@ pub(crate) struct OnHosts<'p> {
     without: Vec<String>,
     /// The hosts for which a line installs the files of this rollout.
     installed: Mutex<BTreeSet<String>>,
+    /// The instances that run without serving.
+    pub(crate) unready: BTreeSet<String>,
+    /// The words of `log-in-as` before the members, if those that get new secrets use a temporary login.
+    pub(crate) temporary_login: Option<String>,
 }
 
 impl<'p> OnHosts<'p> {
@@ -34,6 +41,8 @@ impl<'p> OnHosts<'p> {
             patience,
             without: Vec::new(),
             installed,
+            unready: BTreeSet::new(),
+            temporary_login: None,
         }
     }
 
@@ -41,6 +50,17 @@ impl<'p> OnHosts<'p> {
     pub(crate) fn without(self, hosts: &[String]) -> Self {
         let without = hosts.to_vec();
         Self { without, ..self }
+    }
+
+    /// Asks which instances of these groups are unready. [`Runtime::observe`] reports the hosts that do not answer.
+    pub(crate) fn with_readiness(mut self, is_meant: impl Fn(&Workload) -> bool, ask: &Ask<'_>) -> Self {
+        let checked = self.plan.members().filter(|(group, _)| group.gate.is_some() && is_meant(group));
+        let mut hosts = BTreeSet::from_iter(checked.map(|(_, member)| member.host.to_string()));
+        hosts.retain(|host| !self.without.contains(host));
+        let (script, folder) = (format!("{READINESS}\"$@\""), Hosts::folder(self.plan));
+        let answers = each(&Vec::from_iter(hosts), |host| ask(&Root(host).script(&script, &["unready", &folder])));
+        self.unready = answers.iter().flatten().flat_map(|text| text.lines()).map(str::to_owned).collect();
+        self
     }
 
     /// Whether a line so far installs the files of this rollout on a host.
@@ -128,6 +148,11 @@ impl Runtime for OnHosts<'_> {
                 Reason::Changed => vec![Hosts::up(plan, host, &names)],
                 Reason::Forced => vec![Hosts::renew(plan, host, &names)],
                 Reason::Replacement => vec![Hosts::exchange(plan, host, &names)],
+                Reason::Secrets if let Some(login) = &self.temporary_login => {
+                    let script = format!("{}/rollout.sh", Hosts::folder(plan));
+                    let words = ["sh", &script, "log-in-as"].into_iter().chain(login.split(' ')).chain(names.split(' '));
+                    vec![twice(&Root(host).run(&Vec::from_iter(words)))]
+                }
                 Reason::Secrets => vec![twice(&Hosts::up(plan, host, &names))],
                 Reason::Requested | Reason::Certificates | Reason::ExpiredCertificates => {
                     let restart =
@@ -158,6 +183,10 @@ impl Runtime for OnHosts<'_> {
 
     fn patience(&self) -> Option<u64> {
         self.patience
+    }
+
+    fn is_unready(&self, member: &str) -> bool {
+        self.unready.contains(member)
     }
 
     fn down_hosts(&self) -> &[String] {

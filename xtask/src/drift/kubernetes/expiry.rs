@@ -16,6 +16,7 @@ pub(in crate::drift) fn expiring(plan: &Plan, ask: &Ask<'_>) -> Option<Finding> 
     let answer = ask(&line, None).ok()?;
     let end = answer.lines().next()?.strip_prefix("notAfter=")?;
     Some(Finding {
+        subject: None,
         kind: Kind::Differs,
         says: format!("the certificates of K3S expire on {end}"),
         types: vec![format!("cargo xtask rollout {} --on k3s", plan.folder)],

@@ -6,6 +6,7 @@ use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::Builder;
+use crate::remote::Root;
 use crate::deploy::stage::{Stage, Step, StepKind};
 
 impl Builder<'_, '_> {
@@ -37,20 +38,11 @@ impl Builder<'_, '_> {
             if sources.is_empty() {
                 continue;
             }
-            let as_root = |host: &str, script: String| {
-                quoted(&["ssh", host, &quoted(&["sudo", "sh", "-ec", &script])])
-            };
             let lines = issuer.certificates.iter().map(|name| {
-                let (folder, file) = (format!("{home}/provided/{name}"), Issuer::FILE);
-                let (chain, key) = (Content::CHAIN, Content::KEY);
-                // What a host has left from an earlier time as an edge may have expired.
-                let read = format!(
-                    "cd {folder} 2>/dev/null || exit 0; is_valid() {{ openssl x509 -checkend 0 -in $1 >/dev/null 2>&1; }}; \
-                     if is_valid {file} && ! grep -qx \"# self-signed\" {file}; then cat {file}; elif is_valid {chain}; then awk 1 {chain} {key}; fi"
-                );
-                let write = format!("umask 022; cd {folder}; cat >seed; mv seed {file}");
-                let reads: String = sources.iter().map(|host| format!("{{ [ -n \"$pem\" ] || pem=$({}); }} && ", as_root(host, read.clone()))).collect();
-                format!("pem=; {reads}{{ [ -z \"$pem\" ] || printf '%s\\n' \"$pem\" | {}; }}", as_root(member.host.as_str(), write))
+                let folder = format!("{home}/provided/{name}");
+                let on = |host, word| Root(host).script(include_str!("issued.sh"), &[word, &folder, Issuer::FILE, Content::CHAIN, Content::KEY]);
+                let commands = Vec::from_iter([on(member.host.as_str(), "write")].into_iter().chain(sources.iter().map(|host| on(host, "read"))));
+                format!("fed_by_first {}", quoted(&Vec::from_iter(commands.iter().map(String::as_str))))
             });
             stage.steps.push(Step::new(
                 StepKind::Change,

@@ -9,9 +9,9 @@ use lurus_spec::literal::Name;
 use lurus_spec::plan::Kind;
 
 use super::change::Change;
-use super::cluster::Progress;
+use super::cluster::{Progress, RunningCluster};
 use super::order::{SharedTask, turns};
-use super::steps::Task;
+use super::steps::{Recreation, Task};
 use super::{Rotation, finished, pods};
 use crate::deploy::restart::{Reason, Restart};
 use crate::deploy::runner::Secrets;
@@ -51,6 +51,7 @@ impl Rotation<'_> {
             },
             copied: BTreeSet::new(),
         };
+        self.cluster.leave_out(&mut run.progress)?;
         // After how many rounds a change has ended: after none if nobody reads the secret.
         let ends = |place: usize| {
             let last = rounds
@@ -130,7 +131,7 @@ impl Run<'_, '_> {
             && let Some(command) = task.tells
         {
             if self.stopped.contains(task.member.name.as_str()) {
-                self.restart(number, tasks, &[], secrets)?;
+                self.restart(cluster, number, tasks, &[], secrets)?;
             }
             let title = format!("{} for {}", names(changes), task.member.name);
             let stage = Stage::alone(title, vec![cluster.inside(task.member, command)?]);
@@ -154,18 +155,29 @@ impl Run<'_, '_> {
                 due.push(*task);
             }
         }
-        self.restart(number, &due, changes, secrets)
+        match tasks[0].recreation {
+            Recreation::Usual => self.restart(cluster, number, &due, changes, secrets),
+            Recreation::Deferred => {
+                let stage = cluster.defer(tasks.iter().map(|task| task.member));
+                cluster.carry_out(&mut self.progress, number, &stage, secrets)
+            }
+            // They are not finished yet, so that is not noted.
+            Recreation::TemporaryLogin => {
+                let runtime = &cluster.with_temporary_login(changes[0].secret, &due);
+                self.restart(&RunningCluster { runtime, ..*cluster }, number, &due, &[], secrets)
+            }
+        }
     }
 
     /// Restarts members, and notes after each that it has the values of these changes.
     fn restart(
         &mut self,
+        cluster: &RunningCluster<'_>,
         number: &str,
         tasks: &[Task<'_>],
         changes: &[&Change<'_>],
         secrets: Secrets<'_>,
     ) -> Result<(), Failure> {
-        let cluster = &self.rotation.cluster;
         let members = tasks.iter().map(
             |&Task {
                  workload, member, ..
@@ -220,7 +232,7 @@ impl Run<'_, '_> {
 /// Whether two tasks belong to one rolling restart: of one group, for the same secrets.
 fn is_one_restart(one: &SharedTask<'_>, next: &SharedTask<'_>) -> bool {
     let restarts = one.step.tells.is_none() && next.step.tells.is_none();
-    restarts && one.step.workload.name == next.step.workload.name && one.of == next.of
+    restarts && one.step.recreation == next.step.recreation && one.step.workload.name == next.step.workload.name && one.of == next.of
 }
 
 fn names(changes: &[&Change<'_>]) -> String {

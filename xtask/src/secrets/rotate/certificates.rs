@@ -19,7 +19,7 @@ use super::super::certificate::{Time, now};
 use super::super::served;
 use super::super::tls::{Phase, Store};
 use super::cluster::Progress;
-use super::steps::Task;
+use super::steps::{Recreation, Task};
 use super::{Confirm, Rotation};
 use crate::deploy::restart::{Reason, Restart};
 use crate::deploy::runner::Secrets;
@@ -69,6 +69,7 @@ impl<'a> Reader<'a> {
             workload: self.holder.workload,
             member: self.member,
             tells: self.reload.as_deref(),
+ recreation: Recreation::Usual,
         }
     }
 }
@@ -127,6 +128,7 @@ impl Rotation<'_> {
         }
         lock.during(|| {
             let mut progress = self.cluster.begin();
+            self.cluster.leave_out(&mut progress)?;
             if !run.has_begun {
                 if first == Phase::Renew {
                     let again = format!("fix the cause, and run `{go_on}` again");
@@ -190,6 +192,7 @@ impl<'a> Run<'a> {
                 }));
             }
         }
+        turns.retain(|turn| self.rotation.cluster.takes_part(turn.member));
         turns
     }
 
@@ -279,7 +282,7 @@ impl<'a> Run<'a> {
     fn hosts(&self) -> Vec<&'a str> {
         let members = self.store.holders.iter().flat_map(|holder| holder.members);
         let hosts: BTreeSet<&str> = members.map(|member| member.host.as_str()).collect();
-        hosts.into_iter().collect()
+        hosts.into_iter().filter(|host| !self.rotation.cluster.is_left_out(host)).collect()
     }
 
     fn has_unhealthy_server(&self) -> Result<bool, Failure> {
@@ -296,9 +299,11 @@ impl<'a> Run<'a> {
         Ok(states.any(|state| state.problem.is_some()))
     }
 
-    /// Nobody goes first if the phase brings no certificates, or if the old ones do not work either.
+    /// Nobody goes first if the phase brings no certificates, if the old ones do not work either, or if no check can pass
+    /// because a host is down.
     fn canary(&self, phase: Phase) -> Option<Canary<'a>> {
-        if self.has_ended || !matches!(phase, Phase::Renew | Phase::Switch) {
+        let is_complete = self.rotation.cluster.runtime.down_hosts().is_empty();
+ if self.has_ended || !is_complete || !matches!(phase, Phase::Renew | Phase::Switch) {
             return None;
         }
         let cluster = &self.rotation.cluster;
@@ -430,7 +435,7 @@ impl<'a> Run<'a> {
         for holder in &self.store.holders {
             for member in holder.members {
                 let own = served::lines(on, plan, holder, member);
-                if own.is_empty() {
+                if own.is_empty() || !cluster.takes_part(member) {
                     continue;
                 }
                 if !self.can_reach(member) {

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use camino::Utf8Path;
+use lurus_spec::__private::temporary_login;
 use lurus_spec::ir::Plan;
 use lurus_spec::plan::{Kind, Secret};
 
@@ -12,7 +13,7 @@ use super::super::declared::obstacle;
 use super::super::form::random;
 use super::super::store::Old;
 use super::super::value::variable;
-use super::steps::{Phase, Task, explained, stages};
+use super::steps::{Phase, Recreation, Task, explained, stages};
 use crate::outcome::Failure;
 use crate::terminal::{HEADING, WARNING, WIDTH, eprint, wrap};
 
@@ -24,6 +25,8 @@ pub(super) struct Change<'p> {
     pub(super) new: String,
     pub(super) old: String,
     pub(super) stages: Vec<Phase<'p>>,
+    /// What clients notice.
+    pub(super) explains: String,
 }
 
 /// The secrets that change: those whose change has begun, and those that are named; all if there are none of both.
@@ -98,21 +101,32 @@ pub(super) fn changes<'p>(
             new,
             old,
             stages: stages(plan, secret),
+ explains: explained(plan, secret),
         });
     }
     Ok(changes)
 }
 
 impl<'p> Change<'p> {
+    pub(super) fn use_temporary_login(&mut self, plan: &'p Plan) {
+        if let Some(login) = temporary_login(&plan.details, &self.secret.name) {
+            (self.explains, self.stages) = super::temporary::phases(self.secret, login, &self.stages);
+        }
+    }
+
+    pub(super) fn restarts_as_usual(&self) -> bool {
+        self.tasks().all(|task| task.recreation == Recreation::Usual)
+    }
+
     pub(super) fn tasks(&self) -> impl Iterator<Item = &Task<'p>> {
         self.stages.iter().flat_map(|stage| &stage.steps)
     }
 
     /// What happens, in which order, and what clients notice.
-    pub(super) fn text(&self, plan: &Plan) -> String {
+    pub(super) fn text(&self) -> String {
         let Self { secret, name, .. } = self;
         let mut text = format!("{HEADING}{name}{HEADING:#}: {}\n", secret.purpose);
-        text += &wrap(&explained(plan, secret), "  ", WIDTH);
+        text += &wrap(&self.explains, "  ", WIDTH);
         for (number, Phase { says, steps }) in (1..).zip(&self.stages) {
             let members = steps.iter().map(|step| match step.workload.kind {
                 Kind::Service | Kind::Task { .. } => step.member.name.to_string(),

@@ -8,9 +8,10 @@ use std::time::Instant;
 use camino::Utf8Path;
 use fs_err as fs;
 use lurus_spec::file_tree::digest;
+use lurus_spec::__private::temporary_login;
 use lurus_spec::ir::{Compiled, Plan};
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Act, Member, Platform as _};
+use lurus_spec::plan::{Act, Secret, Member, Platform as _};
 use lurus_spec::targets::compose::answers;
 use lurus_spec::targets::hosts::Hosts;
 
@@ -22,15 +23,16 @@ use crate::commit::Checkout;
 use crate::deploy::checks::When;
 use crate::deploy::lock::HostLock;
 use crate::deploy::pause::Pauses;
-use crate::deploy::restart::{Restart, RollingRestart};
+use crate::deploy::restart::{Reason, Restart, RollingRestart};
 use crate::deploy::runner::{Secrets, Shell};
-use crate::deploy::runtime::{Ask, Runtime, States};
+use crate::deploy::runtime::{Ask, OnHosts, Runtime, States};
 use crate::deploy::session::refuse;
-use crate::deploy::stage::Stage;
+use crate::deploy::stage::{Stage, Step, StepKind};
+use crate::deploy::missed::can_be_checked;
 use crate::deploy::watch::{Alerts, leaders};
 use crate::drift;
 use crate::outcome::Failure;
-use crate::remote::each;
+use crate::remote::{Root, each};
 use crate::terminal::{WARNING, eprint};
 use crate::workspace::Workspace;
 
@@ -99,7 +101,7 @@ impl RunningCluster<'_> {
             return Ok(());
         }
         let usual = Hosts::folder(self.plan);
-        let hosts = hosts::names(self.plan);
+        let hosts = self.hosts_taking_part();
         let asked = each(&hosts, |host| {
             (self.ask)(&Hosts::state(self.plan, host, &[]))
         });
@@ -171,7 +173,7 @@ impl RunningCluster<'_> {
         workspace: &Workspace,
         members: impl Iterator<Item = &'m Member>,
     ) -> Result<HostLock<'m>, Failure> {
-        let mut hosts = hosts_of(members);
+        let mut hosts = hosts_of(members.filter(|member| self.takes_part(member)));
         match self.on {
             On::Local => hosts.clear(),
             On::Hosts => {}
@@ -193,7 +195,8 @@ impl RunningCluster<'_> {
     pub(super) fn begin(&self) -> Progress {
         Progress {
             start: Instant::now(),
-            alerts: Alerts::now(self.on.target(), self.plan, self.shell, |_, _| true),
+            // While a host is down, its alerts begin to fire one by one.
+            alerts: Alerts::now(self.on.target(), self.plan, self.shell, |_, _| self.runtime.down_hosts().is_empty()),
             restarted: BTreeSet::new(),
             pauses: Pauses::default(),
         }
@@ -228,7 +231,32 @@ impl RunningCluster<'_> {
             is_resumed: has_peers && (is_again || has_begun),
             ..self.safeguards(component, progress, false)
         };
-        Ok(rolling.stages(members))
+        let stages = rolling.stages(members);
+        if rolling.check.is_none() && !self.runtime.down_hosts().is_empty() && has_peers && !members[0].workload.volumes.is_empty() {
+            eprint(&format!("{WARNING}warning:{WARNING:#} {component} restarts while a member is down, so it may refuse writes meanwhile\n"));
+        }
+        Ok(stages)
+    }
+
+    /// A runtime that restarts these members with the temporary login of a password.
+    pub(super) fn with_temporary_login(&self, secret: &Secret, tasks: &[Task<'_>]) -> OnHosts<'_> {
+        let mut runtime = OnHosts::new(self.plan, None).without(self.runtime.down_hosts());
+        let names = tasks.iter().map(|task| task.member.name.to_string());
+        runtime.unready = names.filter(|name| self.runtime.is_unready(name)).collect();
+        let login = temporary_login(&self.plan.details, &secret.name);
+        runtime.temporary_login = login.map(|login| format!("{} {} {}", login.temporary, login.user, secret.name.env_name()));
+        runtime
+    }
+
+    /// The stage after which members that were told a new value have it for their next container, and show no drift.
+    pub(super) fn defer<'m>(&self, members: impl Iterator<Item = &'m Member>) -> Stage {
+        let script = format!("{}/rollout.sh", Hosts::folder(self.plan));
+        let steps = members.map(|Member { name, host, .. }| {
+            let mut lines = self.runtime.deliver(host.as_str(), Reason::Secrets);
+            lines.push(Root(host.as_str()).run(&["sh", &script, "adopt", name.as_str()]));
+            Step::new(StepKind::Change, format!("{host} keeps the new value for the next start"), lines)
+        });
+        Stage::of(steps.collect())
     }
 
     /// The stage in which these components pass their checks.
@@ -262,7 +290,7 @@ impl RunningCluster<'_> {
             runtime: self.runtime,
             component,
             leaders: &NOBODY,
-            check: (is_end || !watches).then_some(when),
+            check: ((is_end || !watches) && can_be_checked(self.plan, self.runtime.down_hosts(), component)).then_some(when),
             alerts: progress.alerts.as_ref(),
             is_resumed: false,
             anyway: false,

@@ -23,6 +23,17 @@ pub(super) struct Task<'p> {
     pub(super) member: &'p Member,
     /// The command that it is told both values by; `None` if it is recreated with the new one.
     pub(super) tells: Option<&'p [String]>,
+    pub(super) recreation: Recreation,
+}
+
+/// How a member that is not told gets the new value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Recreation {
+    Usual,
+    /// With the name of the temporary login in its URLs.
+    TemporaryLogin,
+    /// Whenever it is recreated next. It was told the value before.
+    Deferred,
 }
 
 /// What clients notice while a secret changes.
@@ -59,6 +70,7 @@ pub(super) fn stages<'p>(plan: &'p Plan, secret: &Secret) -> Vec<Phase<'p>> {
             workload,
             member,
             tells,
+ recreation: Recreation::Usual,
         });
         steps.collect::<Vec<_>>()
     };
@@ -89,7 +101,7 @@ pub(super) fn stages<'p>(plan: &'p Plan, secret: &Secret) -> Vec<Phase<'p>> {
 
 const CLIENTS: &str = "Give it to everything else that uses it";
 
-fn filled<'p>(stages: impl IntoIterator<Item = (String, Vec<Task<'p>>)>) -> Vec<Phase<'p>> {
+pub(super) fn filled<'p>(stages: impl IntoIterator<Item = (String, Vec<Task<'p>>)>) -> Vec<Phase<'p>> {
     let stages = stages.into_iter().filter(|(_, steps)| !steps.is_empty());
     stages.map(|(says, steps)| Phase { says, steps }).collect()
 }
@@ -109,6 +121,7 @@ fn readers<'p>(plan: &'p Plan, secret: &SecretName) -> Vec<Task<'p>> {
                 workload,
                 member,
                 tells: None,
+ recreation: Recreation::Usual,
             }));
         }
     }

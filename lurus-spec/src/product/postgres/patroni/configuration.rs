@@ -396,7 +396,10 @@ fn access(servers: &Servers<'_>, lowering: &Lowering<'_>) -> Vec<String> {
             lines.push(format!("{host} {database} {role} {source} scram-sha-256"));
         }
     }
+    let mut temporary = super::temporary_login::all(servers.patroni, lowering);
+    temporary.retain(|_| servers.share.is_none());
     for line in contents.access(group, state, lowering) {
+        let line = super::temporary_login::admitted(&line, &temporary);
         if !lines.contains(&line) {
             lines.push(line);
         }

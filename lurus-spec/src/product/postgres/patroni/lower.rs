@@ -111,13 +111,13 @@ pub(in crate::product) fn members(
     key_costs.extend(owners::key_costs(&contents, databases(servers)));
     let configuration = configuration(servers, bootstrap, platform, lowering);
     let configuration = ConfigFile::new(FILE, Body::yaml(configuration), Cost::signal("HUP"));
-    let watchdog = servers.share.is_none().then(|| {
-        ConfigFile::new(
-            "watchdog.sh",
-            Body::Lines(include_str!("watchdog.sh").into()),
-            Cost::Restart,
-        )
-    });
+    let unsharded = [
+        ("watchdog.sh", include_str!("watchdog.sh"), Cost::Restart),
+        ("members.py", include_str!("members.py"), Cost::Nothing),
+        ("temporary-login.sh", include_str!("temporary-login.sh"), Cost::Nothing),
+    ];
+    let unsharded = unsharded.into_iter().filter(|_| servers.share.is_none());
+    let unsharded = unsharded.map(|(name, text, cost)| ConfigFile::new(name, Body::Lines(text.into()), cost));
     let pause = patroni.loop_wait_or_default().value;
     let state = patroni.encryption(&lowering.site);
     let of_store = patroni.encryption_of_store(&lowering.site);
@@ -136,7 +136,7 @@ pub(in crate::product) fn members(
             files: [configuration]
                 .into_iter()
                 .chain(kept)
-                .chain(watchdog)
+                .chain(unsharded)
                 .chain(major::files(patroni, servers.base, &lowering.site))
                 .collect(),
         }],

@@ -14,7 +14,7 @@ use serde_json::json;
 use crate::component::{Lowering, Site};
 use crate::literal::Name;
 use crate::model::{Upgrade, VersionStep};
-use crate::plan::{Body, ConfigFile, Cost, Procedure, runbook};
+use crate::plan::{Steps, Details, Body, ConfigFile, Cost, Procedure, runbook};
 use crate::product::postgres::common::image::{Base, FROM, OWN, POSTGRES, after};
 use crate::product::postgres::patroni::Patroni;
 use crate::words::Words;
@@ -40,8 +40,6 @@ pub(super) const UPGRADES: &[Upgrade] = &[
     },
 ];
 
-/// What operators run in a member.
-const PROGRAM: &str = "/etc/patroni/major.py";
 
 /// The major version of the image that is built for the members, and the former one, whose programs it has too. `None` if it has
 /// only one, or if the author names an image that needs no build.
@@ -86,15 +84,16 @@ pub(super) fn cost(patroni: &Patroni, base: &Base, site: &Site<'_>) -> Cost {
     let Some((new, former)) = versions(patroni, base, site) else {
         return Cost::Restart;
     };
-    Cost::Procedure(Words::new(
+    let command = format!("cargo xtask run {} upgrade {}", site.cluster, patroni.meta.name.value);
+    Cost::Steps(Steps::renewed(Words::new(
         format!(
-            "the data stays on PostgreSQL {former} until you run `python3 {PROGRAM} upgrade` in the primary, after all members have the new image; the runbook has the steps (\"{}\")",
+            "the data stays on PostgreSQL {former} until you run `{command}`, after all members have the new image; the runbook has the steps (\"{}\")",
             title(new, former)
         ),
         format!(
-            "在所有成员换用新镜像之后，仍使用 PostgreSQL {former} 的数据，直到在主库中执行 `python3 {PROGRAM} upgrade`，把数据升级到 {new}；详见运维手册"
+            "在所有成员换用新镜像之后，仍使用 PostgreSQL {former} 的数据，直到执行 `{command}`，把数据升级到 {new}；详见运维手册"
         ),
-    ))
+    )))
 }
 
 fn title(new: u64, former: u64) -> String {
@@ -103,26 +102,29 @@ fn title(new: u64, former: u64) -> String {
 
 /// The procedures of the upgrade; none if the image has only one version.
 pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Procedure> {
-    let Some((new, former)) = versions(patroni, &POSTGRES, &lowering.site) else {
-        return Vec::new();
-    };
+    let (english, chinese) = (include_str!("major/runbook.md.hbs"), include_str!("major/runbook.zh.md.hbs"));
+    data(patroni, lowering).map_or_else(Vec::new, |data| runbook(english, chinese, &data))
+}
+
+pub(super) fn automate(patroni: &Patroni, lowering: &Lowering<'_>, details: &mut Details) {
+    if let Some(data) = data(patroni, lowering) {
+        details.automate(&patroni.meta.name.value, include_str!("major/commands.md.hbs"), &data);
+    }
+}
+
+fn data(patroni: &Patroni, lowering: &Lowering<'_>) -> Option<serde_json::Value> {
+    let (new, former) = versions(patroni, &POSTGRES, &lowering.site)?;
     let name = &patroni.meta.name.value;
     let members = lowering.members(name).iter();
     let members: Vec<&Name> = members.map(|member| &member.name).collect();
-    let [first, others @ ..] = members.as_slice() else {
-        return Vec::new();
-    };
-    let data = json!({
+    let (first, others) = members.split_first()?;
+    Some(json!({
+        "name": name,
+        "backup": lowering.site.backed_up_by(name).map(|backups| format!("{backups}-{name}")),
         "members": members,
         "first": first,
         "others": others,
         "new": new,
         "former": former,
-        "backed_up": lowering.site.backed_up_by(name).is_some(),
-    });
-    runbook(
-        include_str!("major/runbook.md.hbs"),
-        include_str!("major/runbook.zh.md.hbs"),
-        &data,
-    )
+    }))
 }

@@ -18,6 +18,7 @@ mod secrets;
 mod servers;
 pub(super) mod slots;
 mod store;
+mod temporary_login;
 
 #[cfg(test)]
 mod tests;
@@ -329,6 +330,9 @@ impl Component for Patroni {
         let name = &self.meta.name.value;
         details.workload_mut(name).serving = lower::serving(name, name, lowering);
         super::common::activity::describe(details.workload_mut(name), &self.contents());
+        details.workload_mut(name).is_rebuilt_by_peers = true;
+        details.workload_mut(name).secret_files = vec!["members", "told"];
+        details.temporary_logins.extend(temporary_login::all(self, lowering));
         details.probes.extend(proxies::probes(self, lowering));
         operations::automate(self, lowering, details);
     }
@@ -348,7 +352,9 @@ impl Component for Patroni {
 
     fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<Comparison> {
         let group = &self.meta.name.value;
-        changes::comparisons(group, lowering)
+        let mut all = changes::comparisons(group, lowering);
+        all.push(operations::member_list(group, lowering));
+        all
     }
 
     fn rotations(&self, lowering: &Lowering<'_>) -> Vec<Rotation> {

@@ -4,7 +4,9 @@ use serde_json::{Value, json};
 
 use crate::component::Lowering;
 use crate::model::Encryption;
-use crate::plan::{Details, Procedure, runbook, runbook_words};
+use crate::literal::Name;
+use crate::words::Words;
+use crate::plan::{Comparison, Details, Procedure, runbook, runbook_words};
 use crate::product::postgres::common::copy;
 use crate::product::postgres::common::image::{POSTGRES, installed};
 use crate::product::postgres::patroni::configuration::{self, PRIMARY_START};
@@ -75,12 +77,26 @@ pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Proc
 
 pub(super) fn automate(patroni: &Patroni, lowering: &Lowering<'_>, details: &mut Details) {
     let name = &patroni.meta.name.value;
+    major::automate(patroni, lowering, details);
     move_in::automate(patroni, lowering, details);
     copy::automate(name, SCRIPTS, lowering, details);
     if let [first, _, ..] = lowering.members(name) {
         let promote = runbook_words(["python3", "-c", include_str!("promote.py")]);
-        let data = json!({"name": name, "first": first.name, "promote": promote});
-        details.automate(name, include_str!("promote.md.hbs"), &data);
+        let members = Vec::from_iter(lowering.members(name).iter().map(|member| &member.name));
+        let data = json!({"name": name, "first": first.name, "members": members, "promote": promote});
+        details.automate(name, include_str!("commands.md.hbs"), &data);
+    }
+}
+
+pub(super) fn member_list(group: &Name, lowering: &Lowering<'_>) -> Comparison {
+    let members = Vec::from_iter(lowering.members(group).iter().map(|member| member.name.clone()));
+    // A member that an earlier release has deployed lacks the program.
+    let run = r#"[ ! -e "$0" ] || exec python3 "$0" compare "$@""#;
+    let words = ["sh", "-c", run, "/etc/patroni/members.py", group.as_str()];
+    Comparison {
+        what: Words::new("Patroni's member list", "Patroni 的成员列表"),
+        command: words.into_iter().chain(members.iter().map(Name::as_str)).map(str::to_owned).collect(),
+        members,
     }
 }
 

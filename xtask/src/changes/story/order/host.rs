@@ -23,6 +23,8 @@ pub(super) struct Host<'c> {
     pub(super) files: BTreeMap<&'c str, &'c FileDiff>,
     /// Members that are recreated in any case.
     pub(super) stale: BTreeSet<&'c str>,
+    /// Those of them that have no container.
+    pub(super) absent: BTreeSet<&'c str>,
 }
 
 impl<'c> Host<'c> {
@@ -36,6 +38,10 @@ impl<'c> Host<'c> {
     pub(super) fn is_new(&self, member: &str) -> bool {
         let project = self.project;
         project.is_some_and(|(before, after)| after.without(before).contains(&member))
+    }
+
+    pub(super) fn lacks(&self, member: &str) -> bool {
+        self.is_new(member) || self.absent.contains(member)
     }
 
     pub(super) fn recreates(&self, member: &str) -> bool {

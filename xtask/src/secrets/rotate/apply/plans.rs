@@ -24,7 +24,7 @@ fn all_passwords() {
     let variables = plan.secrets.iter().map(|secret| secret.name.env_name());
     let values = variables.map(|name| (name.to_string(), "old".to_owned()));
     let (begun, written) = (BTreeMap::new(), BTreeMap::new());
-    let changes = changes(
+    let mut changes = changes(
         plan,
         ".env".into(),
         &[],
@@ -34,12 +34,19 @@ fn all_passwords() {
     )
     .unwrap();
 
+    changes.iter_mut().for_each(|change| change.use_temporary_login(plan));
+    changes.sort_by_key(Change::restarts_as_usual);
+
     let (mut stages, mut progress) = (Vec::new(), cluster.begin());
     for round in turns(&changes).chunk_by(is_one_restart) {
         let SharedTask { step, of } = &round[0];
         if step.tells.is_some() {
             let title = format!("{} for {}", changes[of[0]].name, step.member.name);
             stages.push(Stage::alone(title, Vec::new()));
+            continue;
+        }
+        if step.recreation == Recreation::Deferred {
+            stages.push(cluster.defer(round.iter().map(|shared| shared.step.member)));
             continue;
         }
         let members = round.iter().map(|SharedTask { step, .. }| Restart {

@@ -66,6 +66,15 @@ groups:
         annotations:
           summary: "writes through etcd {{ $labels.instance }} fail"
           description: "The cause is an election or lost quorum. If it is neither, check its disk and the network."
+      - alert: EtcdMemberListDiffers
+        expr: "count by (job) (count by (job, To) (rate(etcd_network_peer_sent_bytes_total{job=\"etcd\"}[2m]) > 0 or rate(etcd_network_peer_sent_failures_total{job=\"etcd\"}[2m]) > 0)) > 3"
+        for: "10m"
+        labels:
+          severity: critical
+        annotations:
+          summary: "etcd lists more members than are described"
+          description: "They count towards the quorum, so the cluster may not survive the loss of a host. `cargo xtask status` names them, and `cargo xtask rollout` removes them."
+          runbook_url: "book/local/README.md#etcdmemberlistdiffers"
       - alert: EtcdQuorumAtRisk
         expr: "sum by (job) (up{job=\"etcd\"}) == 2"
         for: "5m"

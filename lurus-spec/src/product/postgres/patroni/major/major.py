@@ -22,6 +22,13 @@ def check():
     shutil.rmtree(NEXT)
 
 
+def can_upgrade():
+    """Also passes if an interrupted upgrade has only its last steps left."""
+    cluster = Cluster()
+    if major_of(DATA) != cluster.new and cluster.settings.get("upgrades") != cluster.name:
+        check()
+
+
 def prepare():
     """Builds an empty database of the new version, and lets pg_upgrade compare it with the old one, which goes on."""
     cluster, old = Cluster(), major_of(DATA)
@@ -231,7 +238,7 @@ def say(text):
 
 if __name__ == "__main__":
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
-    commands = {"check": check, "upgrade": upgrade, "back": back, "finish": finish}
+    commands = {"check": check, "can-upgrade": can_upgrade, "upgrade": upgrade, "back": back, "finish": finish}
     try:
         if not sys.argv[1:] or sys.argv[1] not in commands:
             raise Problem(f"Say what to do: {', '.join(commands)}.")

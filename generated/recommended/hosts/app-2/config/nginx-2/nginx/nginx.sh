@@ -16,21 +16,23 @@ marks=/tmp/drained failing=/tmp/failing lock=/tmp/reloading live=/tmp/nginx.conf
 # nginx.conf as of the last start or reload. A rollout installs the new file long before that may be loaded.
 loaded=/tmp/loaded.conf
 
-# The last servers of an upstream stay in: one that may still answer is better than none. The place of `down` tells why a server is out.
+# The last servers of an upstream stay in: one that may still answer is better than none. Silent servers may only be busy, so they stay in
+# unless at least as many are ready to take their requests. The place of `down` tells why a server is out.
 render() {
-    awk -v marks="$(ls $marks)" -v failures="$(ls $failing 2> /dev/null)" '
+    awk -v marks="$(ls $marks)" -v failures="$(ls $failing 2> /dev/null)" -v silence="$(cd $failing 2> /dev/null && grep -lsx silent -- *)" '
         BEGIN {
+            split(silence, names); for (at in names) silent[names[at]]
             split(marks, names); for (at in names) drained[names[at]]
             split(failures, names); for (at in names) fails[names[at]]
         }
         $1 == "upstream" { upstream = $2 }
         { is_server = $1 == "server" && $2 != "{" }
         NR == FNR {
-            if (is_server && !($NF in drained)) { has_others[upstream]; if (!($NF in fails)) has_ready[upstream] }
+            if (is_server && !($NF in drained)) { has_others[upstream]; ready[upstream] += !($NF in fails); busy[upstream] += ($NF in silent) }
             next
         }
         is_server && ($NF in drained) && (upstream in has_others) { sub(/;/, " down;") }
-        is_server && !($NF in drained) && ($NF in fails) && (upstream in has_ready) { sub(/ max_fails/, " down max_fails") }
+        is_server && !($NF in drained) && ($NF in fails) && ready[upstream] >= ($NF in silent ? busy[upstream] : 1) { sub(/ max_fails/, " down max_fails") }
         { print }' "$1" "$1"
 }
 
@@ -39,7 +41,18 @@ install_scripts() {
     for file in nginx.sh eject.sh checks.tsv; do
         if [ -e /etc/nginx/$file ]; then cat /etc/nginx/$file > /tmp/$file.new && mv /tmp/$file.new /tmp/$file; else rm -f /tmp/$file; fi
     done
-    if [ -e /tmp/eject.sh ]; then sh /tmp/eject.sh < /dev/null > /dev/null 2>&1 & else rm -rf $failing; fi
+    # After a reload, the output of this script is that of `docker exec`, and not the container's log.
+    log=/proc/1/fd/2
+    [ -w $log ] || log=/dev/null
+    if [ -e /tmp/eject.sh ]; then supervise < /dev/null >> $log 2>&1 & else rm -rf $failing; fi
+}
+
+# eject.sh exits with 0 when a reload has started its successor.
+supervise() {
+    until sh /tmp/eject.sh || [ ! -e /tmp/eject.sh ]; do
+        echo "eject.sh has died, and starts again"
+        sleep 1
+    done
 }
 
 drained() { { ls $marks && awk '$1 == "server" && / down;/ { print $NF }' $live; } | sort -u; }

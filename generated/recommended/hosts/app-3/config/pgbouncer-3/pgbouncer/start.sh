@@ -12,11 +12,18 @@ umask 077
 # A pause outlives whoever began it. This ends one that has lasted 20 s, before clients give up.
 console() { PGPASSWORD=$SWITCHOVER_PASSWORD psql -XAtw 'postgres://pg_switchover@10.0.1.43:6432/pgbouncer?connect_timeout=4' -c "$1"; }
 is_paused() { console 'SHOW STATE' 2>/dev/null | grep -qx 'paused|yes'; }
-while sleep 15; do
-  seconds=0
-  while is_paused; do
-    if [ $((seconds += 1)) -gt 20 ]; then console RESUME || true; fi
-    sleep 1
+end_pauses() (
+  while sleep 15; do
+    seconds=0
+    while is_paused; do
+      if [ $((seconds += 1)) -gt 20 ]; then echo 'a pause has lasted 20 s: resuming' && console RESUME; fi
+      sleep 1
+    done
   done
+)
+while true; do
+  end_pauses || true
+  echo 'the loop that ends pauses has died, and starts again'
+  sleep 1 || true
 done &
 exec pgbouncer /etc/pgbouncer/pgbouncer.ini

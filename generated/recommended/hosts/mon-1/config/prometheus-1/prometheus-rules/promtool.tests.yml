@@ -1117,6 +1117,43 @@ tests:
       - eval_time: "7m"
         alertname: EtcdProposalsFailing
         exp_alerts: []
+  - name: "etcd: EtcdMemberListDiffers fires"
+    interval: "1m"
+    input_series:
+      - series: "etcd_network_peer_sent_bytes_total{job=\"etcd\",To=\"1\"}"
+        values: "0+9x60"
+      - series: "etcd_network_peer_sent_bytes_total{job=\"etcd\",To=\"2\"}"
+        values: "0+9x60"
+      - series: "etcd_network_peer_sent_bytes_total{job=\"etcd\",To=\"3\"}"
+        values: "0+9x60"
+      - series: "etcd_network_peer_sent_failures_total{job=\"etcd\",To=\"z\"}"
+        values: "0+9x60"
+    alert_rule_test:
+      - eval_time: "12m"
+        alertname: EtcdMemberListDiffers
+        exp_alerts:
+          - exp_labels:
+              job: etcd
+              severity: critical
+            exp_annotations:
+              summary: "etcd lists more members than are described"
+              description: "They count towards the quorum, so the cluster may not survive the loss of a host. `cargo xtask status` names them, and `cargo xtask rollout` removes them."
+              runbook_url: "book/hosts/README.md#etcdmemberlistdiffers"
+  - name: "etcd: EtcdMemberListDiffers is silent"
+    interval: "1m"
+    input_series:
+      - series: "etcd_network_peer_sent_bytes_total{job=\"etcd\",To=\"1\"}"
+        values: "0+9x60"
+      - series: "etcd_network_peer_sent_bytes_total{job=\"etcd\",To=\"2\"}"
+        values: "0+9x60"
+      - series: "etcd_network_peer_sent_bytes_total{job=\"etcd\",To=\"3\"}"
+        values: "0+9x60"
+      - series: "etcd_network_peer_sent_failures_total{job=\"etcd\",To=\"z\"}"
+        values: "9x60"
+    alert_rule_test:
+      - eval_time: "12m"
+        alertname: EtcdMemberListDiffers
+        exp_alerts: []
   - name: "etcd: EtcdQuorumAtRisk fires"
     interval: "1m"
     input_series:

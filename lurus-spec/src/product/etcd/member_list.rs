@@ -1,0 +1,66 @@
+//! etcd's own list of its members.
+
+use super::operations::etcdctl;
+use super::{CLIENT, Etcd, lower, tls};
+use crate::component::Lowering;
+use crate::plan::member_list::{Entry, Listed, MemberList};
+use crate::plan::{Order, Symbol};
+
+pub(super) fn of(etcd: &Etcd, lowering: &Lowering<'_>) -> MemberList {
+    let name = &etcd.meta.name.value;
+    let state = lowering.site.encryption(name);
+    let endpoint = lower::at(&Symbol::OwnAddress, CLIENT);
+    let member = |words: &[&str]| etcdctl(state, &endpoint, &[&["member"], words].concat());
+    let entries = lowering.peers(name, tls::peer_port(state)).into_iter().map(|peer| {
+        let url = format!("{}://{peer}", tls::scheme(state));
+        let urls = format!("--peer-urls={url}");
+        let entry = Entry {
+            admit: member(&["add", peer.name.as_str(), "--learner", &urls]),
+            readdress: member(&["update", Order::FOUND, &urls]),
+            line: format!("([0-9a-f]+), [a-z]+, [^,]*, [a-z]+:..{peer}, .*, true"),
+            peer: format!("{}={url}", peer.name),
+        };
+        (peer.name, entry)
+    });
+    let peers = "--initial-cluster=";
+    let first_start = lower::command(etcd, lowering, lower::EXISTING, 0);
+    let first_start = first_start.iter().map(|word| word.tokens().replace(peers, &format!("{peers}{}", MemberList::PEERS)));
+    MemberList {
+        list: member(&["list"]),
+        read,
+        remove: member(&["remove", Order::FOUND]),
+        promote: member(&["promote", Order::FOUND]),
+        first_start: first_start.collect(),
+        joined: "ready to serve client requests",
+        entries: entries.collect(),
+    }
+}
+
+fn read(text: &str) -> Vec<Listed> {
+    let members = text.lines().filter_map(|line| {
+        let columns: Vec<&str> = line.trim().split(", ").collect();
+        let [id, "started" | "unstarted", name, urls, _, is_learner] = columns[..] else {
+            return None;
+        };
+        let addresses = urls.split(',').filter_map(|url| url.split(['/', ':']).nth(3));
+        Some(Listed {
+            id: id.to_owned(),
+            name: name.to_owned(),
+            addresses: addresses.map(str::to_owned).collect(),
+            votes: is_learner == "false",
+        })
+    });
+    members.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_member_may_have_two_addresses_or_no_name() {
+        let list = super::read(
+            "a1, started, etcd-1, http://10.0.0.1:2380,https://10.0.0.9:2382, https://10.0.0.1:2379, false\nb2, unstarted, , https://10.0.0.4:2382, , true\n",
+        );
+        let shown = list.iter().map(|one| format!("{} {} {} {}", one.id, one.name, one.addresses.join("+"), one.votes));
+        assert_eq!(Vec::from_iter(shown), ["a1 etcd-1 10.0.0.1+10.0.0.9 true", "b2  10.0.0.4 false"]);
+    }
+}

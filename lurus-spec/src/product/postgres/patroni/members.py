@@ -1,0 +1,118 @@
+"""Compares Patroni's member list with the description, and repairs members.
+
+compare COMPONENT MEMBER…    prints what differs; after a tab, the procedure that helps
+can-rebuild|rebuild MEMBER   clones the primary again
+can-promote|promote MEMBER   makes a member the primary of a cluster that has none
+"""
+
+import json
+import os
+import subprocess
+import sys
+import time
+
+Members = dict[str, dict[str, str]]
+
+
+def shell(line: str, *words: str) -> str:
+    ended = subprocess.run(["sh", "-c", f". /etc/patroni/member.sh; {line}", "sh", *words], capture_output=True, text=True)
+    if ended.returncode:
+        sys.exit(f"{ended.stdout}\n{ended.stderr}".strip())
+    return ended.stdout.strip()
+
+
+def patronictl(*words: str) -> str:
+    return shell('patronictl -c /etc/patroni/patroni.yml "$@"', *words)
+
+
+def cluster() -> tuple[str, Members]:
+    answer = json.loads(shell('curl -fsS --max-time 10 "$rest/cluster"'))
+    return answer.get("scope", ""), {member["name"]: member for member in answer["members"]}
+
+
+def leader(members: Members) -> str:
+    return next((name for name, member in members.items() if member["role"].endswith("leader")), "")
+
+
+def compare(component: str, *described: str) -> None:
+    _, members = cluster()
+    primary = leader(members)
+    for name in sorted(members.keys() - set(described)):
+        print(f"Patroni lists {name} at {members[name].get('host')}, which is not described")
+    for name in described:
+        state = members.get(name, {}).get("state")
+        if state is None:
+            print(f"Patroni does not list {name}")
+        elif primary and name != primary and state in ("running", "start failed", "crashed", "in archive recovery"):
+            print(f"{name} does not stream from the primary ({state}); if that lasts for minutes, rebuild it\tprocedure rebuild {name}")
+    if members and not primary:
+        best = max(members, key=lambda name: position(members[name]))
+        print(f"there is no primary; if the missing members are lost for good, promote {best}\tprocedure forced-failover {best}")
+    elif os.path.exists("/etc/patroni/major.py"):
+        has = shell('cat "$data/PG_VERSION" 2>/dev/null || true')
+        if has and int(has) < (newest := max(map(int, os.listdir("/usr/lib/postgresql")))):
+            print(f"the data is still that of PostgreSQL {has}, and {newest} is described\tprocedure upgrade {component}")
+
+
+def position(member: dict[str, str]) -> list[int]:
+    lsn = str(member.get("lsn"))
+    return [int(part, 16) for part in lsn.split("/")] if "/" in lsn else []
+
+
+def can_rebuild(name: str) -> None:
+    _, members = cluster()
+    primary = leader(members)
+    if primary == name:
+        sys.exit(f"{name} is the primary: switch over first")
+    if not primary or members[primary]["state"] != "running":
+        sys.exit(f"no primary runs, so {name} may have the only copy of the data")
+
+
+def rebuild(name: str) -> None:
+    can_rebuild(name)
+    # patronictl exits with 0 when a member refuses.
+    if "Success" not in (said := patronictl("reinit", "--force", cluster()[0], name)):
+        sys.exit(said)
+    # Patroni reports the old state until the server has stopped.
+    for _ in range(240):
+        if state_of(name) != "streaming":
+            break
+        time.sleep(0.25)
+    idle = 0
+    while (state := state_of(name)) != "streaming":
+        idle = 0 if state in ("creating replica", "starting") else idle + 1
+        if idle > 300:
+            sys.exit(f"{name} is {state}, and does not stream: its log says why")
+        time.sleep(2)
+
+
+def state_of(name: str) -> str:
+    return cluster()[1].get(name, {}).get("state", "not listed")
+
+
+def can_promote(name: str) -> None:
+    _, members = cluster()
+    if (primary := leader(members)) not in ("", name):
+        sys.exit(f"{primary} holds the leader lock: use `switchover`, or if it is dead, wait until the lock has expired")
+    ahead = [other for other in members if position(members[other]) > position(members.get(name, {}))]
+    if ahead and not primary:
+        sys.exit(f"{ahead[0]} has more WAL than {name}: promote that one")
+
+
+def promote(name: str) -> None:
+    can_promote(name)
+    said = "" if leader(cluster()[1]) else patronictl("failover", "--force", "--candidate", name)
+    for _ in range(90):
+        if shell("sql --command='SELECT pg_is_in_recovery()' || true") == "f":
+            print(f"{name} is the primary now")
+            return
+        time.sleep(1)
+    sys.exit(f"{said}\n{name} has not become the primary")
+
+
+if __name__ == "__main__":
+    verb, *arguments = sys.argv[1:]
+    if verb == "compare":
+        compare(*arguments)
+    else:
+        {"can-rebuild": can_rebuild, "rebuild": rebuild, "can-promote": can_promote, "promote": promote}[verb](*arguments)

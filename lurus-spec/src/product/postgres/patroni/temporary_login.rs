@@ -1,0 +1,39 @@
+//! The logins that applications use while their passwords are rotated.
+
+use super::Patroni;
+use crate::component::Lowering;
+use crate::literal::SecretName;
+use crate::plan::temporary_login::TemporaryLogin;
+
+/// PostgreSQL cuts longer names.
+const LONGEST_NAME: usize = 63;
+
+pub(super) fn all(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<(SecretName, TemporaryLogin)> {
+    let contents = patroni.contents();
+    let pooler = contents.pooler(lowering).map(|login| login.user.as_str());
+    let logins = contents.logins(lowering).into_iter();
+    let all = logins.filter_map(|(user, _, secret)| {
+        let temporary = format!("{user}_rotating");
+        // A member of a role does not get its REPLICATION attribute.
+        let replicates = contents.others().any(|other| other.name.as_str() == user && other.replicates);
+        if user == "monitor" || Some(user.as_str()) == pooler || replicates || temporary.len() > LONGEST_NAME {
+            return None;
+        }
+        let [create, check, remove] = ["create", "check", "remove"].map(|verb| {
+            ["sh", "/etc/patroni/temporary-login.sh", verb, &user, &temporary].map(str::to_owned).to_vec()
+        });
+        Some((secret, TemporaryLogin { user, temporary, create, check, remove }))
+    });
+    all.collect()
+}
+
+/// A line of `pg_hba` that also admits the temporary logins of its users.
+pub(super) fn admitted(line: &str, logins: &[(SecretName, TemporaryLogin)]) -> String {
+    let mut words: Vec<String> = line.split(' ').map(str::to_owned).collect();
+    for (_, login) in logins {
+        if words[2].split(',').any(|user| user == login.user) {
+            words[2] += &format!(",{}", login.temporary);
+        }
+    }
+    words.join(" ")
+}

@@ -1,0 +1,23 @@
+# journal.sh FOLDER read|save|end: the files of `journal.rs` on one host.
+if [ "$2" = read ] && [ ! -d "$1" ]; then exit 0; fi
+mkdir -p "$1"
+cd "$1"
+case $2 in
+    read)
+        for file in procedure procedures-ended lock/by maintenance; do [ ! -e $file ] || awk '{ print FILENAME, $0 }' $file; done
+        [ ! -e brought ] || echo deployed yes
+        for file in missed-rotation.*; do [ ! -e "$file" ] || echo "missed-rotation ${file#*.}"; done
+        ;;
+    save)
+        cat >procedure.new
+        # A lost connection looks like the end of the input.
+        [ $(($(wc -l <procedure.new))) = 2 ]
+        sync procedure.new
+        mv procedure.new procedure
+        sync .
+        ;;
+    end)
+        cat >>procedures-ended
+        rm -f procedure
+        ;;
+esac

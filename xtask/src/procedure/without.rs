@@ -1,0 +1,50 @@
+//! A procedure while hosts are down. Steps give the first member of a replicated store a part of its own, so another one stands in for it.
+
+use lurus_spec::ir::Plan;
+use lurus_spec::plan::automation::Values;
+use lurus_spec::plan::{Member, Workload};
+
+use super::Run;
+use crate::deploy::journal::Journal;
+
+/// The value with the hosts that were left out at the beginning. No parameter can have this name.
+const LEFT_OUT: &str = "left out";
+
+pub(super) fn note(values: &mut Values, without: &[String]) {
+    if !without.is_empty() {
+        values.insert(LEFT_OUT.to_owned(), without.join(" "));
+    }
+}
+
+/// Whether steps can do without a member: it is an application, or gets its data from the others when it returns.
+pub(super) fn can_spare(plan: &Plan, group: &Workload) -> bool {
+    is_replicated(plan, group) || group.connections.is_some() && group.volumes.is_empty()
+}
+
+fn is_replicated(plan: &Plan, group: &Workload) -> bool {
+    group.members.len() > 1 && plan.details_of(group).is_rebuilt_by_peers
+}
+
+/// The member that takes the steps of the named one. The choice lasts until the end, even if the host returns.
+pub(super) fn acting<'p>(plan: &Plan, group: &'p Workload, named: &'p Member, values: &Values) -> &'p Member {
+    let Some(left_out) = values.get(LEFT_OUT).filter(|_| is_replicated(plan, group)) else {
+        return named;
+    };
+    let first = &group.members[0];
+    match group.members.iter().find(|one| left_out.split(' ').all(|host| host != one.host.as_str())) {
+        Some(stand_in) if named == first => stand_in,
+        Some(stand_in) if named == stand_in => first,
+        Some(_) | None => named,
+    }
+}
+
+/// Whether the member with the restored data is left out while steps remain that rely on it.
+pub(super) fn has_lost_its_progress(run: &Run<'_>, journal: &Journal) -> bool {
+    let plan = &run.cluster.plan;
+    let mut stores = plan.workloads.iter().filter(|group| group.name.as_str() == run.automation.subject && is_replicated(plan, group));
+    // Once the others have been seen healthy, they have its data, and clients have written since.
+    let is_shared = run.steps()[..journal.done].iter().any(|step| step.effect == super::Effect::Healthy);
+    run.steps().iter().any(super::stops_members)
+        && !is_shared
+        && stores.any(|group| run.without.contains(&acting(plan, group, &group.members[0], &journal.values).host.to_string()))
+}
