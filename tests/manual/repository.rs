@@ -43,6 +43,21 @@ fn contributing_lists_each_long_step() {
 }
 
 #[test]
+fn the_long_steps_fit_their_budget() {
+    let page = read("CONTRIBUTING.md");
+    let minutes = |lane: &str| -> u32 {
+        let rows = page
+            .lines()
+            .filter_map(|line| line.split_once(&format!("| `long_{lane}` | ")));
+        rows.map(|(_, rest)| rest.split(' ').next().unwrap().parse::<u32>().unwrap())
+            .sum()
+    };
+    let total =
+        minutes("code").max(minutes("engine")) + minutes("hosts").max(minutes("other_hosts"));
+    assert!((1..=400).contains(&total), "{total} minutes");
+}
+
+#[test]
 fn a_step_that_changes_the_system_needs_consent() {
     let output = run_outside_ci("engine");
     let said = String::from_utf8_lossy(&output.stderr);

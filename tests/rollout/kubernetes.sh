@@ -11,8 +11,7 @@ cd "$(dirname "$0")/../.."
 . tests/rollout/client.sh
 # shellcheck source=tests/rollout/move_in.sh
 . tests/rollout/move_in.sh
-scenarios=(first_start settings guards maintenance lost_host release more_hosts fewer_hosts new_secrets tls restored)
-optional="sealed_secrets moved_in"
+scenarios=(first_start settings guards maintenance lost_host release more_hosts fewer_hosts new_secrets tls restored moved_in sealed_secrets)
 
 # `k3s.sh` needs this machine's programs, so the hosts are those of the end-to-end test, with its doubles for ssh and systemd.
 export LURUS_HOSTS=$MACHINES

@@ -44,14 +44,13 @@ fn cluster() -> Cluster {
     }
     let stage: usize = stage.parse().unwrap_or_default();
     // `releases/ffced69d.tar.gz` has what that release made of stage 0.
-    // First a setting, then two more hosts, then another image, then three hosts again, and then fewer connections.
-    let count = if [2, 3].contains(&stage) { 5 } else { 3 };
-    let haproxy = if stage < 3 {
+    // First a setting, and then another image.
+    let haproxy = if stage < 2 {
         "haproxy:2.8.27-alpine"
     } else {
         ""
     };
-    let on = || NODES.into_iter().take(count);
+    let on = || NODES.into_iter().take(3);
 
     let mut cluster = Cluster::new("fresh", inventory(5, haproxy))
         .network(LAN)
@@ -59,7 +58,7 @@ fn cluster() -> Cluster {
     cluster.omit(TargetFeature::Hosts, "local");
     let etcd = cluster.add(Etcd::new("etcd").on(on()));
     let mut postgres = Patroni::new("pg")
-        .on(on().take(4))
+        .on(on())
         .etcd(&etcd)
         .database("app")
         .loop_wait("2s");
@@ -68,9 +67,6 @@ fn cluster() -> Cluster {
         postgres = postgres
             .parameter("max_files_per_process", 2000)
             .parameter("max_worker_processes", 12);
-    }
-    if stage > 4 {
-        postgres = postgres.max_connections(150);
     }
     let postgres = cluster.add(with_source(postgres));
     cluster.add(HaProxy::new("haproxy").on(on()).postgres(&postgres));

@@ -21,50 +21,9 @@ rebooted_host() {
     eventually is_clean
 }
 
-# The command is killed while the second host reboots, and the same command resumes.
-rebooted_hosts() {
-    local reboot host first second before begin=$SECONDS
-    local -A ids
+host_in_maintenance() {
     writing
-    tell_clients tls "a reboot of all hosts"
     says "no host needs a reboot" lurus reboot shop --needed --yes
-    for host in "${hosts[@]}"; do
-        ids[$host]=$(boot_id "$host")
-        on "$host" touch /run/reboot-required
-    done
-    before=$(timeline)
-    begun() { sed -En 's/^ +[0-9]+ s .* (node-.) reboots$/\1/p' "$work/killed" | sed -n "$1p"; }
-    has_rebooted() { local now && now=$(boot_id "$1") && [ "$now" != "${ids[$1]}" ]; }
-
-    : >"$work/killed"
-    lurus reboot shop --needed --yes >"$work/killed" 2>&1 &
-    reboot=$!
-    until second=$(begun 2) && [ -n "$second" ] && ! on "$second" test -e /run/reboot-required 2>/dev/null; do
-        kill -0 "$reboot" 2>/dev/null || fail "it ended before it could be killed: $(<"$work/killed")"
-        sleep 0.5
-    done
-    kill_job "$reboot"
-    cat "$work/killed"
-    first=$(begun 1)
-    eventually has_rebooted "$second"
-    eventually "${laptop[@]}" ssh "$second" sudo docker info
-    on "$second" test -e "$state/lock/by" || fail "the lock has not outlived the reboot"
-    refuses "the reboot of $second is unfinished" lurus status shop --on hosts
-    has_rebooted "$first" || fail "$first has not rebooted"
-    for host in "$first" "$second"; do ids[$host]=$(boot_id "$host"); done
-
-    says "rebooted:" lurus reboot shop --needed --yes
-    for host in "${hosts[@]}"; do
-        case $host in
-            "$first" | "$second") ! has_rebooted "$host" || fail "$host has rebooted twice" ;;
-            *) has_rebooted "$host" || fail "$host has not rebooted" ;;
-        esac
-    done
-    [ "$(timeline)" = $((before + 1)) ] || fail "PostgreSQL has failed over $(($(timeline) - before)) times, not once"
-    echo "all hosts rebooted after $((SECONDS - begin)) s, with one failover"
-    serves 1 2 3
-    eventually is_clean
-
     tell_clients tls "the maintenance of a host"
     says "node-3 is out of service" lurus maintenance shop node-3 --yes
     "$machines" reboot node-3

@@ -9,8 +9,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/client.sh
 . tests/rollout/client.sh
 
-scenarios=(first_start first_backups bad_input deleted_rows daily_commands wrong_database staging_copy point_in_time other_stores corrupt_page site_lost site_restored)
-optional="killed_restore"
+scenarios=(first_start first_backups bad_input deleted_rows daily_commands wrong_database staging_copy point_in_time other_stores killed_restore corrupt_page site_lost site_restored)
 program=shop-edited package=tests/shop
 programs() { get_programs shop shop-edited; }
 hosts=(node-1 node-2 node-3)
@@ -215,12 +214,12 @@ corrupt_page() {
     is_clean
 }
 
-# killed_after_each_step HOOK ARGUMENT…: kills a restore whenever it begins a further step, and calls HOOK with that step's line.
+# killed_after_each_step STORE: kills a restore whenever it begins a further step.
 killed_after_each_step() {
     local reached=0 job line number
     rm -f "$work/progress" && mkfifo "$work/progress"
     while true; do
-        lurus restore shop "${@:2}" --confirm shop >"$work/progress" 2>&1 &
+        lurus restore shop "$1" --confirm shop >"$work/progress" 2>&1 &
         job=$!
         while IFS= read -r line; do
             echo "$line"
@@ -234,37 +233,22 @@ killed_after_each_step() {
         done <"$work/progress"
         [ -z "$job" ] || break
         refuses "is unfinished" lurus rollout shop --yes --anyway
-        "$1" "$line"
+        refuses "is unfinished" lurus restart shop pg --anyway --yes
+        refuses "is unfinished" lurus restore shop pg --confirm shop
+        # A second overwrite would lose this.
+        [[ $line != *"start everything"* ]] || redis SET kept yes
     done
     wait "$job" || fail "the restore has not resumed"
     [ "$reached" -gt 4 ] || fail "it was killed only $reached times"
 }
 
-meanwhile() {
-    case $1 in
-        *"overwrite the data"*)
-            refuses "the restore of pg is unfinished" lurus status shop --on hosts
-            refuses "is unfinished" lurus restart shop pg --anyway --yes
-            refuses "is unfinished" lurus restore shop cache --confirm shop
-            ;;
-        # A second overwrite would lose these.
-        *"new backup"*) mark kept ;;
-        *"start everything"*) redis SET kept yes ;;
-    esac
-}
-
+# The sequence test does the same to PostgreSQL.
 killed_restore() {
-    local target counted
-    sql "TRUNCATE marks"
-    mark a
-    target=$(now)
-    mark b
-    killed_after_each_step meanwhile pg --to "$target"
-    is "$(marks)" "a kept" "the rows"
+    local counted
     lurus backup shop cache
     counted=$(redis GET counter)
     redis INCR counter
-    killed_after_each_step meanwhile cache
+    killed_after_each_step cache
     is "$(redis GET counter) $(redis GET kept)" "$counted yes" "the keys"
     is_clean
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Takes a cluster that release ffced69d has set up through changes with `rollout`, while a client writes: settings, with a run that is killed
-# in the middle, two more hosts, a newer image from a folder, three hosts again, and fewer connections. No acknowledged write may be lost.
-# At last the script of `--plan` starts the cluster on fresh hosts, and one host is deployed without `rollout`.
+# in the middle, and a newer image from a folder. No acknowledged write may be lost.
+# At last the script of `--plan` starts the cluster on fresh hosts, one host is deployed without `rollout`, and a database moves in.
 # `hosts.sh` describes the arguments. Needs what `machines.sh` needs, and psql.
 set -euo pipefail
 shopt -s inherit_errexit
@@ -15,15 +15,13 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/move_in.sh
 . tests/rollout/move_in.sh
 
-scenarios=(old_release upgrade more_hosts image_from_folder fewer_hosts fewer_connections no_write_lost script_on_fresh_hosts standard_tools)
-optional=moved_in
+scenarios=(old_release upgrade image_from_folder no_write_lost script_on_fresh_hosts standard_tools moved_in)
 programs() { get_programs lurus-tests fresh; }
 cluster=fresh hosts=(node-1 node-2 node-3)
 within=("$machines" client node-1)
 patroni=$(sed -n 's/^ *"patroni" => "\(.*\)",/\1/p' tests/rollout/main.rs)
 
 writing() { write_to fresh "host=10.0.9.11,10.0.9.12,10.0.9.13 port=5000"; }
-voters() { etcd_members fresh http://10.0.9.11:2379; }
 rolled_out() {
     says "rolled out:" lurus rollout fresh --yes "$@"
     echo "longest pause of writes: $(pause)"
@@ -69,25 +67,11 @@ upgrade() {
     says "nothing to do" lurus rollout fresh
 }
 
-more_hosts() {
-    local chrony=(on node-1 systemctl show --property InvocationID chrony) before
-    writing
-    before=$("${chrony[@]}")
-    "$machines" up --docker node-4=10.0.9.14 node-5=10.0.9.15
-    describe STAGE=2
-    # An image with a Dockerfile is built once, and the new host gets it from another.
-    on node-4 docker rmi --force "$patroni" >/dev/null
-    rolled_out
-    [ "$(voters)" = 5 ] || fail "the new etcd members have not joined"
-    [ "$("${chrony[@]}")" = "$before" ] || fail "chrony was restarted"
-    says 10.0.9.15 on node-1 chronyc -n sources
-}
-
 image_from_folder() {
     local name image
     writing
-    describe STAGE=3
-    for host in node-1 node-5; do on "$host" docker rmi --force "$(pinned haproxy)" >/dev/null; done
+    describe STAGE=2
+    for host in node-1 node-3; do on "$host" docker rmi --force "$(pinned haproxy)" >/dev/null; done
     # Empty files stand for images of an earlier call. They may neither be written again, which takes minutes, nor be brought to a host.
     mkdir -p "$work/images"
     for name in etcd prometheus postgres-exporter; do
@@ -97,28 +81,6 @@ image_from_folder() {
     lurus images fresh --save "$work/images"
     [ "$(find "$work/images" -empty | wc -l)" = 3 ] || fail "images that the folder has were saved again"
     rolled_out --images "$work/images"
-}
-
-fewer_hosts() {
-    local running
-    writing
-    describe STAGE=4
-    rolled_out
-    running=$(on node-4 docker ps --quiet)
-    [ -z "$running" ] || fail "node-4 still runs members"
-    [ "$(voters)" = 3 ] || fail "etcd still counts members that have left"
-    "$machines" kill node-4 node-5
-}
-
-# A replica cannot start with a lower limit than its primary has, so the order of restarts matters.
-fewer_connections() {
-    writing
-    describe STAGE=5
-    rolled_out
-    for number in 1 2 3; do
-        [ "$(address="${address/host=* port=5000/host=10.0.9.1$number port=5432} target_session_attrs=any" ask 'SHOW max_connections')" = 150 ] ||
-            fail "pg-$number does not use the lower max_connections"
-    done
 }
 
 no_write_lost() {

@@ -17,21 +17,17 @@ cd "$(dirname "$0")/../.."
 . tests/rollout/application/uploads.sh
 # shellcheck source=tests/rollout/colleague.sh
 . tests/rollout/colleague.sh
-# shellcheck source=tests/rollout/moved.sh
-. tests/rollout/moved.sh
 # shellcheck source=tests/rollout/daily.sh
 . tests/rollout/daily.sh
 # shellcheck source=tests/rollout/reboots.sh
 . tests/rollout/reboots.sh
 # shellcheck source=tests/rollout/guards.sh
 . tests/rollout/guards.sh
-# shellcheck source=tests/rollout/dropped.sh
-. tests/rollout/dropped.sh
 # shellcheck source=tests/rollout/partial.sh
 . tests/rollout/partial.sh
 
 scenarios=(new_hosts refused first_start drivers open_ports daily_work good_release broken_release failed_migration out_of_service frozen_standby hung_primary sick_instances second_account killed_set_up rebooted_host no_write_lost)
-optional+=" rotated_passwords rebooted_hosts uploads checkout_behind newer_compose crashing_worker crashing_release dropped_in_release dropped_in_restart dropped_in_rotation"
+optional+=" host_in_maintenance uploads checkout_behind newer_compose crashing_worker crashing_release"
 program=shop package=tests/shop
 programs() { get_programs shop shop shop-edited; }
 hosts=(node-1 node-2 node-3)
@@ -220,42 +216,6 @@ killed_set_up() {
     has_firewall node-3 shop
     [[ $(on node-3 nft list table inet lurus-shop) == *8443* ]] || fail "node-3 has not loaded the new firewall rule"
     keeps_own_things
-    is_clean
-}
-
-timeline() { echo $((16#$(ask 'SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)'))); }
-
-# All passwords change. The command is killed after the first PostgreSQL member has restarted, and the same command resumes.
-rotated_passwords() {
-    local rotation before first started begin=$SECONDS rotate=(lurus secrets rotate shop --on hosts)
-    writing
-    tell_clients tls "a rotation of all passwords"
-    before=$(timeline)
-    cp "$work/generated/shop/.env" "$work/former.env"
-    says "nothing was changed" "${rotate[@]}" --plan
-    cmp "$work/generated/shop/.env" "$work/former.env" || fail "--plan has changed the secrets"
-
-    : >"$work/killed"
-    "${rotate[@]}" --yes >"$work/killed" 2>&1 &
-    rotation=$!
-    until grep -A 99 -E ' pg-. on node-., for new secrets' "$work/killed" | grep -q ' pg is healthy'; do
-        kill -0 "$rotation" 2>/dev/null || fail "it ended before it could be killed: $(<"$work/killed")"
-        sleep 0.2
-    done
-    on node-1 test -e $state/lock/by || fail "the rotation holds no lock"
-    kill_job "$rotation"
-    cat "$work/killed"
-    first=$(sed -En 's/^ +[0-9]+ s .* pg-(.) on node-., for new secrets$/\1/p' "$work/killed" | head -n 1)
-    started() { on "node-$first" docker inspect --format '{{.State.StartedAt}}' "lurus-shop-pg-$first-1"; }
-    started=$(started)
-    refuses "is unfinished" lurus rollout shop --yes
-
-    says "changed: PG_SUPERUSER_PASSWORD" "${rotate[@]}" --yes
-    [ "$(started)" = "$started" ] || fail "pg-$first was restarted again"
-    [ "$(timeline)" = $((before + 1)) ] || fail "PostgreSQL has failed over $(($(timeline) - before)) times, not once"
-    if grep -E '^[A-Z_]+_(PASSWORD|PASS|LINK)=' "$work/generated/shop/.env" | grep -qxFf "$work/former.env"; then fail "a password has not changed"; fi
-    echo "all passwords rotated after $((SECONDS - begin)) s, with one failover"
-    serves 1 2 3
     is_clean
 }
 

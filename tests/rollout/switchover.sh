@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/hosts.sh
 . tests/rollout/hosts.sh
 
-scenarios=(first_start ten_switchovers killed_in_pause long_transaction reloaded_haproxy out_of_connections rotation)
+scenarios=(first_start ten_switchovers killed_in_pause long_transaction young_transaction reloaded_haproxy out_of_connections rotation)
 program=shop-edited package=tests/shop
 programs() { copy_programs shop shop-edited; }
 
@@ -80,6 +80,17 @@ long_transaction() {
     { ask 'SELECT pg_sleep(600)' || true; } &
     sleep 2
     says "ends a transaction of app in app" lurus switchover shop --yes
+    stop_clients
+}
+
+# One transaction follows the other, so one is young when the pause begins.
+young_transaction() {
+    local client
+    start_clients
+    for _ in 1 2 3; do ask 'SELECT pg_sleep(8)' || exit; done &
+    client=$!
+    says "is the primary now" lurus switchover shop --yes
+    wait "$client" || fail "a transaction of 8 s was ended"
     stop_clients
 }
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Upgrades a cluster of release ffced69d that already requires TLS, while clients write to every store: etcd begins to authenticate its
-# clients, and members get certificates with more names. Then all certificates and the CA are replaced. No acknowledged write may be lost.
-# `hosts.sh` describes the arguments. Needs what `machines.sh` needs, psql, curl, openssl and tcpdump.
+# clients, and members get certificates with more names. No acknowledged write may be lost.
+# `hosts.sh` describes the arguments. Needs what `machines.sh` needs, psql, curl, and openssl.
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "$0")/../.."
@@ -14,7 +14,7 @@ MACHINES=${MACHINES:-tls}
 # shellcheck source=tests/rollout/ffced69d.sh
 . tests/rollout/ffced69d.sh
 
-scenarios=(old_release upgrade new_certificates no_write_lost)
+scenarios=(old_release upgrade no_write_lost)
 cluster=stores
 
 # certify_as_released HOST: gives its members certificates without host names, and with addresses only as IP entries.

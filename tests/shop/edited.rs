@@ -7,7 +7,6 @@
 //! `WITHOUT_LOCAL_RANGE` removes `local` from the network, as in repositories before 0.5.0.
 //! With `WORKER_CRASHES=yes`, the worker of that application exits some seconds after each start.
 //! `MAILER` adds a service with a third-party secret. `BUCKET_URL` replaces both clusters with those of the test of restores.
-//! `SECOND_HOST=node-4` puts that machine in the place of node-2, and leaves the other edits out.
 //! `FORMER` takes the description that release 0.4.0 wrote. `VARIANT` and `ACME_ROOT` are explained in `variants.rs`.
 //! Out: the commands, for the edited description.
 
@@ -34,9 +33,6 @@ fn main() -> ExitCode {
         if let Some(variant) = variable::<String>("VARIANT") {
             return vec![variants::cluster(&variant)];
         }
-        if std::env::var("SECOND_HOST").is_ok_and(|name| name == "node-4") {
-            return vec![on_node_4()];
-        }
         let clusters = match std::env::var("FORMER") {
             Ok(_) => shop_0_4::clusters(),
             Err(_) => shop::clusters(),
@@ -50,25 +46,6 @@ fn main() -> ExitCode {
             None => clusters.collect(),
         }
     })
-}
-
-fn on_node_4() -> Cluster {
-    let template = shop::inventory::production::inventory();
-    let mut hosts: Vec<Host> = template.hosts().iter().cloned().map(host).collect();
-    hosts[1].name = "node-4".parse().expect("a host name");
-    hosts[1].addresses[0].ip = ip!("10.0.0.14");
-    let inventory = Inventory::new(
-        template.networks().to_vec(),
-        hosts,
-        template.images().to_vec(),
-    );
-    let lan = NetworkRef::new("lan");
-    let cluster = Cluster::new("shop", inventory).network(lan).trusts(lan);
-    shop::system(
-        cluster,
-        &["node-1", "node-4", "node-3"].map(HostRef::new),
-        "shop.example.com",
-    )
 }
 
 /// The cluster with a service for postgres.js, and a second one with NATS.

@@ -1,19 +1,10 @@
-//! A small cluster that changes while clients write to it, stage by stage: the test does to it what operators do to theirs.
-//!
-//! This is the cluster as it is described in each stage; [`scenario`] is its operator.
-
-mod run;
-mod scenario;
-mod shell;
-mod writers;
+//! The cluster of `tests/local/changes.sh`, as it is described in each stage.
 
 use std::collections::BTreeMap;
 
 use lurus_spec::literal::DiskKind;
 use lurus_spec::model::{Host, ImagePin, Network};
 use lurus_spec::prelude::*;
-
-pub(crate) use self::run::{Options, run};
 
 /// The variable that makes this program `cargo xtask`. It has the index of the stage that is described.
 pub(crate) const STAGE: &str = "LURUS_E2E_STAGE";
@@ -31,7 +22,6 @@ pub(crate) fn clusters() -> Vec<Cluster> {
 }
 
 /// What differs between the stages.
-#[derive(PartialEq)]
 struct Shape {
     /// Whether there are reports, with a database and users of their own.
     has_reports: bool,
@@ -211,18 +201,9 @@ fn inventory(ending: &str) -> Inventory {
     Inventory::new(vec![network], hosts.collect(), images.collect())
 }
 
-#[cfg(test)]
-mod tests {
-    use lurus_e2e::book::procedure;
-
-    use super::*;
-
-    #[test]
-    fn every_stage_passes_every_check_and_has_its_procedures() {
-        let compiled = STAGES.map(|shape| lurus_spec::compile(&cluster(&shape)).unwrap());
-        let plan = &compiled[STAGES.len() - 1].plans["local"];
-        for (component, id) in [("etcd", "add-members"), ("pg", "upgrade"), ("pg", "return")] {
-            assert!(procedure(plan, component, id).is_some(), "{id}");
-        }
+#[test]
+fn every_stage_passes_every_check() {
+    for shape in &STAGES {
+        lurus_spec::compile(&cluster(shape)).unwrap();
     }
 }

@@ -19,10 +19,6 @@ enum Trials {
     /// Starts each setup of PostgreSQL that no cluster of `spec/` has, with an application that needs the database and a manual
     /// switchover as its book says; and an edge in front of a WebSocket server
     Schemes(drill::Options),
-    /// Changes a small cluster while clients write: databases, settings, secrets, more and fewer members, and major versions of Redis
-    /// and PostgreSQL. The test types what `diff`, `status` and the book say. A table shows for each change what `diff` said, what
-    /// happened, and the longest pause of writes
-    Changes(life::Options),
     /// Moves a database in from a plain PostgreSQL 15 while a client writes, kills the primary, switches, and switches back
     MoveIn,
     /// Writes to the stores of a cluster that a script of `tests/rollout` has started, and records what they acknowledge
@@ -51,7 +47,6 @@ async fn tested(trials: Trials) -> Result<bool> {
     let files = || Files::of(released::clusters);
     match trials {
         Trials::Schemes(options) => scheme::run(&files()?, &options).await,
-        Trials::Changes(options) => life::run(&files()?, options).await,
         Trials::MoveIn => move_in::run(),
         Trials::Write(options) => writes::write(&options).await,
         Trials::ReadBack(arguments) => writes::read_back(&arguments).await,

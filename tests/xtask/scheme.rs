@@ -19,7 +19,7 @@ use self::clusters::{DATABASE, HOST, PG, ROLE, citus, managed, streaming, websoc
 use self::run::{Outside, Scheme, Switch};
 
 pub(crate) use self::clusters::{on_one_engine, with_images};
-pub(crate) use self::run::{missing, run};
+pub(crate) use self::run::run;
 
 /// All setups.
 const SCHEMES: [Scheme; 4] = [

@@ -227,13 +227,22 @@ impl On {
         let findings = differences.map(|line| {
             let (says, ends) = line.split_once('\t').unwrap_or((line, ""));
             let procedure = ends.strip_prefix("procedure ");
-            let procedure = procedure.map(|words| format!("cargo xtask run {} {words} --on {}", plan.folder, self.name()));
+            let procedure = procedure.map(|words| {
+                format!(
+                    "cargo xtask run {} {words} --on {}",
+                    plan.folder,
+                    self.name()
+                )
+            });
             let ends = (!ends.is_empty()).then(|| ["sh", "-c", ends].map(str::to_owned).to_vec());
             Finding {
                 subject: None,
                 kind: Kind::Differs,
                 says: format!("{component}: {says}"),
-                types: procedure.or_else(|| ends.and_then(typed)).into_iter().collect(),
+                types: procedure
+                    .or_else(|| ends.and_then(typed))
+                    .into_iter()
+                    .collect(),
             }
         });
         findings.collect()
@@ -267,7 +276,13 @@ impl fmt::Display for Kind {
 /// The findings as lines. What ends several of them is printed once, below the last one.
 pub(crate) fn text(findings: &[Finding]) -> String {
     let mut out = String::new();
-    for (at, Finding { kind, says, types, .. }) in findings.iter().enumerate() {
+    for (
+        at,
+        Finding {
+            kind, says, types, ..
+        },
+    ) in findings.iter().enumerate()
+    {
         let style = match kind {
             Kind::Unfinished | Kind::NotReady => ERROR,
             Kind::Differs | Kind::Unknown => WARNING,

@@ -16,7 +16,9 @@ pub(crate) fn stores(plan: &Plan) -> impl Iterator<Item = (&Workload, &MemberLis
 /// The line that runs a command of a list in a member.
 pub(crate) fn line(target: &dyn Target, plan: &Plan, member: &Member, words: &[String]) -> String {
     let words = Vec::from_iter(words.iter().cloned().map(Text::from));
-    target.asks(plan, member, &words).unwrap_or_else(|| "false".to_owned())
+    target
+        .asks(plan, member, &words)
+        .unwrap_or_else(|| "false".to_owned())
 }
 
 /// The different lists that these members have: none without a quorum, and several if they have split into clusters.
@@ -47,11 +49,20 @@ pub(crate) fn is_of(entry: &Listed, member: &Member) -> bool {
 
 /// How messages name an entry.
 pub(crate) fn label(entry: &Listed) -> String {
-    let name = if entry.name.is_empty() { "a member that never started" } else { &entry.name };
+    let name = if entry.name.is_empty() {
+        "a member that never started"
+    } else {
+        &entry.name
+    };
     format!("{name} at {}", entry.addresses.join(" and "))
 }
 
 /// The command that makes a survivor a cluster of its own.
 pub(crate) fn recovery(plan: &Plan, survivor: &Member) -> String {
-    format!("cargo xtask run {} {} {} --on hosts", plan.folder, MemberList::RECOVERY, survivor.name)
+    format!(
+        "cargo xtask run {} {} {} --on hosts",
+        plan.folder,
+        MemberList::RECOVERY,
+        survivor.name
+    )
 }

@@ -27,8 +27,8 @@ pub(crate) use self::request::Request;
 use self::step::{Steps, label};
 use crate::deploy::history::Deployment;
 use crate::deploy::journal::{Journal, Journals, RESUMES, local_folder};
-use crate::deploy::missed;
 use crate::deploy::lock::HostLock;
+use crate::deploy::missed;
 use crate::deploy::session::refuse;
 use crate::members::Running;
 use crate::outcome::{Failure, Verdict};
@@ -66,7 +66,7 @@ impl<'a> Run<'a> {
             source: None,
             name: cluster.plan.folder.as_str(),
             images: None,
- without: &[],
+            without: &[],
         })
     }
 
@@ -103,13 +103,19 @@ impl<'a> Run<'a> {
         if approval.abandon {
             return lock.during(|| self.abandon(&runner, &journals));
         }
-        let answering = self.without.iter().filter(|host| !runner.down.contains(host) && journals.deployed.contains(*host));
+        let answering = self
+            .without
+            .iter()
+            .filter(|host| !runner.down.contains(host) && journals.deployed.contains(*host));
         refuse(answering.map(|host| format!("{host} answers, and its members would keep running: leave `--without {host}` out")).collect())?;
         runner.down.extend_from_slice(self.without);
-        let lock = lock.with_way_around(self.has_way_around()).planned_now(None)?.deploying(Deployment {
-            commit: None,
-            changes: vec![self.title()],
-        });
+        let lock = lock
+            .with_way_around(self.has_way_around())
+            .planned_now(None)?
+            .deploying(Deployment {
+                commit: None,
+                changes: vec![self.title()],
+            });
         let mut journal = match &journals.unfinished {
             Some(journal) => self.resumed(journal, &journals)?,
             None => self.begin(&runner, &journals)?,
@@ -152,7 +158,9 @@ impl<'a> Run<'a> {
     }
 
     fn has_way_around(&self) -> bool {
-        self.request.command == "restore" && self.cluster.on == On::Hosts && self.steps().iter().all(|step| step.effect != Effect::SetUp)
+        self.request.command == "restore"
+            && self.cluster.on == On::Hosts
+            && self.steps().iter().all(|step| step.effect != Effect::SetUp)
     }
 
     /// The component that declares it.
@@ -243,7 +251,9 @@ impl<'a> Run<'a> {
         }
         let mut journal = journal.clone();
         if without::has_lost_its_progress(self, &journal) {
-            print("the member that was being restored is left out, so another one begins again; what clients have written to the restored data is lost\n")?;
+            print(
+                "the member that was being restored is left out, so another one begins again; what clients have written to the restored data is lost\n",
+            )?;
             without::note(&mut journal.values, self.without);
             journal.done = 0;
         }
@@ -267,15 +277,27 @@ impl<'a> Run<'a> {
         let named = acts.filter(|(pick, ..)| *pick == Pick::Named);
         let plan = &self.cluster.plan;
         let members = Vec::from_iter(named.filter_map(|(_, name, _)| plan.member(&name)));
-        let on = |host: &'_ str| Vec::from_iter(members.iter().filter(|(_, one)| one.host.as_str() == host));
-        let can_spare = |host: &str| self.has_way_around() && on(host).iter().all(|(group, _)| without::can_spare(plan, group));
+        let on = |host: &'_ str| {
+            Vec::from_iter(members.iter().filter(|(_, one)| one.host.as_str() == host))
+        };
+        let can_spare = |host: &str| {
+            self.has_way_around()
+                && on(host)
+                    .iter()
+                    .all(|(group, _)| without::can_spare(plan, group))
+        };
         let is_silent = journals.remote_hosts().is_empty();
         let mut absent = journals.absent.clone();
         if self.has_way_around() {
-            let empty = journals.remote_hosts().into_iter().filter(|host| !journals.deployed.contains(*host) && !journals.deployed.is_empty());
+            let empty = journals
+                .remote_hosts()
+                .into_iter()
+                .filter(|host| !journals.deployed.contains(*host) && !journals.deployed.is_empty());
             absent.extend(empty.map(|host| (host.to_owned(), format!("{host} is empty"))));
         }
-        absent.retain(|(host, _)| is_silent || !(on(host).is_empty() || self.without.contains(host) && can_spare(host)));
+        absent.retain(|(host, _)| {
+            is_silent || !(on(host).is_empty() || self.without.contains(host) && can_spare(host))
+        });
         let hosts = Vec::from_iter(absent.iter().map(|(host, _)| host.as_str()));
         let advice = if is_silent {
             self.cluster.other_target().trim().to_owned()
@@ -284,9 +306,11 @@ impl<'a> Run<'a> {
         } else if journals.unfinished.is_some() {
             "the procedure has steps there: bring the host back; or add `--abandon`, replace the host, run `rollout`, and begin again".to_owned()
         } else {
-            "the procedure has steps there: bring the host back, or replace it and run `rollout`".to_owned()
+            "the procedure has steps there: bring the host back, or replace it and run `rollout`"
+                .to_owned()
         };
-        refuse(absent.iter().map(|(_, why)| why.clone()).collect()).map_err(|failure| failure.then(&advice))
+        refuse(absent.iter().map(|(_, why)| why.clone()).collect())
+            .map_err(|failure| failure.then(&advice))
     }
 
     fn abandon(&self, runner: &Steps<'_>, journals: &Journals) -> Result<Verdict, Failure> {

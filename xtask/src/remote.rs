@@ -14,8 +14,8 @@ use lurus_spec::ir::Plan;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 use lurus_spec::targets::k3s::K3s;
 
-pub(crate) use self::command::Root;
 pub(crate) use self::ask::{ask, ask_within};
+pub(crate) use self::command::Root;
 use crate::threads;
 
 /// The maximum number of lines that run at the same time: each has a process here, and may have a connection.

@@ -28,12 +28,12 @@ mod observe;
 mod order;
 mod outage;
 mod passes;
+mod plan;
 #[cfg(test)]
 mod plans;
-mod plan;
 mod preflight;
-mod roles;
 mod problems;
+mod roles;
 mod secrets;
 mod steps;
 mod summary;
@@ -155,10 +155,13 @@ impl Rollout<'_> {
         let hosts = &observed.hosts;
         let plan = &self.order_components(options, hosts)?;
         let shell = &self.shell_with(&observed.former);
-        // A former host is missing from no group.
-        let in_use = former::in_use(plan);
-        let without = &Vec::from_iter(self.without.iter().filter(|host| in_use.contains(host.as_str())).cloned());
-        let rollout = Rollout { plan, shell, without, ..*self };
+        let without = &self.missing_hosts();
+        let rollout = Rollout {
+            plan,
+            shell,
+            without,
+            ..*self
+        };
         let mut stages = match options.on {
             On::K3s => rollout.change_pods(options, hosts)?,
             On::Hosts | On::Local => rollout.change_hosts(options, observed)?,
@@ -173,6 +176,16 @@ impl Rollout<'_> {
         rollout.execute(options, hosts, &stages)
     }
 
+    /// The hosts that are left out, except former ones: no group lacks those.
+    fn missing_hosts(&self) -> Vec<String> {
+        let in_use = former::in_use(self.plan);
+        self.without
+            .iter()
+            .filter(|host| in_use.contains(host.as_str()))
+            .cloned()
+            .collect()
+    }
+
     /// Carries out stages if the operator agrees, while nobody else does.
     fn execute(
         &self,
@@ -181,10 +194,13 @@ impl Rollout<'_> {
         stages: &[Stage],
     ) -> Result<(), Failure> {
         let cluster = self.compiled.name.as_str();
-        let lock = self.lock(hosts).with_way_around(options.on == On::Hosts).deploying(Deployment {
-            commit: options.checkout.head.clone(),
-            changes: self.summary(options, hosts)?,
-        });
+        let lock = self
+            .lock(hosts)
+            .with_way_around(options.on == On::Hosts)
+            .deploying(Deployment {
+                commit: options.checkout.head.clone(),
+                changes: self.summary(options, hosts)?,
+            });
         if stages.is_empty() {
             // Otherwise the next rollout would need the flag again.
             if options.rolls_back && options.consent.plan.is_none() {

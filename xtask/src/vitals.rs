@@ -71,7 +71,7 @@ impl<'p> Vitals<'p> {
             silent: Vec::new(),
             running: BTreeMap::new(),
             ready: BTreeMap::new(),
- lists: MemberLists::default(),
+            lists: MemberLists::default(),
         };
         for (host, printed) in hosts {
             for (question, answer) in printed.iter().flat_map(|text| answers(text)) {
@@ -262,17 +262,20 @@ impl<'p> Vitals<'p> {
             says,
             types: Vec::from_iter(hint),
         });
-        let silent = self
-            .silent
-            .iter()
-            .filter(|(host, _)| !is_known(host));
+        let silent = self.silent.iter().filter(|(host, _)| !is_known(host));
         let silent = silent.map(|(host, why)| Finding {
             subject: None,
             kind: Kind::Unknown,
             says: format!("{host} cannot run its checks: {why}"),
             types: Vec::new(),
         });
-        self.lists.findings.iter().cloned().chain(causes).chain(silent).collect()
+        self.lists
+            .findings
+            .iter()
+            .cloned()
+            .chain(causes)
+            .chain(silent)
+            .collect()
     }
 
     /// A line for each kind of alert that fires, critical ones first. A dead host has only the one that says so.

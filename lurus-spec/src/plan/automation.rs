@@ -242,7 +242,7 @@ impl AutomatedStep {
                 ("primary:", Pick::Primary),
                 ("any:", Pick::Any),
                 ("at:", Pick::At),
-("running:", Pick::Running),
+                ("running:", Pick::Running),
             ] {
                 if let Some(member) = words.get(1).and_then(|word| word.strip_prefix(prefix)) {
                     (pick, words[1]) = (meant, member.to_owned());

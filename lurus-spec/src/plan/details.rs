@@ -5,13 +5,13 @@ use std::sync::LazyLock;
 
 use serde::Serialize;
 
-use super::member_list::MemberList;
-use super::temporary_login::TemporaryLogin;
-use crate::literal::SecretName;
 use super::automation::Automation;
 use super::container::Container;
+use super::member_list::MemberList;
+use super::temporary_login::TemporaryLogin;
 use super::{PortName, Text};
 use crate::literal::Name;
+use crate::literal::SecretName;
 
 /// Additions to a [`Plan`](super::Plan) and its parts. Authors write those as struct literals, so they cannot get new fields.
 #[derive(Clone, Debug, Default)]
@@ -28,7 +28,10 @@ pub struct Details {
 }
 
 /// The login that clients can use while this password is rotated.
-pub fn temporary_login<'d>(details: &'d Details, secret: &SecretName) -> Option<&'d TemporaryLogin> {
+pub fn temporary_login<'d>(
+    details: &'d Details,
+    secret: &SecretName,
+) -> Option<&'d TemporaryLogin> {
     details.temporary_logins.get(secret)
 }
 
@@ -115,6 +118,8 @@ pub struct WorkloadDetails {
     /// Whether a member that starts empty at a new address gets its data from the others. Without that, members that talk to each
     /// other cannot move to another host.
     pub is_rebuilt_by_peers: bool,
+    /// Whether its members only watch each other, so that each can move with a copy of its volumes.
+    pub is_independent: bool,
     /// The files and folders in its volumes that hold passwords. A host that leaves the cluster deletes them.
     pub secret_files: Vec<&'static str>,
     pub(crate) member_list: Option<MemberList>,

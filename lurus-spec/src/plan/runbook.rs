@@ -181,7 +181,10 @@ impl Section {
             return Ok(());
         }
         if head == "auto until" {
-            let step = self.automations.last_mut().and_then(|command| command.steps.last_mut());
+            let step = self
+                .automations
+                .last_mut()
+                .and_then(|command| command.steps.last_mut());
             step.ok_or("`auto until` belongs to no step")?.until = Some(text.trim().to_owned());
             return Ok(());
         }

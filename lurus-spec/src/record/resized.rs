@@ -7,7 +7,10 @@ use crate::plan::{Cost, Member, MemberSteps, MostMembers, Steps, Workload};
 /// The values that a description has for an option.
 pub fn recorded<'r>(record: &'r Record, subject: &Subject, option: &str) -> Vec<&'r str> {
     let said = record.said.get(&(subject.clone(), option.to_owned()));
-    said.into_iter().flatten().map(|said| said.value.as_str()).collect()
+    said.into_iter()
+        .flatten()
+        .map(|said| said.value.as_str())
+        .collect()
 }
 
 impl Record {

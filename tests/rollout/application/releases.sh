@@ -176,7 +176,7 @@ crash_is_counted() {
 out_of_service() {
     on node-3 docker exec lurus-shop-edge-3-1 sh /tmp/nginx.sh drain 0 web-2
     refuses "edge-3 sends no requests to web-2" lurus status shop --on hosts
-    says "put back what is still drained: web-2" lurus rollout shop --yes
+    says "end the drain of web-2" lurus rollout shop --yes
     [ -z "$(on node-3 docker exec lurus-shop-edge-3-1 sh /tmp/nginx.sh drained)" ] || fail "web-2 is still drained"
 
     on node-2 systemctl --quiet is-active lurus-shop.readiness.timer || fail "nothing runs the readiness checks"

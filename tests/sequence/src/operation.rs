@@ -64,6 +64,26 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
                 ..Intent::typing("rollout shop")
             });
         }
+        Operation::Survive { host } => {
+            next.hosts.remove(site.place(host)?);
+            return Ok(Intent {
+                hosts: next.hosts,
+                ..Intent::default()
+            });
+        }
+        Operation::Reclone { host } => {
+            return Ok(Intent::typing(&format!(
+                "run shop rebuild pg-{}",
+                site.place(host)? + 1
+            )));
+        }
+        Operation::Recall => {
+            let (time, _) = site.first_state.context("no step has passed yet")?;
+            return Ok(Intent::typing(&format!(
+                "restore shop --table ledger --to {}",
+                timestamp(time)?
+            )));
+        }
         Operation::Rotate { what } => return Ok(rotate(what)),
         Operation::Restart { component } => {
             return Ok(Intent::typing(&format!("restart shop {component}")));
@@ -109,10 +129,13 @@ fn reboot(site: &Site, host: &str) -> Result<Intent> {
     })
 }
 
+fn timestamp(time: f64) -> Result<String> {
+    output(Command::new("date").args(["--utc", &format!("--date=@{time}"), "+%FT%T.%6NZ"]))
+}
+
 fn restore(scope: Scope) -> Result<Intent> {
     let target = now();
-    let date = ["--utc", &format!("--date=@{target}"), "+%FT%T.%6NZ"];
-    let time = output(Command::new("date").args(date))?;
+    let time = timestamp(target)?;
     let what = match scope {
         Scope::Table => "--table ledger --swap",
         Scope::Database => "--database app --swap",
@@ -146,6 +169,15 @@ pub(crate) fn tidy(site: &Site, operation: &Operation) -> Result<()> {
             Scope::Database => drop(site.sql("DROP DATABASE app_before")?),
             Scope::Store => {}
         }
+    } else if *operation == Operation::Recall {
+        let rows: usize = site
+            .sql("SELECT count(*) FROM ledger_restored; DROP TABLE ledger_restored")?
+            .parse()?;
+        ensure!(
+            site.first_state.is_some_and(|(_, had)| had == rows),
+            "{rows} rows are back, in place of {:?}",
+            site.first_state
+        );
     }
     Ok(())
 }

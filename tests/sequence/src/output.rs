@@ -64,7 +64,10 @@ impl Outcome {
             for text in quoted.chain(line.strip_prefix("    ")) {
                 if text.starts_with("--without ") {
                     advice.push(format!("{} {text}", self.line));
-                } else if text.starts_with("ssh ") && !text.ends_with(" true") {
+                } else if text.starts_with("ssh ")
+                    && !text.ends_with(" true")
+                    && !text.ends_with(" ps")
+                {
                     advice.push(text.to_owned());
                 } else if verb(text).is_some_and(|verb| !READ_ONLY.contains(&verb))
                     && !text.contains(" NAME")
@@ -93,7 +96,7 @@ pub(crate) fn verb(line: &str) -> Option<&str> {
 pub(crate) fn confirmed(line: &str) -> String {
     let answer = match verb(line) {
         _ if line.contains("--yes") || line.contains("--confirm") => "",
-        Some("restore") => " --confirm shop",
+        Some("restore" | "run") => " --confirm shop",
         Some("copy") => " --confirm shop-staging",
         Some("backup" | "gen" | "secrets" | "unlock") | None => "",
         Some(_) => " --yes",

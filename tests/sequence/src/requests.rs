@@ -128,7 +128,7 @@ pub(crate) fn announced(plan: &str) -> &'static [Kind] {
     let plan = Vec::from_iter(plan.split_whitespace()).join(" ");
     if plan.contains("its clients fail") || plan.contains("connections are dropped") {
         &[Kind::Kept, Kind::New]
-    } else if plan.contains("The old password is refused") {
+    } else if plan.contains("The old password is refused from") {
         &[Kind::New]
     } else {
         &[]

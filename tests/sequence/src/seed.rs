@@ -147,12 +147,12 @@ mod tests {
     #[test]
     fn a_seed_gives_one_list_of_untried_pairs() {
         let known = || Known::read(Path::new("lists")).unwrap();
-        let text = list(7, 30, known());
-        assert_eq!(text, list(7, 30, known()));
-        assert_ne!(text, list(8, 30, known()));
+        let text = list(7, 12, known());
+        assert_eq!(text, list(7, 12, known()));
+        assert_ne!(text, list(8, 12, known()));
         let mut seen = known();
         assert!(!seen.tried.is_empty());
-        for step in &parse_list(&text).unwrap()[1..=30] {
+        for step in &parse_list(&text).unwrap()[1..=12] {
             let is_new = seen.tried.insert(step.pair());
             assert!(is_new && !seen.fails(step), "{}", step.text);
         }

@@ -31,6 +31,8 @@ pub(crate) struct Site {
     clone: usize,
     /// The rows that the database has to have.
     pub(crate) acknowledged: BTreeSet<String>,
+    /// The time after the first step, and the number of rows then.
+    pub(crate) first_state: Option<(f64, usize)>,
     /// The steps that have begun.
     pub(crate) history: Vec<String>,
 }
@@ -51,6 +53,7 @@ impl Site {
             has_staging: false,
             clone: 1,
             acknowledged: BTreeSet::new(),
+            first_state: None,
             history: Vec::new(),
         };
         site.machines.remove_all()?;
@@ -153,7 +156,7 @@ impl Site {
         self.write_description()?;
         let diff = self.read("cargo xtask diff --cluster shop --summary")?.text;
         fs::write(self.machines.path("diff"), &diff)?;
-        self.must(match is_move {
+        self.must(match is_move && self.is_released {
             true => "cargo xtask gen --allow-danger=shop",
             false => "cargo xtask gen",
         })?;

@@ -36,6 +36,12 @@ pub(crate) enum Operation {
     Replace { host: String },
     /// Replace HOST with one at a new address, while it runs
     Move { host: String },
+    /// Lose all hosts but HOST for good, and replace them
+    Survive { host: String },
+    /// Let the PostgreSQL member on HOST clone the primary again
+    Reclone { host: String },
+    /// Restore a table beside the live one, as it was after the first step
+    Recall,
     /// Rotate a secret by its name, or all `passwords`, the `certificates` or the `ca`
     Rotate { what: String },
     /// Restart a component
@@ -196,7 +202,7 @@ impl Operation {
     fn admits(&self, disturbance: &Disturbance, moment: &Moment) -> Result<()> {
         use Disturbance::{Killed, LostAnswer, OtherClone, Reverted};
         let needs_command = matches!(disturbance, Killed | LostAnswer | OtherClone | Reverted);
-        if self.is_start() || *self == Self::Rebuild {
+        if self.is_start() || matches!(self, Self::Rebuild | Self::Survive { .. }) {
             bail!("this operation takes no disturbance");
         } else if *self == Self::Idle && *moment != Moment::Start {
             bail!("`idle` has no stages: write `at start`");

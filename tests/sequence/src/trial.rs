@@ -3,6 +3,7 @@
 mod checks;
 mod disturbance;
 mod effects;
+mod majority;
 mod terminal;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -90,6 +91,12 @@ pub(crate) fn run(site: &mut Site, step: &Step) -> Result<String> {
     if step.operation.is_edit() && !trial.is_reverted {
         trial.site.previous = Some(trial.before.description);
     }
+    if trial.site.first_state.is_none() {
+        trial.site.first_state = Some((
+            now(),
+            trial.site.sql("SELECT count(*) FROM ledger")?.parse()?,
+        ));
+    }
     Ok(summary)
 }
 
@@ -104,6 +111,9 @@ impl Trial<'_> {
         self.snapshot()?;
         eventually(SETTLING, || self.clients.served_since(self.before.time))?;
         self.intent = operation::prepare(self.site, &self.step.operation)?;
+        if let Operation::Survive { .. } = self.step.operation {
+            return self.lose_majority();
+        }
         if matches!(self.step.operation, Operation::Replace { .. }) {
             self.shocks.push(now());
             self.site.machines.install(&self.intent.hosts)?;
@@ -155,7 +165,10 @@ impl Trial<'_> {
             failed = None;
         }
         let mut goal = self.intent.line.clone();
-        let is_done = |last: &Outcome| last.succeeded() && !last.line.contains("--without");
+        let is_done = |last: &Outcome| {
+            last.succeeded()
+                && !(last.line.contains("--without") && verb(&last.line) == Some("rollout"))
+        };
         goal.take_if(|_| self.commands.last().is_some_and(is_done));
         let mut next = self.heal()?;
         if is_bad || self.is_disturbed_by(&Disturbance::Reverted) {

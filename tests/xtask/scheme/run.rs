@@ -147,7 +147,7 @@ fn another_description(compiled: &Compiled) -> Vec<Line> {
 
 /// An image that is not available: of a workload, of a service outside the cluster, or a base image. Without it the scheme
 /// cannot be tested.
-pub(crate) fn missing(compiled: &Compiled, outside: Option<&str>) -> Option<String> {
+fn missing(compiled: &Compiled, outside: Option<&str>) -> Option<String> {
     let workloads = compiled.plans[Local.name()].workloads.iter();
     let needed = workloads.flat_map(|workload| {
         let image = workload.image.to_string();

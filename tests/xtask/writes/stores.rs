@@ -34,6 +34,9 @@ impl Store {
 pub(super) struct Stores {
     /// The folder of the test
     folder: PathBuf,
+    /// The `clients.json` of a cluster on this machine with all three stores, in place of their addresses
+    #[arg(long)]
+    contract: Option<PathBuf>,
     /// Addresses that lead to the primary. After a failure, the client takes the next one
     #[arg(long, value_delimiter = ',')]
     postgres: Vec<SocketAddr>,
@@ -70,7 +73,7 @@ pub(super) struct Login {
 
 impl Stores {
     pub(super) fn has(&self, store: Store) -> bool {
-        !self.addresses(store, false).is_empty()
+        self.contract.is_some() || !self.addresses(store, false).is_empty()
     }
 
     fn addresses(&self, store: Store, tls: bool) -> &[SocketAddr] {
@@ -98,7 +101,13 @@ impl Stores {
     /// Connecting a UDP socket sends nothing, and fails without a route.
     pub(super) fn has_route(&self) -> Result<()> {
         let mut addresses = self.postgres.iter().chain(&self.redis).chain(&self.nats);
-        let address = addresses.next().context("no store is named")?;
+        let Some(address) = addresses.next() else {
+            return self
+                .contract
+                .as_ref()
+                .map(drop)
+                .context("no store is named");
+        };
         let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
         socket.connect(address).context("this host has no network")
     }
@@ -139,6 +148,11 @@ impl Stores {
         let members = addresses.map(|address| json!({"service": name, "address": address}));
         let members: Vec<Value> = members.collect();
         let contract = match store {
+            _ if let Some(file) = &self.contract => {
+                let all: Value = serde_json::from_slice(&fs::read(file)?)?;
+                let key = ["postgres", "redis_cluster", "jetstream"][store as usize];
+                json!({"cluster": "any", key: all[key]})
+            }
             Store::Postgres => json!({"cluster": "any", "postgres": [{
                 "component": name, "tls": tls, "server_name": self.server_name,
                 "members": [], "write": [members[turn % members.len()]],

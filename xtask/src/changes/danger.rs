@@ -256,7 +256,8 @@ fn counted(before: &str, after: &str) -> Option<String> {
     let keeps_place = |at: usize| before.get(at).copied().filter(|host| after.contains(host));
     let kept = Vec::from_iter((0..after.len()).filter_map(keeps_place));
     let mut others = after.iter().copied().filter(|host| !kept.contains(host));
-    let hosts = Vec::from_iter((0..after.len()).filter_map(|at| keeps_place(at).or_else(|| others.next())));
+    let hosts =
+        Vec::from_iter((0..after.len()).filter_map(|at| keeps_place(at).or_else(|| others.next())));
     is_moved.then(|| hosts.join(", "))
 }
 

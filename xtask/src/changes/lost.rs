@@ -9,28 +9,47 @@ use lurus_spec::targets::{Kept, Target};
 
 use super::effect::{Line, Severity};
 use super::relocated::{Transport, is_routine, relocations, transport};
+use super::resized::resized;
+use crate::sync::FileDiff;
 use lurus_spec::ir::Plan;
 use lurus_spec::plan::{Cost, Platform as _, Steps};
 use lurus_spec::targets::hosts::Hosts;
-use super::resized::resized;
-use crate::sync::FileDiff;
 
 /// The steps for members that a rollout moves away from this place. Their volumes are taken out of `before`.
 fn moves(plan: &Plan, record: &Record, now: &Record, before: &mut Kept, after: &Kept) -> Vec<Line> {
-    if before.volumes.keys().all(|volume| after.volumes.contains_key(volume)) {
+    if before
+        .volumes
+        .keys()
+        .all(|volume| after.volumes.contains_key(volume))
+    {
         return Vec::new();
     }
     let all = relocations(plan, record, now);
-    let lines = all.iter().filter(|moved| is_routine(plan, record, moved, &all)).filter_map(|moved| {
-        let volumes = moved.workload.volumes.iter().map(|volume| Workload::volume(moved.member, volume));
-        let gone = volumes.filter(|volume| !after.volumes.contains_key(volume) && before.volumes.remove(volume).is_some());
-        let how = match transport(plan, moved.workload)? {
-            Transport::Rebuilt => "it stops here, and gets its data from the other members",
-            Transport::Copied => "it is down while its volumes are copied",
-        };
-        let because = format!(" (moves to {})", moved.member.host);
-        (gone.count() > 0).then(|| super::effect::line(&Cost::Steps(Steps::renewed(how.into())), moved.member.name.as_str(), &because))
-    });
+    let lines = all
+        .iter()
+        .filter(|moved| is_routine(plan, record, moved, &all))
+        .filter_map(|moved| {
+            let volumes = moved
+                .workload
+                .volumes
+                .iter()
+                .map(|volume| Workload::volume(moved.member, volume));
+            let gone = volumes.filter(|volume| {
+                !after.volumes.contains_key(volume) && before.volumes.remove(volume).is_some()
+            });
+            let how = match transport(plan, moved.workload)? {
+                Transport::Rebuilt => "it stops here, and gets its data from the other members",
+                Transport::Copied => "it is down while its volumes are copied",
+            };
+            let because = format!(" (moves to {})", moved.member.host);
+            (gone.count() > 0).then(|| {
+                super::effect::line(
+                    &Cost::Steps(Steps::renewed(how.into())),
+                    moved.member.name.as_str(),
+                    &because,
+                )
+            })
+        });
     lines.collect()
 }
 

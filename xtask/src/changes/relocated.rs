@@ -100,13 +100,26 @@ pub(crate) enum Transport {
 
 /// `None` if other members remember its address.
 pub(crate) fn transport(plan: &Plan, workload: &Workload) -> Option<Transport> {
-    let stores = plan.workloads.iter().filter(|group| group.component == workload.component && !group.volumes.is_empty());
+    let stores = plan
+        .workloads
+        .iter()
+        .filter(|group| group.component == workload.component && !group.volumes.is_empty());
     let stores = Vec::from_iter(stores);
     let is_store = |name: &Name| stores.iter().any(|group| group.name == *name);
-    let has_peers = stores.iter().map(|group| group.members.len()).sum::<usize>() > 1
-        && plan.flows.iter().any(|flow| is_store(&flow.from) && is_store(&flow.to));
-    match has_peers {
-        true => plan.details_of(workload).is_rebuilt_by_peers.then_some(Transport::Rebuilt),
+    let has_peers = stores
+        .iter()
+        .map(|group| group.members.len())
+        .sum::<usize>()
+        > 1
+        && plan
+            .flows
+            .iter()
+            .any(|flow| is_store(&flow.from) && is_store(&flow.to));
+    match has_peers && !plan.details_of(workload).is_independent {
+        true => plan
+            .details_of(workload)
+            .is_rebuilt_by_peers
+            .then_some(Transport::Rebuilt),
         false => Some(Transport::Copied),
     }
 }
@@ -122,16 +135,38 @@ pub(crate) fn obstacle(plan: &Plan, workload: &Workload) -> Option<String> {
 }
 
 /// Whether a rollout carries out this move among all of a change, without being told more than the description.
-pub(crate) fn is_routine(plan: &Plan, before: &Record, moved: &Relocation<'_>, all: &[Relocation<'_>]) -> bool {
-    let peers = Vec::from_iter(all.iter().filter(|other| other.workload.name == moved.workload.name));
+pub(crate) fn is_routine(
+    plan: &Plan,
+    before: &Record,
+    moved: &Relocation<'_>,
+    all: &[Relocation<'_>],
+) -> bool {
+    let peers = Vec::from_iter(
+        all.iter()
+            .filter(|other| other.workload.name == moved.workload.name),
+    );
     // Usually a host has left the middle of a list.
-    let is_shifted = peers.iter().any(|one| !one.keeps_host_name() && peers.iter().any(|other| other.from == one.member.host.as_str()));
-    let is_new = |host: &str| !before.has_members_on(host) || all.iter().any(|one| one.keeps_host_name() && one.from == host);
+    let is_shifted = peers.iter().any(|one| {
+        !one.keeps_host_name()
+            && peers
+                .iter()
+                .any(|other| other.from == one.member.host.as_str())
+    });
+    let is_new = |host: &str| {
+        !before.has_members_on(host)
+            || all
+                .iter()
+                .any(|one| one.keeps_host_name() && one.from == host)
+    };
     // Only a host that stays knows of the others.
-    let is_known = plan.members().any(|(_, member)| !is_new(member.host.as_str()));
-    is_known && !is_shifted && match transport(plan, moved.workload) {
-        Some(Transport::Rebuilt) => peers.len() * 2 <= moved.workload.members.len(),
-        Some(Transport::Copied) => true,
-        None => false,
-    }
+    let is_known = plan
+        .members()
+        .any(|(_, member)| !is_new(member.host.as_str()));
+    is_known
+        && !is_shifted
+        && match transport(plan, moved.workload) {
+            Some(Transport::Rebuilt) => peers.len() * 2 <= moved.workload.members.len(),
+            Some(Transport::Copied) => true,
+            None => false,
+        }
 }

@@ -84,7 +84,13 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         ));
     }
     let down = Vec::from_iter(silent.into_iter().map(|(host, _)| host));
-    let runtime = runtime::with_readiness(on, plan, &down, |group| group.members.iter().any(|one| names.contains(&&one.name)), &|line| shell.ask(line));
+    let runtime = runtime::with_readiness(
+        on,
+        plan,
+        &down,
+        |group| group.members.iter().any(|one| names.contains(&&one.name)),
+        &|line| shell.ask(line),
+    );
     let states = runtime.observe(&hosts, &|line| shell.ask(line));
     let states = states.map_err(|silent| Failure::Machine(silent.join("\n")))?;
 

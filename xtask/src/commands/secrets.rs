@@ -28,7 +28,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         on,
         yes,
         plan,
- without,
+        without,
     } = &arguments.request();
     let tls = certificates.then_some(Phase::Renew);
     let tls = tls.or(ca.then_some(Phase::TrustBoth));

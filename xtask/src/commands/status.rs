@@ -136,7 +136,9 @@ impl Report<'_> {
         if on == On::Hosts {
             self.findings(reach.find_dead(plan))?;
         }
-        self.findings(unfinished(workspace, compiled, on)?)?;
+        let rotations = unfinished(workspace, compiled, on)?;
+        let is_rotating = !rotations.is_empty();
+        self.findings(rotations)?;
         let shell = Shell::new(clone.above_generated(), plan);
         let (drift, journals) = thread::scope(|scope| {
             let journals = scope.spawn(|| Journals::ask_without(plan, on, &shell, &reach.dead));
@@ -151,12 +153,14 @@ impl Report<'_> {
             self.findings(vec![Finding {
                 subject: None,
                 kind: Kind::Unfinished,
-                says: format!("{host} has missed a rotation; catch it up once it is back or replaced"),
+                says: format!(
+                    "{host} has missed a rotation; catch it up once it is back or replaced"
+                ),
                 types: vec![format!("cargo xtask rollout {}", plan.folder)],
             }])?;
         }
-        // The usual fixes would fetch its old secrets.
-        let has_hints = journals.behind.is_subset(&reach.dead);
+        // The usual fixes would fetch old secrets, or drop a temporary login that is in use.
+        let has_hints = !is_rotating && journals.behind.is_subset(&reach.dead);
         if let Some(journal) = journals.unfinished {
             // The lock is its own, and so is the rollout of a site.
             drift

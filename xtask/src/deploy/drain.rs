@@ -37,9 +37,30 @@ pub(crate) fn take_out(
     lines.collect()
 }
 
-/// Whether a load balancer can take members of this group out.
+/// The servers through which requests reach a member: itself, a proxy in front of it, or the instances whose proxy it is.
+pub(crate) fn servers_of<'p>(plan: &'p Plan, member: &'p Member) -> impl Iterator<Item = &'p Name> {
+    edges(plan)
+        .filter_map(|(_, draining)| draining.servers.get(&member.name))
+        .flatten()
+}
+
+/// Whether a load balancer sends requests directly to the members of this group.
+pub(crate) fn is_server(plan: &Plan, group: &Workload) -> bool {
+    group
+        .members
+        .iter()
+        .take(1)
+        .any(|member| servers_of(plan, member).any(|server| *server == member.name))
+}
+
+/// Whether it is an application whose instances a load balancer can take out.
 pub(crate) fn is_routed(plan: &Plan, group: &Workload) -> bool {
-    edges(plan).any(|(_, draining)| group.members.iter().any(|member| draining.servers.contains_key(&member.name)))
+    group.connections.is_some()
+        && group
+            .members
+            .iter()
+            .take(1)
+            .any(|member| servers_of(plan, member).next().is_some())
 }
 
 /// Like [`take_out`], for members that the description may have elsewhere or not at all, in the load balancers that run.
@@ -52,21 +73,43 @@ pub(crate) fn take_out_by_name(
     let lines = edges(plan).filter_map(|(edge, draining)| {
         let limit = members.iter().map(|(group, _)| group.stop.needed).max()?;
         let servers = members.iter().map(|(_, member)| &member.name).collect();
-        let down = edge.members.iter().filter(|one| !runs(one)).map(|one| one.host.to_string());
-        on_edges(target, plan, edge, &with(&draining.take_out, limit.as_secs(), &servers), &Vec::from_iter(down))
+        let down = edge
+            .members
+            .iter()
+            .filter(|one| !runs(one))
+            .map(|one| one.host.to_string());
+        on_edges(
+            target,
+            plan,
+            edge,
+            &with(&draining.take_out, limit.as_secs(), &servers),
+            &Vec::from_iter(down),
+        )
     });
     lines.collect()
 }
 
 /// The stage that keeps requests from these instances on hosts that are down. They would return with an old release or password.
-pub(crate) fn keep_out(target: &dyn Target, plan: &Plan, members: &[&Member], without: &[String]) -> Stage {
+pub(crate) fn keep_out(
+    target: &dyn Target,
+    plan: &Plan,
+    members: &[&Member],
+    without: &[String],
+) -> Stage {
     let names = Vec::from_iter(members.iter().map(|member| member.name.as_str())).join(", ");
     let title = format!("the other load balancers keep {names} out until a rollout has caught up");
     let mut stage = Stage::alone(title, take_out(target, plan, members, without));
     let edges = edges(plan).flat_map(|(edge, _)| &edge.members);
-    stage.notes.extend(edges.filter(|edge| without.contains(&edge.host.to_string())).map(|edge| {
-        format!("if {} returns before that, its own {} uses what it has: keep it out of DNS", edge.host, edge.name)
-    }));
+    stage.notes.extend(
+        edges
+            .filter(|edge| without.contains(&edge.host.to_string()))
+            .map(|edge| {
+                format!(
+                    "if {} returns before that, its own {} uses what it has: keep it out of DNS",
+                    edge.host, edge.name
+                )
+            }),
+    );
     stage
 }
 
@@ -104,10 +147,23 @@ pub(crate) fn put_back_all(target: &dyn Target, plan: &Plan, without: &[String])
 }
 
 /// The same for these servers, described or not.
-pub(crate) fn put_back_by_name(target: &dyn Target, plan: &Plan, servers: &BTreeSet<Name>, without: &[String]) -> Vec<String> {
-    let lines = edges(plan).filter(|_| !servers.is_empty()).filter_map(|(edge, draining)| {
-        on_edges(target, plan, edge, &with(&draining.put_back, 0, &servers.iter().collect()), without)
-    });
+pub(crate) fn put_back_by_name(
+    target: &dyn Target,
+    plan: &Plan,
+    servers: &BTreeSet<Name>,
+    without: &[String],
+) -> Vec<String> {
+    let lines = edges(plan)
+        .filter(|_| !servers.is_empty())
+        .filter_map(|(edge, draining)| {
+            on_edges(
+                target,
+                plan,
+                edge,
+                &with(&draining.put_back, 0, &servers.iter().collect()),
+                without,
+            )
+        });
     lines.collect()
 }
 

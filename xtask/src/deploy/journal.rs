@@ -176,11 +176,7 @@ impl Journals {
     }
 
     pub(crate) fn end(&self, shell: &Shell<'_>, journal: &Journal) -> Result<(), Failure> {
-        self.write(
-            shell,
-            &journal.began,
-            "end",
-        )
+        self.write(shell, &journal.began, "end")
     }
 
     fn write(&self, shell: &Shell<'_>, text: &str, word: &str) -> Result<(), Failure> {

@@ -64,13 +64,16 @@ impl<'a> HostLock<'a> {
             deployment: Deployment::default(),
             id: digest(unique.as_bytes())[..16].to_owned(),
             seen: BTreeMap::new(),
- has_way_around: false,
+            has_way_around: false,
         }
     }
 
     /// If the work fails and hosts have died meanwhile, the failure names `--without`.
     pub(crate) fn with_way_around(self, has_way_around: bool) -> Self {
-        Self { has_way_around, ..self }
+        Self {
+            has_way_around,
+            ..self
+        }
     }
 
     pub(crate) fn deploying(self, deployment: Deployment) -> Self {
@@ -170,14 +173,19 @@ impl<'a> HostLock<'a> {
         let answer = self.shell.ask(&quoted(&["with_status", line]));
         let answer = answer.unwrap_or_else(|why| format!("255 {why}"));
         let (status, text) = answer.split_once(' ').unwrap_or_default();
-        (status.parse().unwrap_or(255), last_line(text).unwrap_or("no answer").to_owned())
+        (
+            status.parse().unwrap_or(255),
+            last_line(text).unwrap_or("no answer").to_owned(),
+        )
     }
 
     /// Removes the lock, whoever has it.
     pub(crate) fn force_release(&self) -> Result<(), Failure> {
         match self.release("interrupted", "").as_slice() {
             [] => Ok(()),
-            kept => Err(Failure::Machine(Vec::from_iter(kept.iter().map(|(_, why)| why.as_str())).join("\n"))),
+            kept => Err(Failure::Machine(
+                Vec::from_iter(kept.iter().map(|(_, why)| why.as_str())).join("\n"),
+            )),
         }
     }
 

@@ -39,8 +39,17 @@ pub(crate) fn must_be_hosts(plan: &Plan, on: On, without: &[String]) -> Result<(
     let why = match without.iter().find(|host| !hosts.contains(host.as_str())) {
         _ if without.is_empty() => return Ok(()),
         _ if on != On::Hosts => "`--without` works only with `--on hosts`".to_owned(),
-        Some(other) => format!("`--without {other}`: the hosts of {} are {}", plan.folder, Vec::from_iter(hosts).join(", ")),
-        None if hosts.iter().all(|host| without.iter().any(|down| down == host)) => "`--without` leaves no host".to_owned(),
+        Some(other) => format!(
+            "`--without {other}`: the hosts of {} are {}",
+            plan.folder,
+            Vec::from_iter(hosts).join(", ")
+        ),
+        None if hosts
+            .iter()
+            .all(|host| without.iter().any(|down| down == host)) =>
+        {
+            "`--without` leaves no host".to_owned()
+        }
         None => return Ok(()),
     };
     Err(Failure::Usage(why))
@@ -65,4 +74,3 @@ pub(crate) fn can_be_checked(plan: &Plan, without: &[String], component: &Name) 
     let watches = turns.any(|turn| &turn.component == component && turn.watches);
     without.is_empty() || (has_data && !watches && own().all(is_complete))
 }
-

@@ -189,7 +189,8 @@ impl RollingRestart<'_> {
         let mut lines = runtime.deliver(first.host(), first.reason);
         lines.extend(unit.iter().filter_map(|one| self.switchover(one)));
         let (target, plan, down) = (runtime.target(), runtime.plan(), runtime.down_hosts());
-        let serving = unit.iter().filter(|one| one.is_serving());
+        let drained = || unit.iter().filter(|one| self.drains(one));
+        let serving = drained().filter(|one| one.is_serving());
         let serving: Vec<&Member> = serving.map(|one| one.member).collect();
         lines.extend(drain::take_out(target, plan, &serving, down));
         lines.extend(runtime.restart(unit));
@@ -203,7 +204,7 @@ impl RollingRestart<'_> {
             lines.extend(settles.map(|seconds| format!("sleep {seconds}")));
             lines.extend(unit.iter().filter_map(|one| self.switch_back(one)));
             // Also one that was down: a failed release may have left it drained.
-            let members: Vec<&Member> = unit.iter().map(|one| one.member).collect();
+            let members: Vec<&Member> = drained().map(|one| one.member).collect();
             lines.extend(drain::put_back(target, plan, &members, down));
         }
         let names: Vec<&str> = unit.iter().map(Restart::name).collect();
@@ -221,11 +222,27 @@ impl RollingRestart<'_> {
         for one in unit {
             let switchover = self.switchover(one).map(|_| Does::SwitchOver);
             let stop = one.is_running.then_some([Does::Drain, Does::Stop]);
-            for does in switchover.into_iter().chain(stop.into_iter().flatten()).chain([Does::Start]) {
+            for does in switchover
+                .into_iter()
+                .chain(stop.into_iter().flatten())
+                .chain([Does::Start])
+            {
                 step = step.that(does, one.workload, one.member);
             }
         }
         step
+    }
+
+    /// The proxy of a store takes the instances that use it out with it, but must not put back one that does not serve.
+    fn drains(&self, one: &Restart<'_>) -> bool {
+        let plan = self.runtime.plan();
+        let are_ready = || {
+            drain::servers_of(plan, one.member)
+                .all(|server| !self.runtime.is_unready(server.as_str()))
+        };
+        one.workload.connections.is_some()
+            || drain::is_server(plan, one.workload)
+            || one.is_running && are_ready()
     }
 
     fn leads(&self, one: &Restart<'_>) -> bool {

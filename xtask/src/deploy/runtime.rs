@@ -124,7 +124,11 @@ pub(crate) fn with_readiness<'p>(
     ask: &Ask<'_>,
 ) -> Box<dyn Runtime + 'p> {
     match on {
-        On::Hosts => Box::new(OnHosts::new(plan, None).without(down).with_readiness(is_meant, ask)),
+        On::Hosts => Box::new(
+            OnHosts::new(plan, None)
+                .without(down)
+                .with_readiness(is_meant, ask),
+        ),
         On::Local | On::K3s => without(on, plan, down),
     }
 }

@@ -72,14 +72,28 @@ impl Group {
     fn apply(&mut self, Effect { group, to, does }: &Effect) -> Option<(Harm, String)> {
         let (had_quorum, was_serving) = (self.has_quorum(), !self.ready.is_empty());
         let harm = self.change(to, does);
-        let outage = |is_avoidable| if is_avoidable { Harm::Outage } else { Harm::UnavoidableOutage };
+        let outage = |is_avoidable| {
+            if is_avoidable {
+                Harm::Outage
+            } else {
+                Harm::UnavoidableOutage
+            }
+        };
         if harm.is_some() {
             harm
         } else if had_quorum && !self.has_quorum() {
-            Some((outage(self.voters.len() > 2), format!("outage: {group} has no quorum without {to}")))
+            Some((
+                outage(self.voters.len() > 2),
+                format!("outage: {group} has no quorum without {to}"),
+            ))
         } else if was_serving && self.ready.is_empty() {
-            let is_avoidable = self.is_application && self.described.len() > 1 && self.running.iter().any(|other| other != to);
-            Some((outage(is_avoidable), format!("outage: {to} is the only member of {group} that serves")))
+            let is_avoidable = self.is_application
+                && self.described.len() > 1
+                && self.running.iter().any(|other| other != to);
+            Some((
+                outage(is_avoidable),
+                format!("outage: {to} is the only member of {group} that serves"),
+            ))
         } else {
             None
         }
@@ -101,20 +115,30 @@ impl Group {
                 self.ready.remove(to);
                 self.running.remove(to);
                 if self.primaries.remove(to) && self.can_switch_over && has_peer {
-                    return Some((Harm::Outage, format!("{to} may be the primary, and stops without a switchover")));
+                    return Some((
+                        Harm::Outage,
+                        format!("{to} may be the primary, and stops without a switchover"),
+                    ));
                 }
             }
             Does::Start => {
                 self.running.insert(to.clone());
                 self.ready.insert(to.clone());
-                let namesake = self.running.iter().find(is_namesake).filter(|_| self.has_volumes)?;
+                let namesake = self
+                    .running
+                    .iter()
+                    .find(is_namesake)
+                    .filter(|_| self.has_volumes)?;
                 return Some((Harm::DataLoss, format!("{to} starts while {namesake} runs")));
             }
             Does::Join => drop(self.voters.insert(to.clone())),
             Does::Leave => drop(self.voters.remove(to)),
             Does::CopyFrom(source) => {
                 if self.running.contains(source) {
-                    return Some((Harm::DataLoss, format!("{source} still writes while its volumes are copied")));
+                    return Some((
+                        Harm::DataLoss,
+                        format!("{source} still writes while its volumes are copied"),
+                    ));
                 }
                 self.with_data.insert(to.clone());
                 if self.voters.remove(source) {
@@ -123,10 +147,15 @@ impl Group {
             }
             Does::Abandon => {
                 let had_data = self.with_data.remove(to);
-                let has_copy = self.with_data.iter().any(|other| is_namesake(&other) || self.is_replicated && self.running.contains(other));
+                let has_copy = self.with_data.iter().any(|other| {
+                    is_namesake(&other) || self.is_replicated && self.running.contains(other)
+                });
                 let is_needed = self.is_replicated || self.described.contains(&to.member);
                 if had_data && is_needed && !has_copy {
-                    return Some((Harm::DataLoss, format!("{to} has the only copy of its data, and is left behind")));
+                    return Some((
+                        Harm::DataLoss,
+                        format!("{to} has the only copy of its data, and is left behind"),
+                    ));
                 }
             }
         }

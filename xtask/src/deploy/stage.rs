@@ -144,7 +144,10 @@ pub(crate) struct Instance {
 
 impl Instance {
     pub(crate) fn new(member: &str, host: &str) -> Self {
-        Self { member: member.to_owned(), host: host.to_owned() }
+        Self {
+            member: member.to_owned(),
+            host: host.to_owned(),
+        }
     }
 
     pub(crate) fn of(member: &Member) -> Self {

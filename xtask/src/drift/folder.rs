@@ -56,7 +56,12 @@ impl Folder {
         let mut findings = Vec::new();
         let mut found = |says: String, types: Vec<String>| {
             let kind = Kind::Differs;
-            findings.push(Finding { subject: None, kind, says, types });
+            findings.push(Finding {
+                subject: None,
+                kind,
+                says,
+                types,
+            });
         };
         let values = conflicts(&self.secrets, answers, "secrets");
         if !values.is_empty() {

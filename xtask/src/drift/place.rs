@@ -153,7 +153,12 @@ impl Place<'_> {
             Files::Older if has_files => self.up(plan, &stopped, Files::Current),
             Files::Current | Files::Older | Files::Elsewhere => self.up(plan, &stopped, files),
         };
-        let finding = |kind, says, types| Finding { subject: None, kind, says, types };
+        let finding = |kind, says, types| Finding {
+            subject: None,
+            kind,
+            says,
+            types,
+        };
         if containers.is_empty() && !stopped.is_empty() {
             let here = match self.host {
                 Some(_) => on,
@@ -184,7 +189,10 @@ impl Place<'_> {
                 "starting" => Vec::new(),
                 _ => self.logs(plan, name),
             };
-            findings.push(Finding { subject: Some(name.to_owned()), ..finding(Kind::NotReady, format!("{name}{on}: {how}"), types) });
+            findings.push(Finding {
+                subject: Some(name.to_owned()),
+                ..finding(Kind::NotReady, format!("{name}{on}: {how}"), types)
+            });
         }
         if let Err(why) = services {
             let why = last_line(why).unwrap_or_default();
@@ -320,7 +328,12 @@ fn unfinished(plan: &Plan, host: &str, answers: &Answers<'_>) -> Option<Finding>
         return None;
     };
     let kind = Kind::Unfinished;
-    Some(Finding { subject: None, kind, says, types })
+    Some(Finding {
+        subject: None,
+        kind,
+        says,
+        types,
+    })
 }
 
 /// The scheduled tasks of a host that failed or are paused.
@@ -374,5 +387,10 @@ fn filter(
             (Kind::Unknown, says, vec![list])
         }
     };
-    Some(Finding { subject: None, kind, says, types })
+    Some(Finding {
+        subject: None,
+        kind,
+        says,
+        types,
+    })
 }

@@ -39,7 +39,11 @@ impl<'a> Lines<'a> {
             let (group, named) =
                 known.ok_or_else(|| format!("the procedure names {name}, which is no member"))?;
             let named = without::acting(&self.cluster.plan, group, named, values);
-            if pick == Pick::Named && self.is_down(named) && without::can_spare(&self.cluster.plan, group) && step.effect != Effect::Restart {
+            if pick == Pick::Named
+                && self.is_down(named)
+                && without::can_spare(&self.cluster.plan, group)
+                && step.effect != Effect::Restart
+            {
                 return Ok(None);
             }
             let chosen = match pick {
@@ -49,13 +53,14 @@ impl<'a> Lines<'a> {
                     None => self.first_with(&group.members, &[Text::literal("true")])?,
                     primary => primary,
                 },
+                Pick::Running if self.cluster.on != On::K3s => self.runs(named)?.then_some(named),
                 Pick::At | Pick::Running => {
                     self.first_with(std::slice::from_ref(named), &[Text::literal("true")])?
                 }
             };
             match (chosen, act) {
                 (Some(member), act) => Ok(Some((group, member, act))),
-(None, _) if pick == Pick::Running => Ok(None),
+                (None, _) if pick == Pick::Running => Ok(None),
                 (None, Act::Run(words)) if pick != Pick::Primary => {
                     Ok(Some((group, named, Act::Instead(literal(&words)))))
                 }
@@ -67,7 +72,9 @@ impl<'a> Lines<'a> {
                 )),
             }
         });
-        let mut acts = acts.filter_map(Result::transpose).collect::<Result<Vec<_>, _>>()?;
+        let mut acts = acts
+            .filter_map(Result::transpose)
+            .collect::<Result<Vec<_>, _>>()?;
         if acts.iter().all(|(_, _, act)| *act == Act::Stop) {
             // The primary stops last, or a replica would be promoted.
             let mut groups = Vec::from_iter(
@@ -86,6 +93,27 @@ impl<'a> Lines<'a> {
     /// Kubernetes runs members on hosts that ssh does not reach.
     fn is_down(&self, member: &Member) -> bool {
         self.cluster.on == On::Hosts && self.down.iter().any(|host| host == member.host.as_str())
+    }
+
+    /// Asks Docker, because an image may have no program to run.
+    fn runs(&self, member: &Member) -> Result<bool, String> {
+        if self.is_down(member) {
+            return Ok(false);
+        }
+        let host = if self.cluster.on == On::Hosts {
+            member.host.as_str()
+        } else {
+            ""
+        };
+        let container = format!(
+            "{}-{}-1",
+            self.cluster.plan.identity().project(),
+            member.name
+        );
+        match Answer::to(self.shell, &quoted(&["docker_on", host, "top", &container])) {
+            Answer::Unknown(why) => Err(format!("cannot tell whether {} runs: {why}", member.name)),
+            answer @ (Answer::Yes | Answer::No) => Ok(answer == Answer::Yes),
+        }
     }
 
     fn primary(&self, group: &'a Workload) -> Result<Option<&'a Member>, String> {
@@ -107,7 +135,8 @@ impl<'a> Lines<'a> {
                 .on
                 .target()
                 .asks(&self.cluster.plan, member, test);
-            line.filter(|_| !self.is_down(member)).map_or(Answer::No, |line| Answer::to(self.shell, &line))
+            line.filter(|_| !self.is_down(member))
+                .map_or(Answer::No, |line| Answer::to(self.shell, &line))
         });
         let mut found = Ok(None);
         for (member, answer) in members.iter().zip(answers) {
@@ -149,8 +178,17 @@ impl<'a> Lines<'a> {
             }
             let line = self.line(workload, member, act)?;
             lines.extend(line.map(|line| match &step.until {
-                Some(text) => quietly(&quoted(&["once", &self.cluster.plan.identity().project(), member.host.as_str(), member.name.as_str(), text, &line])),
-                None if step.must_fail => quoted(&["must_fail", &step.title, member.name.as_str(), &line]),
+                Some(text) => quietly(&quoted(&[
+                    "once",
+                    &self.cluster.plan.identity().project(),
+                    member.host.as_str(),
+                    member.name.as_str(),
+                    text,
+                    &line,
+                ])),
+                None if step.must_fail => {
+                    quoted(&["must_fail", &step.title, member.name.as_str(), &line])
+                }
                 None if step.effect == Effect::Wait => quoted(&["until_done", &line]),
                 None => line,
             }));

@@ -133,7 +133,7 @@ fn with_rollout(
         anyway: false,
         checkout: Checkout::of(workspace, cluster),
         from: None,
-rolls_back: false,
+        rolls_back: false,
         extent,
     };
     let mut shell = run.cluster.deploy_shell();

@@ -11,7 +11,6 @@ use super::Run;
 use super::lines::{FUNCTIONS, Lines, Placed};
 use crate::deploy::checks::{When, health_check};
 use crate::deploy::missed::can_be_checked;
-use crate::target::On;
 use crate::deploy::restart::{Reason, Restart, RollingRestart};
 use crate::deploy::runner::{Secrets, Shell, Stopped};
 use crate::deploy::runtime;
@@ -19,6 +18,7 @@ use crate::deploy::stage::{Stage, Step, StepKind};
 use crate::drift::few;
 use crate::outcome::Failure;
 use crate::remote;
+use crate::target::On;
 use crate::terminal::{WARNING, eprint, print};
 
 /// The time of a step grows with the data, so only the operator can tell a slow one from one that hangs.
@@ -46,7 +46,7 @@ impl<'a> Steps<'a> {
         Lines {
             cluster: self.run.cluster,
             shell: &self.shell,
- down: &self.down,
+            down: &self.down,
         }
     }
 
@@ -77,7 +77,9 @@ impl<'a> Steps<'a> {
                 let components = BTreeSet::from_iter(members.iter().map(|own| &own.0.component));
                 components
                     .into_iter()
-                    .filter(|own| self.run.cluster.on != On::Hosts || can_be_checked(plan, &self.down, own))
+                    .filter(|own| {
+                        self.run.cluster.on != On::Hosts || can_be_checked(plan, &self.down, own)
+                    })
                     .flat_map(|own| health_check(target, plan, own, When::SETTLED))
                     .collect()
             }),
@@ -92,7 +94,10 @@ impl<'a> Steps<'a> {
         };
         let planned = planned(step, lines.map_err(refused)?).allowing(LONGEST);
         if step.effect == Effect::Healthy && planned.lines.is_empty() && !self.down.is_empty() {
-            eprint(&format!("{WARNING}not checked, because a host is down:{WARNING:#} {}\n", step.title));
+            eprint(&format!(
+                "{WARNING}not checked, because a host is down:{WARNING:#} {}\n",
+                step.title
+            ));
             return Ok(());
         }
         let said = self

@@ -26,12 +26,21 @@ fn is_replicated(plan: &Plan, group: &Workload) -> bool {
 }
 
 /// The member that takes the steps of the named one. The choice lasts until the end, even if the host returns.
-pub(super) fn acting<'p>(plan: &Plan, group: &'p Workload, named: &'p Member, values: &Values) -> &'p Member {
+pub(super) fn acting<'p>(
+    plan: &Plan,
+    group: &'p Workload,
+    named: &'p Member,
+    values: &Values,
+) -> &'p Member {
     let Some(left_out) = values.get(LEFT_OUT).filter(|_| is_replicated(plan, group)) else {
         return named;
     };
     let first = &group.members[0];
-    match group.members.iter().find(|one| left_out.split(' ').all(|host| host != one.host.as_str())) {
+    match group
+        .members
+        .iter()
+        .find(|one| left_out.split(' ').all(|host| host != one.host.as_str()))
+    {
         Some(stand_in) if named == first => stand_in,
         Some(stand_in) if named == stand_in => first,
         Some(_) | None => named,
@@ -41,10 +50,20 @@ pub(super) fn acting<'p>(plan: &Plan, group: &'p Workload, named: &'p Member, va
 /// Whether the member with the restored data is left out while steps remain that rely on it.
 pub(super) fn has_lost_its_progress(run: &Run<'_>, journal: &Journal) -> bool {
     let plan = &run.cluster.plan;
-    let mut stores = plan.workloads.iter().filter(|group| group.name.as_str() == run.automation.subject && is_replicated(plan, group));
+    let mut stores = plan.workloads.iter().filter(|group| {
+        group.name.as_str() == run.automation.subject && is_replicated(plan, group)
+    });
     // Once the others have been seen healthy, they have its data, and clients have written since.
-    let is_shared = run.steps()[..journal.done].iter().any(|step| step.effect == super::Effect::Healthy);
+    let is_shared = run.steps()[..journal.done]
+        .iter()
+        .any(|step| step.effect == super::Effect::Healthy);
     run.steps().iter().any(super::stops_members)
         && !is_shared
-        && stores.any(|group| run.without.contains(&acting(plan, group, &group.members[0], &journal.values).host.to_string()))
+        && stores.any(|group| {
+            run.without.contains(
+                &acting(plan, group, &group.members[0], &journal.values)
+                    .host
+                    .to_string(),
+            )
+        })
 }

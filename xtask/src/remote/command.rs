@@ -14,7 +14,10 @@ impl Root<'_> {
     /// A shell program, which ends at its first failure. Its input stays free for data.
     pub(crate) fn script(self, text: &str, arguments: &[&str]) -> String {
         // Plans and error messages show the line.
-        let code = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
+        let code = text
+            .lines()
+            .map(str::trim)
+            .filter(|line| !line.is_empty() && !line.starts_with('#'));
         let code = Vec::from_iter(code).join("\n");
         self.run(&[&["sh", "-ec", &code, "sh"], arguments].concat())
     }

@@ -20,7 +20,9 @@ use super::steps::FactsByHost;
 use super::{Rollout, certificates, former, outage, refuse};
 use crate::changes::danger::dangers;
 use crate::changes::relocated::relocations;
-use crate::changes::{Action, Round, Stale, by_hand, by_program, compose_files, forced_restarts, order};
+use crate::changes::{
+    Action, Round, Stale, by_hand, by_program, compose_files, forced_restarts, order,
+};
 use crate::outcome::Failure;
 use crate::sync::Comparison;
 
@@ -79,13 +81,23 @@ impl Rollout<'_> {
             lists: ListChange::all(self.plan, observed),
             settings: by_program(&comparison, &place),
             before: Record::parse(&before.unwrap_or_default()),
-            forced: forced_restarts(self.compiled, self.plan, &compose, &comparison).into_iter().map(str::to_owned).collect(),
+            forced: forced_restarts(self.compiled, self.plan, &compose, &comparison)
+                .into_iter()
+                .map(str::to_owned)
+                .collect(),
             ..Change::default()
         };
         self.force(hosts, &mut change);
         let (stale, done) = self.stale(hosts, &mut change)?;
         let is_absent = |host: &str, member: &str| !hosts[host].has_container(member);
-        let turns = order(self.compiled, self.plan, &compose, &comparison, &stale, is_absent);
+        let turns = order(
+            self.compiled,
+            self.plan,
+            &compose,
+            &comparison,
+            &stale,
+            is_absent,
+        );
         change.actions = turns.into_iter().map(|turn| turn.action).collect();
         for action in &mut change.actions {
             if let Action::Move(_) = action {
@@ -94,24 +106,50 @@ impl Rollout<'_> {
                     self.plan.folder
                 )));
             }
-            let Action::Start(_, round, _) = action else { continue };
+            let Action::Start(_, round, _) = action else {
+                continue;
+            };
             for (host, members) in &mut round.hosts {
-                change.resumed.extend(members.extract_if(.., |member| done.contains(member)));
+                change
+                    .resumed
+                    .extend(members.extract_if(.., |member| done.contains(member)));
                 let facts = hosts.get(host.as_str());
-                change.restarted.extend(members.iter().filter(|name| facts.is_some_and(|facts| facts.runs(name))).cloned());
+                change.restarted.extend(
+                    members
+                        .iter()
+                        .filter(|name| facts.is_some_and(|facts| facts.runs(name)))
+                        .cloned(),
+                );
             }
             round.hosts.retain(|(_, members)| !members.is_empty());
         }
         if !anyway {
-            refuse(outage::too_risky(self.plan, self.without, &change.restarted.iter().map(String::as_str).collect()))?;
+            refuse(outage::too_risky(
+                self.plan,
+                self.without,
+                &change.restarted.iter().map(String::as_str).collect(),
+            ))?;
         }
 
-        let changed = comparison.diffs.iter().filter_map(|diff| Some(diff.path.as_str().strip_prefix(&place)?.split_once('/')?.0));
-        let unsettled = hosts.iter().filter(|(_, facts)| facts.was_interrupted() || facts.has_missed_rotation || !facts.drift.is_empty());
-        let concerned = changed.chain(unsettled.map(|(host, _)| *host)).chain(self.with_outdated_placement(observed));
-        change.concerned.extend(concerned.map(str::to_owned).chain(stale.keys().cloned()));
-        change.concerned.retain(|host| hosts.contains_key(host.as_str()));
-        change.resumed.extend(self.started_before(hosts, &stale, &mut change.actions));
+        let changed = comparison
+            .diffs
+            .iter()
+            .filter_map(|diff| Some(diff.path.as_str().strip_prefix(&place)?.split_once('/')?.0));
+        let unsettled = hosts.iter().filter(|(_, facts)| {
+            facts.was_interrupted() || facts.has_missed_rotation || !facts.drift.is_empty()
+        });
+        let concerned = changed
+            .chain(unsettled.map(|(host, _)| *host))
+            .chain(self.with_outdated_placement(observed));
+        change
+            .concerned
+            .extend(concerned.map(str::to_owned).chain(stale.keys().cloned()));
+        change
+            .concerned
+            .retain(|host| hosts.contains_key(host.as_str()));
+        change
+            .resumed
+            .extend(self.started_before(hosts, &stale, &mut change.actions));
         repair_systems(hosts, &mut change);
         Ok(change)
     }
@@ -125,13 +163,19 @@ impl Rollout<'_> {
         let tree = self.description.tree();
         let lost = dangers(self.description, &tree, comparison, &[]);
         if !lost.is_empty() {
-            self.workspace.draw(&lost.into_iter().map(|(_, finding)| finding).collect());
+            self.workspace
+                .draw(&lost.into_iter().map(|(_, finding)| finding).collect());
             return Err(Failure::Machine(
                 "the hosts have data that the new files would lose, so this change is only made by hand: `cargo xtask diff --base` with the commit that they run shows its steps".to_owned(),
             ));
         }
         let compose = compose_files(self.description, &tree, comparison);
-        let steps = Vec::from_iter(by_hand(self.description, &compose, comparison, &self.place()));
+        let steps = Vec::from_iter(by_hand(
+            self.description,
+            &compose,
+            comparison,
+            &self.place(),
+        ));
         if steps.is_empty() || anyway {
             return Ok(());
         }
@@ -143,22 +187,42 @@ impl Rollout<'_> {
 
     /// Finds the members that have to restart or reload for another reason than their files.
     fn force<'p>(&'p self, hosts: &FactsByHost<'_>, change: &mut Change<'p>) {
-        let blank = self.plan.members().filter(|(group, one)| outage::is_blank(hosts, group, one));
+        let blank = self
+            .plan
+            .members()
+            .filter(|(group, one)| outage::is_blank(hosts, group, one));
         let healing: BTreeSet<&Name>;
-        (healing, change.blank) = blank.map(|(group, one)| (&group.component, one.name.to_string())).unzip();
+        (healing, change.blank) = blank
+            .map(|(group, one)| (&group.component, one.name.to_string()))
+            .unzip();
         for (workload, member) in self.plan.members() {
             let (host, name) = (member.host.as_str(), member.name.as_str());
-            let Some(facts) = hosts.get(host) else { continue };
+            let Some(facts) = hosts.get(host) else {
+                continue;
+            };
             let mut settings = change.settings.get(name).into_iter().flatten();
             // The tasks of a component give a blank member its place again.
-            let heals = healing.contains(&workload.component) && matches!(workload.kind, Kind::Task { .. });
-            let has_old_ca = facts.has_missed_rotation && workload.tls.is_some() && certificates::has_other_authority(&self.folder(host), facts);
-            let mut is_forced = heals || has_old_ca || facts.elsewhere.contains(name) || settings.any(|steps| steps.renews);
+            let heals =
+                healing.contains(&workload.component) && matches!(workload.kind, Kind::Task { .. });
+            let has_old_ca = facts.has_missed_rotation
+                && workload.tls.is_some()
+                && certificates::has_other_authority(&self.folder(host), facts);
+            let mut is_forced = heals
+                || has_old_ca
+                || facts.elsewhere.contains(name)
+                || settings.any(|steps| steps.renews);
             let renewals = certificates::renewals(&self.folder(host), facts, workload, member);
-            for cost in renewals.into_iter().filter(|_| facts.runs(name) && !has_old_ca) {
+            for cost in renewals
+                .into_iter()
+                .filter(|_| facts.runs(name) && !has_old_ca)
+            {
                 change.concerned.insert(host.to_owned());
                 if let Cost::Reload(how) = &cost {
-                    change.reloads.entry(&workload.component).or_default().extend(Hosts.reload(self.plan, member, how));
+                    change
+                        .reloads
+                        .entry(&workload.component)
+                        .or_default()
+                        .extend(Hosts.reload(self.plan, member, how));
                 } else {
                     is_forced |= cost != Cost::Nothing;
                 }
@@ -168,32 +232,59 @@ impl Rollout<'_> {
     }
 
     /// The members that do not run as today's files say, and those that an interrupted rollout has brought to them.
-    fn stale(&self, hosts: &FactsByHost<'_>, change: &mut Change<'_>) -> Result<(Stale, BTreeSet<String>), Failure> {
+    fn stale(
+        &self,
+        hosts: &FactsByHost<'_>,
+        change: &mut Change<'_>,
+    ) -> Result<(Stale, BTreeSet<String>), Failure> {
         let (tree, place) = (self.description.tree(), self.place());
         let unfinished = hosts.iter().filter(|(_, facts)| facts.is_unfinished);
         let described = BTreeMap::from_iter(unfinished.filter_map(|(host, facts)| {
             let path = TreePath::new(&format!("{place}{host}/docker-compose.yml")).ok()?;
-            Some((*host, (ComposeFile::read(&tree.get(&path)?.text).ok()?, self.has_other_settings(facts))))
+            Some((
+                *host,
+                (
+                    ComposeFile::read(&tree.get(&path)?.text).ok()?,
+                    self.has_other_settings(facts),
+                ),
+            ))
         }));
         let new_secrets = self.with_new_secrets(hosts)?;
         let (mut stale, mut done) = (Stale::new(), BTreeSet::new());
         for (workload, member) in self.plan.members() {
             let (host, name) = (member.host.as_str(), member.name.as_str());
-            let Some(facts) = hosts.get(host) else { continue };
+            let Some(facts) = hosts.get(host) else {
+                continue;
+            };
             // The rollout that was interrupted may have been to other files.
-            let (is_other, was_other) = described.get(host).map_or((false, false), |(file, was_other)| {
-                (file.services.get(name) != facts.described.services.get(name), *was_other)
-            });
+            let (is_other, was_other) =
+                described
+                    .get(host)
+                    .map_or((false, false), |(file, was_other)| {
+                        (
+                            file.services.get(name) != facts.described.services.get(name),
+                            *was_other,
+                        )
+                    });
             // Compose would leave a container from before that rollout alone, although its program has reloaded files since.
             if is_other && workload.connections.is_none() && !workload.config.is_empty() {
                 change.forced.insert(name.to_owned());
             }
             let has_new_secret = new_secrets.contains_key(name);
-            change.concerned.extend(has_new_secret.then(|| host.to_owned()));
+            change
+                .concerned
+                .extend(has_new_secret.then(|| host.to_owned()));
             let is_renewed = facts.renewed.contains(name) && !was_other;
-            let waits = has_new_secret || change.joins(member) || change.forced.contains(name) && !is_renewed;
-            if !matches!(workload.kind, Kind::Scheduled(_)) && (waits || is_other || !facts.is_as_described(name)) {
-                stale.entry(host.to_owned()).or_default().insert(name.to_owned());
+            let waits = has_new_secret
+                || change.joins(member)
+                || change.forced.contains(name) && !is_renewed;
+            if !matches!(workload.kind, Kind::Scheduled(_))
+                && (waits || is_other || !facts.is_as_described(name))
+            {
+                stale
+                    .entry(host.to_owned())
+                    .or_default()
+                    .insert(name.to_owned());
             } else if facts.is_unfinished {
                 done.insert(name.to_owned());
             }
@@ -203,23 +294,39 @@ impl Rollout<'_> {
 
     /// Whether the unfinished rollout on a host is one of another description.
     fn has_other_settings(&self, facts: &HostFacts) -> bool {
-        let installed = facts.attempts.first().and_then(|folder| fs_err::read_to_string(folder.join(NAME)).ok());
-        installed.is_some_and(|text| !Record::parse(&text).changes(&self.compiled.record).is_empty())
+        let installed = facts
+            .attempts
+            .first()
+            .and_then(|folder| fs_err::read_to_string(folder.join(NAME)).ok());
+        installed.is_some_and(|text| {
+            !Record::parse(&text)
+                .changes(&self.compiled.record)
+                .is_empty()
+        })
     }
 
     /// The hosts whose settings place members otherwise than today's. They need the new ones even if none of their files change, or a
     /// later rollout would find a move in them.
-    fn with_outdated_placement<'o>(&self, observed: &'o Observed) -> impl Iterator<Item = &'o str> + use<'o> {
+    fn with_outdated_placement<'o>(
+        &self,
+        observed: &'o Observed,
+    ) -> impl Iterator<Item = &'o str> + use<'o> {
         let (plan, now) = (self.plan, &self.compiled.record);
         let mut outdated = observed.settings();
         outdated.retain(|settings| {
             let before = Record::parse(settings);
-            let mut stores = plan.workloads.iter().filter(|group| !group.volumes.is_empty());
+            let mut stores = plan
+                .workloads
+                .iter()
+                .filter(|group| !group.volumes.is_empty());
             stores.any(|group| before.members_of(group) > now.members_of(group))
                 || !relocations(plan, &before, now).is_empty()
                 || !former::find(plan, now, &observed.hosts, [*settings]).is_empty()
         });
-        let hosts = observed.hosts.iter().filter(move |(_, facts)| facts.settings.iter().any(|text| outdated.contains(text)));
+        let hosts = observed
+            .hosts
+            .iter()
+            .filter(move |(_, facts)| facts.settings.iter().any(|text| outdated.contains(text)));
         hosts.map(|(host, _)| host.as_str())
     }
 
@@ -269,17 +376,24 @@ impl Rollout<'_> {
         }
         members
     }
-
 }
 
 /// Adds the set-up of hosts whose systems have drifted.
 fn repair_systems(hosts: &FactsByHost<'_>, change: &mut Change<'_>) {
     let planned = change.set_ups();
-    let drifted = hosts.iter().filter(|(host, facts)| (!facts.drift.is_empty() || facts.marks.contains("pending")) && !planned.contains(**host));
+    let drifted = hosts.iter().filter(|(host, facts)| {
+        (!facts.drift.is_empty() || facts.marks.contains("pending")) && !planned.contains(**host)
+    });
     let hosts = Vec::from_iter(drifted.map(|(host, _)| (*host).to_owned()));
     if !hosts.is_empty() {
         change.concerned.extend(hosts.iter().cloned());
-        change.actions.insert(0, Action::System { hosts, filter: true });
+        change.actions.insert(
+            0,
+            Action::System {
+                hosts,
+                filter: true,
+            },
+        );
     }
 }
 

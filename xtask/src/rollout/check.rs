@@ -14,7 +14,12 @@ use crate::deploy::stage::{Instance, Stage};
 use crate::outcome::Failure;
 
 /// Refuses a plan that does harm, and adds a note to each stage with an outage that cannot be avoided, or that the operator accepts.
-pub(super) fn check(plan: &Plan, mut cluster: Cluster, stages: &mut [Stage], anyway: bool) -> Result<(), Failure> {
+pub(super) fn check(
+    plan: &Plan,
+    mut cluster: Cluster,
+    stages: &mut [Stage],
+    anyway: bool,
+) -> Result<(), Failure> {
     let mut refusals = Vec::new();
     let status = format!("cargo xtask status {} --on hosts", plan.folder);
     for violation in replay(&mut cluster, stages) {
@@ -35,9 +40,18 @@ pub(super) fn check(plan: &Plan, mut cluster: Cluster, stages: &mut [Stage], any
 pub(super) fn cluster(plan: &Plan, observed: &Observed, leaders: &BTreeSet<String>) -> Cluster {
     let served = plan.workloads.iter().filter(|workload| is_served(workload));
     let mut cluster = Cluster::from_iter(served.map(|workload| {
-        let voters = observed.lists.get(&workload.name).into_iter().flatten().filter(|entry| entry.votes);
+        let voters = observed
+            .lists
+            .get(&workload.name)
+            .into_iter()
+            .flatten()
+            .filter(|entry| entry.votes);
         let group = Group {
-            described: workload.members.iter().map(|one| one.name.to_string()).collect(),
+            described: workload
+                .members
+                .iter()
+                .map(|one| one.name.to_string())
+                .collect(),
             has_volumes: !workload.volumes.is_empty(),
             is_replicated: transport(plan, workload) == Some(Transport::Rebuilt),
             can_switch_over: workload.switchover.is_some(),
@@ -50,15 +64,30 @@ pub(super) fn cluster(plan: &Plan, observed: &Observed, leaders: &BTreeSet<Strin
     for (host, facts) in observed.machines() {
         let containers = facts.containers.iter().map(|made| &made.container.service);
         for name in BTreeSet::from_iter(containers.chain(facts.before.services.keys())) {
-            let Some(workload) = group_of(plan, name, host) else { continue };
-            let (Some(group), Some(like), Ok(member)) = (cluster.get_mut(workload.name.as_str()), workload.members.first(), name.parse()) else {
+            let Some(workload) = group_of(plan, name, host) else {
                 continue;
             };
-            let member = Member { name: member, ..like.clone() };
+            let (Some(group), Some(like), Ok(member)) = (
+                cluster.get_mut(workload.name.as_str()),
+                workload.members.first(),
+                name.parse(),
+            ) else {
+                continue;
+            };
+            let member = Member {
+                name: member,
+                ..like.clone()
+            };
             for (set, is_in) in [
                 (&mut group.running, facts.runs(name)),
-                (&mut group.ready, facts.is_ready(name) && !observed.drained.contains(name)),
-                (&mut group.primaries, facts.runs(name) && leaders.contains(name)),
+                (
+                    &mut group.ready,
+                    facts.is_ready(name) && !observed.drained.contains(name),
+                ),
+                (
+                    &mut group.primaries,
+                    facts.runs(name) && leaders.contains(name),
+                ),
                 (&mut group.with_data, has_volumes(facts, workload, &member)),
             ] {
                 set.extend(is_in.then(|| Instance::new(name, host)));

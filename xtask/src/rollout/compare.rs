@@ -23,7 +23,11 @@ use crate::sync::{Before, Comparison};
 impl Rollout<'_> {
     /// How today's files differ from those of the last finished rollout. `with_attempts`, a file that is the same as then is compared
     /// with what unfinished rollouts have installed since.
-    pub(super) fn compare(&self, observed: &Observed, with_attempts: bool) -> Result<Comparison, Failure> {
+    pub(super) fn compare(
+        &self,
+        observed: &Observed,
+        with_attempts: bool,
+    ) -> Result<Comparison, Failure> {
         let (tree, hosts) = (self.description.tree(), &observed.hosts);
         let place = format!("{}/{}/", self.compiled.name, Hosts.name());
         let settings = format!("{}/{NAME}", self.compiled.name);
@@ -38,7 +42,11 @@ impl Rollout<'_> {
             }
         }
         if let (Some(text), Ok(path)) = (self.settings(hosts), TreePath::new(&settings)) {
-            files.push((path, with_aliases(&text, &observed.former).into_bytes(), false));
+            files.push((
+                path,
+                with_aliases(&text, &observed.former).into_bytes(),
+                false,
+            ));
         }
         for (host, facts) in hosts {
             for entry in WalkDir::new(&facts.runs).into_iter().flatten() {
@@ -50,9 +58,16 @@ impl Rollout<'_> {
                     let executable = tree.get(&path).is_some_and(|file| file.executable);
                     let mut text = fs::read(entry.path())?;
                     // The containers themselves show which Compose file they were made from.
-                    let attempts = facts.attempts.iter().filter(|_| with_attempts && !is_compose_file(path.as_str()));
+                    let attempts = facts
+                        .attempts
+                        .iter()
+                        .filter(|_| with_attempts && !is_compose_file(path.as_str()));
                     for other in attempts.map(|folder| folder.as_std_path().join(inside)) {
-                        if other.exists() && tree.get(&path).is_some_and(|file| file.text.as_bytes() == text) {
+                        if other.exists()
+                            && tree
+                                .get(&path)
+                                .is_some_and(|file| file.text.as_bytes() == text)
+                        {
                             text = fs::read(other)?;
                         }
                     }
@@ -69,7 +84,9 @@ impl Rollout<'_> {
         // A new host has only those of the rollout that is bringing it in.
         let mut kept = Vec::from_iter(hosts.values());
         kept.sort_by_key(|facts| facts.marks.contains("first"));
-        let kept = kept.into_iter().find_map(|facts| fs::read_to_string(facts.runs.join(NAME)).ok());
+        let kept = kept
+            .into_iter()
+            .find_map(|facts| fs::read_to_string(facts.runs.join(NAME)).ok());
         if kept.is_some() {
             return kept;
         }

@@ -54,23 +54,54 @@ impl<'p> Departures<'p> {
         let all = misplaced(plan, observed);
         let orphaned = orphaned(plan, now, observed);
         let moves = Vec::from_iter(all.iter().filter(|one| one.moves_data()));
-        let arrivals = moves.iter().filter_map(|one| Some((one.workload, one.successor?)));
-        let arrivals = Vec::from_iter(arrivals.chain(orphaned.iter().map(|(group, one, _)| (*group, *one))));
+        let arrivals = moves
+            .iter()
+            .filter_map(|one| one.successor)
+            .chain(orphaned.iter().map(|(_, one, _)| *one));
+        // On the hosts between which data moves, other members may get new names too, and their successors need their ports.
+        let busy = BTreeSet::from_iter(
+            arrivals
+                .map(|new| new.host.as_str())
+                .chain(moves.iter().map(|one| one.host())),
+        );
         // Without data to move, the successor of the last instance can start first.
         let is_needed = |one: &&Departure<'_>| {
-            one.is_running && is_served(one.workload) && !one.workload.members.iter().any(|peer| observed.is_ready(peer))
+            one.is_running
+                && is_served(one.workload)
+                && !one
+                    .workload
+                    .members
+                    .iter()
+                    .any(|peer| observed.is_ready(peer))
         };
         let mut needed = BTreeSet::from_iter(all.iter().filter(is_needed).map(Departure::host));
         needed.retain(|host| moves.iter().all(|one| one.host() != *host));
         let is_early = |one: &Departure<'_>| {
             // Other stores hand their data over, or forget a member, only while it runs.
-            let can_stop = one.workload.volumes.is_empty() || transport(plan, one.workload) == Some(Transport::Rebuilt);
-            let makes_room = || arrivals.iter().any(|(group, new)| group.component == one.workload.component && new.host == one.member.host);
-            one.moves_data() || can_stop && (one.is_on_former_host && !needed.contains(one.host()) || makes_room())
+            let can_stop = one.workload.volumes.is_empty()
+                || transport(plan, one.workload) == Some(Transport::Rebuilt);
+            one.moves_data()
+                || can_stop
+                    && (one.is_on_former_host || busy.contains(one.host()))
+                    && !needed.contains(one.host())
         };
-        let (early, mut late): (Vec<_>, Vec<_>) = all.iter().cloned().partition(is_early);
+        let (mut early, mut late): (Vec<_>, Vec<_>) = all.iter().cloned().partition(is_early);
+        // Clients before their stores.
+        early.sort_by_key(|one| {
+            (
+                plan.order
+                    .iter()
+                    .rev()
+                    .position(|turn| turn.component == one.workload.component),
+                one.member.host.clone(),
+            )
+        });
         late.retain(|one| one.is_on_former_host);
-        Self { early, late, orphaned }
+        Self {
+            early,
+            late,
+            orphaned,
+        }
     }
 
     /// Whether members are missing for a part of the rollout.
@@ -79,24 +110,53 @@ impl<'p> Departures<'p> {
     }
 
     /// Why members cannot move, each with what works instead.
-    pub(super) fn refusals(&self, plan: &Plan, observed: &Observed, without: &[String]) -> Vec<String> {
+    pub(super) fn refusals(
+        &self,
+        plan: &Plan,
+        observed: &Observed,
+        without: &[String],
+    ) -> Vec<String> {
         let mut found = BTreeSet::new();
         for one in self.early.iter().filter(|one| one.moves_data()) {
-            let Some(new) = one.successor.filter(|new| !observed.has_container(new)) else { continue };
-            found.extend(obstacle(plan, one.workload).map(|why| format!("{} cannot move to {}: {why}", new.name, new.host)));
+            let Some(new) = one.successor.filter(|new| !observed.has_container(new)) else {
+                continue;
+            };
+            found.extend(
+                obstacle(plan, one.workload)
+                    .map(|why| format!("{} cannot move to {}: {why}", new.name, new.host)),
+            );
             if !observed.hosts.contains_key(new.host.as_str()) {
                 found.insert(format!("members cannot move to {} while it is down: bring it back, or revert the move and roll out with the same options", new.host));
             }
         }
+        for one in self.early.iter().filter(|one| {
+            one.moves_data() && transport(plan, one.workload) != Some(Transport::Rebuilt)
+        }) {
+            if let Some(new) = one.successor.filter(|new| observed.has_container(new)) {
+                found.insert(format!(
+                    "both {} and {} have a {2}, and either may have the newer data: on the host whose data you do not need, run `sudo docker rm --force {3}-{2}-1`, which keeps its volumes",
+                    one.host(), new.host, new.name, plan.identity().project()
+                ));
+            }
+        }
         for (group, new, host) in &self.orphaned {
-            found.extend(obstacle(plan, group).map(|why| format!("{} cannot move to {}: {why}", new.name, new.host)));
+            found.extend(
+                obstacle(plan, group)
+                    .map(|why| format!("{} cannot move to {}: {why}", new.name, new.host)),
+            );
             if !without.contains(host) {
                 let mut former = observed.former.iter().filter(|one| one.name() == host);
-                let why = former.find_map(|one| one.facts.as_ref().err()).cloned().unwrap_or_default();
+                let why = former
+                    .find_map(|one| one.facts.as_ref().err())
+                    .cloned()
+                    .unwrap_or_default();
                 found.insert(format!(
                     "{host} has members that move, and does not answer: {why}; if it is dead, make sure that it stays off, and add `--without {host}`"
                 ));
-            } else if group.leads.is_some() && !observed.has_volumes(group, new) && !group.members.iter().any(|peer| observed.runs(peer)) {
+            } else if group.leads.is_some()
+                && !observed.has_volumes(group, new)
+                && !group.members.iter().any(|peer| observed.runs(peer))
+            {
                 found.insert(format!(
                     "{} would start empty, because {host} has its data: bring {host} back, or restore the backups onto empty hosts with `cargo xtask restore {} --site`",
                     new.name, plan.folder
@@ -109,7 +169,8 @@ impl<'p> Departures<'p> {
 
 /// Whether users notice when a group has no member left.
 pub(super) fn is_served(group: &Workload) -> bool {
-    group.kind == Kind::Service && (group.connections.is_some() || group.draining.is_some() || !group.volumes.is_empty())
+    group.kind == Kind::Service
+        && (group.connections.is_some() || group.draining.is_some() || !group.volumes.is_empty())
 }
 
 /// The group of a member that may no longer be described.
@@ -117,44 +178,76 @@ pub(super) fn group_of<'p>(plan: &'p Plan, member: &str, host: &str) -> Option<&
     plan.workloads.iter().find(|group| {
         let rest = member.strip_prefix(group.name.as_str());
         let suffix = rest.and_then(|rest| rest.strip_prefix('-'));
-        rest == Some("") || suffix.is_some_and(|suffix| suffix == host || suffix.parse::<u32>().is_ok())
+        rest == Some("")
+            || suffix.is_some_and(|suffix| suffix == host || suffix.parse::<u32>().is_ok())
     })
 }
 
 pub(super) fn has_volumes(facts: &HostFacts, group: &Workload, member: &Member) -> bool {
-    group.volumes.iter().any(|volume| facts.volumes.contains(&Workload::volume(member, volume)))
+    group
+        .volumes
+        .iter()
+        .any(|volume| facts.volumes.contains(&Workload::volume(member, volume)))
 }
 
 fn misplaced<'p>(plan: &'p Plan, observed: &Observed) -> Vec<Departure<'p>> {
-    let described = BTreeSet::from_iter(plan.members().map(|(_, one)| (one.name.as_str(), one.host.as_str())));
+    let described = BTreeSet::from_iter(
+        plan.members()
+            .map(|(_, one)| (one.name.as_str(), one.host.as_str())),
+    );
     let mut found = Vec::new();
     for (host, facts) in observed.machines() {
         let containers = facts.containers.iter().map(|made| &made.container.service);
         let names = BTreeSet::from_iter(containers.chain(facts.before.services.keys()));
-        let names = names.into_iter().filter(|name| !described.contains(&(name.as_str(), host)));
+        let names = names
+            .into_iter()
+            .filter(|name| !described.contains(&(name.as_str(), host)));
         found.extend(names.filter_map(|name| departure(plan, observed, host, facts, name)));
     }
     found
 }
 
-fn departure<'p>(plan: &'p Plan, observed: &Observed, host: &str, facts: &HostFacts, name: &str) -> Option<Departure<'p>> {
+fn departure<'p>(
+    plan: &'p Plan,
+    observed: &Observed,
+    host: &str,
+    facts: &HostFacts,
+    name: &str,
+) -> Option<Departure<'p>> {
     let former = observed.former.iter().find(|one| one.name() == host);
     let workload = group_of(plan, name, former.map_or(host, |one| &one.ssh.host))?;
-    let successor = workload.members.iter().find(|one| one.name.as_str() == name);
+    let successor = workload
+        .members
+        .iter()
+        .find(|one| one.name.as_str() == name);
     let like = successor.or(workload.members.first())?;
     let address = match former {
-        Some(former) => former.addresses.get(like.network.as_str()).and_then(|address| address.parse().ok()),
+        Some(former) => former
+            .addresses
+            .get(like.network.as_str())
+            .and_then(|address| address.parse().ok()),
         None => {
             let mut addresses = plan.inventory.find_host(host)?.addresses.iter();
-            addresses.find(|address| address.network == like.network).map(|address| address.ip)
+            addresses
+                .find(|address| address.network == like.network)
+                .map(|address| address.ip)
         }
     };
-    let member = Member { name: name.parse().ok()?, host: host.parse().ok()?, address: address.unwrap_or(like.address), ..like.clone() };
+    let member = Member {
+        name: name.parse().ok()?,
+        host: host.parse().ok()?,
+        address: address.unwrap_or(like.address),
+        ..like.clone()
+    };
     // The old container is removed once the copy is complete, and the new one is created after that. So whoever has the container
     // has the newest data.
     let has_container = facts.has_container(name);
-    let needs_copy = successor.is_some_and(|new| !observed.has_container(new) && (has_container || !observed.has_volumes(workload, new)));
-    let is_carried = needs_copy && has_volumes(facts, workload, &member) && transport(plan, workload) != Some(Transport::Rebuilt);
+    let needs_copy = successor.is_some_and(|new| {
+        !observed.has_container(new) && (has_container || !observed.has_volumes(workload, new))
+    });
+    let is_carried = needs_copy
+        && has_volumes(facts, workload, &member)
+        && transport(plan, workload) != Some(Transport::Rebuilt);
     (has_container || is_carried).then(|| Departure {
         workload,
         member,
@@ -165,14 +258,22 @@ fn departure<'p>(plan: &'p Plan, observed: &Observed, host: &str, facts: &HostFa
     })
 }
 
-fn orphaned<'p>(plan: &'p Plan, now: &Record, observed: &Observed) -> Vec<(&'p Workload, &'p Member, String)> {
+fn orphaned<'p>(
+    plan: &'p Plan,
+    now: &Record,
+    observed: &Observed,
+) -> Vec<(&'p Workload, &'p Member, String)> {
     let answering = BTreeSet::from_iter(observed.machines().map(|(host, _)| host));
     let mut found = Vec::new();
     for settings in observed.settings() {
         let before = Record::parse(&with_aliases(settings, &observed.former));
         for moved in relocations(plan, &before, now) {
-            let is_dead = !answering.contains(moved.from.as_str()) && observed.is_machine(plan, &moved.from);
-            if is_dead && observed.hosts.contains_key(moved.member.host.as_str()) && !observed.has_container(moved.member) {
+            let is_dead =
+                !answering.contains(moved.from.as_str()) && observed.is_machine(plan, &moved.from);
+            if is_dead
+                && observed.hosts.contains_key(moved.member.host.as_str())
+                && !observed.has_container(moved.member)
+            {
                 found.push((moved.workload, moved.member, moved.from));
             }
         }

@@ -238,13 +238,22 @@ impl HostFacts {
             certificates: certificates
                 .map(|(digest, path)| {
                     // A member that may have read either of two has to read today's in any case.
-                    let mut others = part("unsettled").lines().filter_map(|line| line.split_once("  ./"));
+                    let mut others = part("unsettled")
+                        .lines()
+                        .filter_map(|line| line.split_once("  ./"));
                     let is_unknown = others.any(|(other, at)| at == path && other != digest);
-                    (path.to_owned(), if is_unknown { "unknown" } else { digest }.to_owned())
+                    (
+                        path.to_owned(),
+                        if is_unknown { "unknown" } else { digest }.to_owned(),
+                    )
                 })
                 .collect(),
             unready: part("unready").lines().map(str::to_owned).collect(),
-            remembered: format!("{}\n", part("settings")).split("<end>\n").filter(|text| !text.trim().is_empty()).map(str::to_owned).collect(),
+            remembered: format!("{}\n", part("settings"))
+                .split("<end>\n")
+                .filter(|text| !text.trim().is_empty())
+                .map(str::to_owned)
+                .collect(),
             ahead: part("clock").parse().map_or(0, |facts: i64| facts - now),
             sudo: part("sudo").to_owned(),
             connection: match part("connection").split(' ').collect::<Vec<_>>()[..] {
@@ -350,7 +359,11 @@ impl HostFacts {
     }
 
     pub(super) fn is_ready(&self, member: &str) -> bool {
-        self.runs(member) && !self.unready.contains(member) && self.broken().all(|(made, _)| made.container.service != member)
+        self.runs(member)
+            && !self.unready.contains(member)
+            && self
+                .broken()
+                .all(|(made, _)| made.container.service != member)
     }
 
     /// Whether a member has a container that runs.

@@ -25,14 +25,18 @@ impl FormerHost {
     }
 
     pub(super) fn is(&self, facts: &HostFacts) -> bool {
-        self.addresses.values().any(|address| facts.addresses.contains(address))
+        self.addresses
+            .values()
+            .any(|address| facts.addresses.contains(address))
     }
 }
 
 fn addresses(record: &Record, host: &str) -> BTreeMap<String, String> {
     let values = recorded(record, &Subject::Host(host.to_owned()), "address").into_iter();
     let pairs = values.filter_map(|value| value.split_once(" on "));
-    pairs.map(|(address, network)| (network.to_owned(), address.to_owned())).collect()
+    pairs
+        .map(|(address, network)| (network.to_owned(), address.to_owned()))
+        .collect()
 }
 
 /// The hosts on which the description places something.
@@ -50,34 +54,56 @@ pub(super) fn find<'t>(
     settings: impl IntoIterator<Item = &'t String>,
 ) -> Vec<FormerHost> {
     let in_use = in_use(plan);
-    let mut known: BTreeSet<String> = in_use.iter().flat_map(|host| addresses(now, host).into_values()).collect();
+    let mut known: BTreeSet<String> = in_use
+        .iter()
+        .flat_map(|host| addresses(now, host).into_values())
+        .collect();
     let mut found: Vec<FormerHost> = Vec::new();
     for text in settings {
         let before = Record::parse(text);
         for subject in before.subjects() {
-            let Subject::Host(name) = subject else { continue };
+            let Subject::Host(name) = subject else {
+                continue;
+            };
             let addresses = addresses(&before, name);
             // Only the same machine can have been deployed with its old addresses.
-            let is_readdressed = || hosts.get(name).is_some_and(|facts| facts.settings.contains(text));
-            if addresses.values().any(|one| known.contains(one)) || !before.has_members_on(name) || is_readdressed() {
+            let is_readdressed = || {
+                hosts
+                    .get(name)
+                    .is_some_and(|facts| facts.settings.contains(text))
+            };
+            if addresses.values().any(|one| known.contains(one))
+                || !before.has_members_on(name)
+                || is_readdressed()
+            {
                 continue;
             }
             known.extend(addresses.values().cloned());
             let mut alias = name.clone();
-            while in_use.contains(alias.as_str()) || found.iter().any(|other| other.name() == alias) {
+            while in_use.contains(alias.as_str()) || found.iter().any(|other| other.name() == alias)
+            {
                 alias += "-old";
             }
             let value = |option| recorded(&before, subject, option).pop();
             // ~/.ssh/config may lead to the new machine by now.
             let own_address = addresses.values().next().filter(|_| alias != *name);
             let options = [
-                ("HostName", value("ssh_address").or(own_address.map(String::as_str))),
+                (
+                    "HostName",
+                    value("ssh_address").or(own_address.map(String::as_str)),
+                ),
                 ("User", value("ssh_user")),
                 ("Port", value("ssh_port")),
             ];
-            let options = options.iter().filter_map(|(key, value)| Some(format!("{key}={}", (*value)?)));
+            let options = options
+                .iter()
+                .filter_map(|(key, value)| Some(format!("{key}={}", (*value)?)));
             found.push(FormerHost {
-                ssh: Alias { name: alias, host: name.clone(), options: options.collect() },
+                ssh: Alias {
+                    name: alias,
+                    host: name.clone(),
+                    options: options.collect(),
+                },
                 addresses,
                 facts: Err("it is left out".to_owned()),
             });
@@ -91,15 +117,20 @@ pub(super) fn with_aliases(settings: &str, former: &[FormerHost]) -> String {
     let record = Record::parse(settings);
     let renamed = |host: &str| {
         let mut former = former.iter().filter(|one| one.ssh.host == host);
-        former.find(|one| one.addresses == addresses(&record, host)).map_or(host, FormerHost::name).to_owned()
+        former
+            .find(|one| one.addresses == addresses(&record, host))
+            .map_or(host, FormerHost::name)
+            .to_owned()
     };
-    let lines = settings.lines().map(|line| match Vec::from_iter(line.splitn(3, ' '))[..] {
-        ["host", host, rest] => format!("host {} {rest}\n", renamed(host)),
-        ["component", name, rest] if let Some(hosts) = rest.strip_prefix("on = ") => {
-            let hosts = Vec::from_iter(hosts.trim_matches('"').split(", ").map(renamed));
-            format!("component {name} on = \"{}\"\n", hosts.join(", "))
-        }
-        _ => format!("{line}\n"),
-    });
+    let lines = settings
+        .lines()
+        .map(|line| match Vec::from_iter(line.splitn(3, ' '))[..] {
+            ["host", host, rest] => format!("host {} {rest}\n", renamed(host)),
+            ["component", name, rest] if let Some(hosts) = rest.strip_prefix("on = ") => {
+                let hosts = Vec::from_iter(hosts.trim_matches('"').split(", ").map(renamed));
+                format!("component {name} on = \"{}\"\n", hosts.join(", "))
+            }
+            _ => format!("{line}\n"),
+        });
     lines.collect()
 }

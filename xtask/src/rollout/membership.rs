@@ -136,8 +136,7 @@ mod tests {
         let before = Record::parse(
             "component pg on = \"node-1, node-2, node-3, old\"\nhost old address = \"10.0.1.99 on data\"",
         );
-        let stages =
-            |runs: bool| switchovers(&compiled.plans["hosts"], &before, |_| runs);
+        let stages = |runs: bool| switchovers(&compiled.plans["hosts"], &before, |_| runs);
         let (_, stage) = stages(true).pop_first().unwrap();
         let line = &stage.steps[0].lines[0];
         assert!(line.starts_with("if_primary pg-4 "), "{line}");

@@ -33,16 +33,29 @@ impl Moving<'_, '_> {
     /// Lets a later run find the former hosts, whichever commit it deploys.
     pub(super) fn remember(&self) -> Stage {
         let state = Hosts::state_folder(self.plan);
-        let hosts = self.observed.hosts.keys().filter(|_| !self.observed.former.is_empty());
+        let hosts = self
+            .observed
+            .hosts
+            .keys()
+            .filter(|_| !self.observed.former.is_empty());
         // A later run asks all hosts, so a few copies are enough.
         let steps = hosts.take(3).map(|host| {
             let save = Root(host).script(include_str!("remember.sh"), &[&state]);
             let lines = self.observed.placements(self.plan).into_iter();
             let lines = lines.map(|text| format!("{} | {save}", quoted(&["printf", "%s", &text])));
-            Step::new(StepKind::Prepare, format!("{host} notes the hosts that leave"), lines.collect())
+            Step::new(
+                StepKind::Prepare,
+                format!("{host} notes the hosts that leave"),
+                lines.collect(),
+            )
         });
         let mut stage = Stage::of(steps.collect());
-        for host in self.observed.former.iter().filter(|host| host.facts.is_err()) {
+        for host in self
+            .observed
+            .former
+            .iter()
+            .filter(|host| host.facts.is_err())
+        {
             stage.notes.push(format!("{} keeps its data and secrets, because it is not reached: erase its disks, or rotate the secrets", host.name()));
         }
         stage
@@ -50,7 +63,11 @@ impl Moving<'_, '_> {
 
     /// What a host that is dead cannot hand over.
     pub(super) fn losses(&self) -> impl Iterator<Item = String> {
-        let lost = self.departures.orphaned.iter().filter(|(group, ..)| transport(self.plan, group) == Some(Transport::Copied));
+        let lost = self
+            .departures
+            .orphaned
+            .iter()
+            .filter(|(group, ..)| transport(self.plan, group) == Some(Transport::Copied));
         lost.map(|(group, new, host)| match self.observed.has_volumes(group, new) {
             true => format!("{} starts with the volumes that {} has already, and without what is only on {host}", new.name, new.host),
             false => format!("{} starts empty: its data is on {host}", new.name),
@@ -62,14 +79,25 @@ impl Moving<'_, '_> {
         let early = &self.departures.early;
         let mut stages = vec![self.room()];
         stages.extend(self.switchovers(early));
-        let hosts = BTreeSet::from_iter(early.iter().filter(|one| one.is_on_former_host).map(Departure::host));
+        let hosts = BTreeSet::from_iter(
+            early
+                .iter()
+                .filter(|one| one.is_on_former_host)
+                .map(Departure::host),
+        );
         let steps = hosts.iter().map(|host| {
             let title = format!("{host} stops its timers, and gives up any virtual IP");
-            Step::new(StepKind::Change, title, vec![self.host_script(host, "vacate")])
+            Step::new(
+                StepKind::Change,
+                title,
+                vec![self.host_script(host, "vacate")],
+            )
         });
         stages.push(Stage::of(steps.collect()));
 
-        let is_edge = |one: &Departure<'_>| !self.plan.details_of(one.workload).sites.is_empty() || one.workload.draining.is_some();
+        let is_edge = |one: &Departure<'_>| {
+            !self.plan.details_of(one.workload).sites.is_empty() || one.workload.draining.is_some()
+        };
         let mut edges = self.stop(early.iter().filter(|one| is_edge(one) && !one.is_carried));
         edges.notes.extend(early.iter().filter(|one| is_edge(one)).map(|one| {
             format!("{} takes no requests from here on: first remove it from DNS, or from a load balancer in front", one.host())
@@ -77,57 +105,104 @@ impl Moving<'_, '_> {
         stages.extend([edges, self.drain()]);
         stages.extend(removals);
         stages.push(self.stop(early.iter().filter(|one| !is_edge(one) && !one.is_carried)));
-        stages.extend(early.iter().filter(|one| one.is_carried && !self.can_wait(one)).map(|one| self.carry(one)));
+        stages.extend(
+            early
+                .iter()
+                .filter(|one| one.is_carried && !self.can_wait(one))
+                .map(|one| self.carry(one)),
+        );
         stages
     }
 
     /// The copies that are made just before a component starts, so that it is down for as short a time as possible.
     pub(super) fn copies(&self) -> Vec<(Name, Stage)> {
-        let carried = self.departures.early.iter().filter(|one| one.is_carried && self.can_wait(one));
-        carried.map(|one| (one.workload.component.clone(), self.carry(one))).collect()
+        let carried = self
+            .departures
+            .early
+            .iter()
+            .filter(|one| one.is_carried && self.can_wait(one));
+        carried
+            .map(|one| (one.workload.component.clone(), self.carry(one)))
+            .collect()
     }
 
     /// Whether nothing touches its container or its new volumes before its component's turn, and what it needs stays until then.
     fn can_wait(&self, one: &Departure<'_>) -> bool {
-        let others = self.plan.workloads.iter().filter(|other| other.component != one.workload.component);
+        let others = self
+            .plan
+            .workloads
+            .iter()
+            .filter(|other| other.component != one.workload.component);
         let mut shared = others.flat_map(|other| &other.shared_volumes);
-        let has_survivors = self.observed.hosts.values().any(|facts| !facts.containers.is_empty());
-        one.is_on_former_host && has_survivors && one.workload.leads.is_none() && one.workload.connections.is_none()
+        let has_survivors = self
+            .observed
+            .hosts
+            .values()
+            .any(|facts| !facts.containers.is_empty());
+        one.is_on_former_host
+            && has_survivors
+            && one.workload.leads.is_none()
+            && one.workload.connections.is_none()
             && shared.all(|volume| volume.group != one.workload.name)
     }
 
     fn room(&self) -> Stage {
         let carried = Vec::from_iter(self.departures.early.iter().filter(|one| one.is_carried));
-        let ends = |one: &Departure<'_>| Some((one.member.host.clone(), one.successor?.host.clone()));
+        let ends =
+            |one: &Departure<'_>| Some((one.member.host.clone(), one.successor?.host.clone()));
         let routes = BTreeSet::from_iter(carried.iter().filter_map(|one| ends(one)));
         let steps = routes.iter().map(|route @ (from, to)| {
-            let members = carried.iter().filter(|one| ends(one).as_ref() == Some(route));
+            let members = carried
+                .iter()
+                .filter(|one| ends(one).as_ref() == Some(route));
             let volumes = Vec::from_iter(members.flat_map(|one| self.volumes(one)));
-            let size = self.on(from.as_str(), "size", &Vec::from_iter(volumes.iter().map(String::as_str)));
+            let size = self.on(
+                from.as_str(),
+                "size",
+                &Vec::from_iter(volumes.iter().map(String::as_str)),
+            );
             let line = quoted(&["piped", &size, &self.on(to.as_str(), "has-room", &[])]);
-            Step::new(StepKind::Check, format!("{to} has room for the volumes of {from}"), vec![line]).allowing(3600)
+            Step::new(
+                StepKind::Check,
+                format!("{to} has room for the volumes of {from}"),
+                vec![line],
+            )
+            .allowing(3600)
         });
         Stage::of(steps.collect())
     }
 
     /// Each member is asked again when its stage runs, because a failover may have happened since the plan.
     fn switchovers(&self, departures: &[Departure<'_>]) -> Vec<Stage> {
-        let stages = departures.iter().filter(|one| one.is_running).filter_map(|one| {
-            let title = format!("switch over if {} on {} is the primary", one.name(), one.host());
-            let step = Step::new(StepKind::Change, title, vec![self.switchover(one)?]);
-            let mut stage = step.that(Does::SwitchOver, one.workload, &one.member).alone();
-            if self.leaders.contains(one.name()) {
-                stage.notes.push(format!("switchover to another member: writes to {} wait a few seconds", one.workload.component));
-            }
-            Some(stage)
-        });
+        let stages = departures
+            .iter()
+            .filter(|one| one.is_running)
+            .filter_map(|one| {
+                let title = format!(
+                    "switch over if {} on {} is the primary",
+                    one.name(),
+                    one.host()
+                );
+                let step = Step::new(StepKind::Change, title, vec![self.switchover(one)?]);
+                let mut stage = step
+                    .that(Does::SwitchOver, one.workload, &one.member)
+                    .alone();
+                if self.leaders.contains(one.name()) {
+                    stage.notes.push(format!(
+                        "switchover to another member: writes to {} wait a few seconds",
+                        one.workload.component
+                    ));
+                }
+                Some(stage)
+            });
         stages.collect()
     }
 
     fn switchover(&self, one: &Departure<'_>) -> Option<String> {
         let switchover = Hosts.asks(self.plan, &one.member, one.workload.switchover.as_ref()?)?;
         let leads = leads(&Hosts, self.plan, one.workload, &one.member)?;
-        one.is_running.then(|| quoted(&["if_primary", one.name(), &leads, &switchover]))
+        one.is_running
+            .then(|| quoted(&["if_primary", one.name(), &leads, &switchover]))
     }
 
     /// Also keeps requests from the instances that the load balancers learn of before they run.
@@ -135,33 +210,73 @@ impl Moving<'_, '_> {
         if !self.departures.leave_a_gap() {
             return Stage::default();
         }
-        let leaving = self.departures.early.iter().map(|one| (one.workload, &one.member));
+        let leaving = self
+            .departures
+            .early
+            .iter()
+            .map(|one| (one.workload, &one.member));
         // A mark would take a successor out too.
-        let leaving = leaving.filter(|(group, old)| !group.members.iter().any(|new| new.name == old.name && self.observed.runs(new)));
-        let is_elsewhere = |new: &Member| self.observed.machines().any(|(_, facts)| facts.runs(new.name.as_str()));
-        let coming = self.plan.members().filter(|(_, new)| !self.observed.runs(new) && !is_elsewhere(new));
-        let members = Vec::from_iter(leaving.chain(coming).filter(|(group, _)| drain::is_routed(self.plan, group)));
+        let leaving = leaving.filter(|(group, old)| {
+            !group
+                .members
+                .iter()
+                .any(|new| new.name == old.name && self.observed.runs(new))
+        });
+        let is_elsewhere = |new: &Member| {
+            self.observed
+                .machines()
+                .any(|(_, facts)| facts.runs(new.name.as_str()))
+        };
+        let coming = self
+            .plan
+            .members()
+            .filter(|(_, new)| !self.observed.runs(new) && !is_elsewhere(new));
+        let members = Vec::from_iter(
+            leaving
+                .chain(coming)
+                .filter(|(group, _)| drain::is_server(self.plan, group)),
+        );
         let names = BTreeSet::from_iter(members.iter().map(|(_, one)| one.name.as_str()));
-        let lines = drain::take_out_by_name(&Hosts, self.plan, &members, |edge| self.observed.runs(edge));
-        let step = Step::new(StepKind::Change, format!("drain {}", Vec::from_iter(names).join(", ")), lines);
-        members.iter().fold(step, |step, (group, one)| step.that(Does::Drain, group, one)).alone()
+        let lines =
+            drain::take_out_by_name(&Hosts, self.plan, &members, |edge| self.observed.runs(edge));
+        let step = Step::new(
+            StepKind::Change,
+            format!("drain {}", Vec::from_iter(names).join(", ")),
+            lines,
+        );
+        members
+            .iter()
+            .fold(step, |step, (group, one)| {
+                step.that(Does::Drain, group, one)
+            })
+            .alone()
     }
 
-    /// One at a time, clients before their stores.
+    /// One component at a time.
     fn stop<'d>(&self, members: impl Iterator<Item = &'d Departure<'d>>) -> Stage {
-        let mut members = Vec::from_iter(members);
-        let turn = |one: &Departure<'_>| self.plan.order.iter().rev().position(|turn| turn.component == one.workload.component);
-        members.sort_by_key(|one| (turn(one), one.host()));
+        let members = Vec::from_iter(members);
         let names = BTreeSet::from_iter(members.iter().map(|one| one.name()));
         let hosts = BTreeSet::from_iter(members.iter().map(|one| one.host()));
-        let title = format!("stop {} on {}", Vec::from_iter(names).join(", "), Vec::from_iter(hosts).join(", "));
+        let title = format!(
+            "stop {} on {}",
+            Vec::from_iter(names).join(", "),
+            Vec::from_iter(hosts).join(", ")
+        );
         let mut step = Step::new(StepKind::Removal, title, Vec::new());
-        for together in members.chunk_by(|one, next| (turn(one), one.host()) == (turn(next), next.host())) {
+        for together in members.chunk_by(|one, next| {
+            one.workload.component == next.workload.component && one.host() == next.host()
+        }) {
             for one in together {
                 // Another member that leaves may have passed the lead to it.
-                step = self.with_stop(step, one).that(Does::Abandon, one.workload, &one.member);
+                step = self
+                    .with_stop(step, one)
+                    .that(Does::Abandon, one.workload, &one.member);
             }
-            step.lines.push(self.on(together[0].host(), "remove", &Vec::from_iter(together.iter().map(|one| one.name()))));
+            step.lines.push(self.on(
+                together[0].host(),
+                "remove",
+                &Vec::from_iter(together.iter().map(|one| one.name())),
+            ));
         }
         step.alone()
     }
@@ -171,17 +286,25 @@ impl Moving<'_, '_> {
             step.lines.push(line);
             step = step.that(Does::SwitchOver, one.workload, &one.member);
         }
-        step.that(Does::Stop, one.workload, &one.member).allowing(one.workload.stop.grace.as_secs())
+        step.that(Does::Stop, one.workload, &one.member)
+            .allowing(one.workload.stop.grace.as_secs())
     }
 
     fn carry(&self, one: &Departure<'_>) -> Stage {
-        let Some(new) = one.successor else { return Stage::default() };
+        let Some(new) = one.successor else {
+            return Stage::default();
+        };
         let (from, to, name) = (one.host(), new.host.as_str(), one.name());
-        let title = format!("stop {name} on {from}, and copy its volumes to {to} through this machine");
+        let title =
+            format!("stop {name} on {from}, and copy its volumes to {to} through this machine");
         let mut step = self.with_stop(Step::new(StepKind::Change, title, Vec::new()), one);
         step.lines.push(self.on(from, "stop", &[name]));
         for volume in self.volumes(one) {
-            step.lines.push(quoted(&["piped", &self.on(from, "send", &[&volume]), &self.on(to, "receive", &[&volume])]));
+            step.lines.push(quoted(&[
+                "piped",
+                &self.on(from, "send", &[&volume]),
+                &self.on(to, "receive", &[&volume]),
+            ]));
             step.lines.push(self.on(to, "install", &[&volume]));
         }
         step.lines.push(self.on(from, "remove", &[name]));
@@ -193,13 +316,22 @@ impl Moving<'_, '_> {
 
     fn volumes(&self, one: &Departure<'_>) -> Vec<String> {
         let facts = self.observed.machine(one.host());
-        let all = one.workload.volumes.iter().map(|volume| Workload::volume(&one.member, volume));
-        all.filter(|volume| facts.is_some_and(|facts| facts.volumes.contains(volume))).collect()
+        let all = one
+            .workload
+            .volumes
+            .iter()
+            .map(|volume| Workload::volume(&one.member, volume));
+        all.filter(|volume| facts.is_some_and(|facts| facts.volumes.contains(volume)))
+            .collect()
     }
 
     /// The last stages: former hosts lose their members, files and secrets.
     pub(super) fn leave(&self) -> Vec<Stage> {
-        let answering = self.observed.former.iter().filter_map(|host| Some((host.name(), host.facts.as_ref().ok()?)));
+        let answering = self
+            .observed
+            .former
+            .iter()
+            .filter_map(|host| Some((host.name(), host.facts.as_ref().ok()?)));
         let steps = answering.filter(|(_, facts)| facts.has_cluster()).map(|(host, facts)| {
             let title = format!("stop the members on {host}, and remove its files and secrets; its volumes and its firewall stay");
             let late = self.departures.late.iter().filter(|one| one.host() == host);
@@ -218,14 +350,27 @@ impl Moving<'_, '_> {
         });
         let folder = format!("{}/{REMEMBERED}", Hosts::state_folder(self.plan));
         let hosts = self.observed.hosts.iter().enumerate();
-        let hosts = hosts.filter(|(at, (_, facts))| facts.marks.contains(REMEMBERED) || *at < 3 && !self.observed.former.is_empty());
+        let hosts = hosts.filter(|(at, (_, facts))| {
+            facts.marks.contains(REMEMBERED) || *at < 3 && !self.observed.former.is_empty()
+        });
         let forget = hosts.map(|(_, (host, _))| Root(host).run(&["rm", "-rf", &folder]));
-        vec![Stage::of(steps.collect()), Stage::alone("forget the hosts that have left".to_owned(), forget.collect())]
+        vec![
+            Stage::of(steps.collect()),
+            Stage::alone(
+                "forget the hosts that have left".to_owned(),
+                forget.collect(),
+            ),
+        ]
     }
 
     /// A former host has no script of today, so it reads that of another.
     fn host_script(&self, host: &str, word: &str) -> String {
-        let like = self.observed.hosts.keys().next().map_or(host, String::as_str);
+        let like = self
+            .observed
+            .hosts
+            .keys()
+            .next()
+            .map_or(host, String::as_str);
         Hosts::without_files(self.plan, host, like, word)
     }
 
@@ -237,6 +382,8 @@ impl Moving<'_, '_> {
 
 /// The shell function `moving HOST ARGUMENT…`. Its arguments are names, which need no quotes.
 pub(super) fn function() -> String {
-    let line = Root("HOST").script(include_str!("moving.sh"), &[]).replacen("HOST", "\"$host\"", 1);
+    let line = Root("HOST")
+        .script(include_str!("moving.sh"), &[])
+        .replacen("HOST", "\"$host\"", 1);
     format!("moving() (\nhost=$1\nshift\n{line} \"$@\"\n)\n")
 }

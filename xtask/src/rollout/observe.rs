@@ -39,28 +39,49 @@ pub(super) struct Observed {
 
 impl Observed {
     pub(super) fn by_name(&self) -> FactsByHost<'_> {
-        self.hosts.iter().map(|(host, facts)| (host.as_str(), facts)).collect()
+        self.hosts
+            .iter()
+            .map(|(host, facts)| (host.as_str(), facts))
+            .collect()
     }
 
     /// All that have answered, described or not.
     pub(super) fn machines(&self) -> impl Iterator<Item = (&str, &HostFacts)> {
-        let former = self.former.iter().filter_map(|host| Some((host.name(), host.facts.as_ref().ok()?)));
-        self.hosts.iter().map(|(host, facts)| (host.as_str(), facts)).chain(former)
+        let former = self
+            .former
+            .iter()
+            .filter_map(|host| Some((host.name(), host.facts.as_ref().ok()?)));
+        self.hosts
+            .iter()
+            .map(|(host, facts)| (host.as_str(), facts))
+            .chain(former)
     }
 
     pub(super) fn machine(&self, name: &str) -> Option<&HostFacts> {
-        let former = || self.former.iter().find(|host| host.name() == name)?.facts.as_ref().ok();
+        let former = || {
+            self.former
+                .iter()
+                .find(|host| host.name() == name)?
+                .facts
+                .as_ref()
+                .ok()
+        };
         self.hosts.get(name).or_else(former)
     }
 
     /// Whether a host of earlier settings is still called so. It is not if a described host has its addresses.
     pub(super) fn is_machine(&self, plan: &Plan, name: &str) -> bool {
-        plan.inventory.find_host(name).is_some() || self.former.iter().any(|host| host.name() == name)
+        plan.inventory.find_host(name).is_some()
+            || self.former.iter().any(|host| host.name() == name)
     }
 
     /// Every version that a described host has, or else a former one. Hosts that a rollout has not reached have other ones than the rest.
     pub(super) fn settings(&self) -> BTreeSet<&String> {
-        let mut all = BTreeSet::from_iter(self.hosts.values().flat_map(|facts| facts.settings.iter().chain(&facts.remembered)));
+        let mut all = BTreeSet::from_iter(
+            self.hosts
+                .values()
+                .flat_map(|facts| facts.settings.iter().chain(&facts.remembered)),
+        );
         if all.is_empty() {
             all.extend(self.machines().flat_map(|(_, facts)| &facts.settings));
         }
@@ -70,17 +91,31 @@ impl Observed {
     /// Of these, the lines about former hosts and about where stores were. A command line cannot take all of a large cluster's.
     pub(super) fn placements(&self, plan: &Plan) -> BTreeSet<String> {
         let is_former = |name: &str| self.former.iter().any(|host| host.ssh.host == name);
-        let has_data = |name: &str| plan.workloads.iter().any(|group| group.component.as_str() == name && !group.volumes.is_empty());
+        let has_data = |name: &str| {
+            plan.workloads
+                .iter()
+                .any(|group| group.component.as_str() == name && !group.volumes.is_empty())
+        };
         let lines = |settings: &String| {
-            let lines = settings.lines().filter_map(|line| match Vec::from_iter(line.splitn(5, ' '))[..] {
-                ["host", host, ..] if is_former(host) => Some(format!("{line}\n")),
-                ["component", name, "on", ..] if has_data(name) => Some(format!("{line}\n")),
-                ["component", name, "on", "=", hosts] => {
-                    let hosts = Vec::from_iter(hosts.trim_matches('"').split(", ").filter(|host| is_former(host)));
-                    Some(format!("component {name} on = \"{}\"\n", hosts.join(", ")))
-                }
-                _ => None,
-            });
+            let lines =
+                settings
+                    .lines()
+                    .filter_map(|line| match Vec::from_iter(line.splitn(5, ' '))[..] {
+                        ["host", host, ..] if is_former(host) => Some(format!("{line}\n")),
+                        ["component", name, "on", ..] if has_data(name) => {
+                            Some(format!("{line}\n"))
+                        }
+                        ["component", name, "on", "=", hosts] => {
+                            let hosts = Vec::from_iter(
+                                hosts
+                                    .trim_matches('"')
+                                    .split(", ")
+                                    .filter(|host| is_former(host)),
+                            );
+                            Some(format!("component {name} on = \"{}\"\n", hosts.join(", ")))
+                        }
+                        _ => None,
+                    });
             lines.collect()
         };
         self.settings().into_iter().map(lines).collect()
@@ -88,24 +123,33 @@ impl Observed {
 
     /// The member that an entry of a list stands for. On a machine that has not answered, its ID stands for the host.
     pub(super) fn instance_of(&self, entry: &Listed) -> Instance {
-        let machine = self.machines().find(|(_, facts)| entry.addresses.iter().any(|address| facts.addresses.contains(address)));
+        let machine = self.machines().find(|(_, facts)| {
+            entry
+                .addresses
+                .iter()
+                .any(|address| facts.addresses.contains(address))
+        });
         Instance::new(&entry.name, machine.map_or(&entry.id, |(host, _)| host))
     }
 
     pub(super) fn runs(&self, member: &Member) -> bool {
-        self.machine(member.host.as_str()).is_some_and(|facts| facts.runs(member.name.as_str()))
+        self.machine(member.host.as_str())
+            .is_some_and(|facts| facts.runs(member.name.as_str()))
     }
 
     pub(super) fn is_ready(&self, member: &Member) -> bool {
-        self.machine(member.host.as_str()).is_some_and(|facts| facts.is_ready(member.name.as_str()))
+        self.machine(member.host.as_str())
+            .is_some_and(|facts| facts.is_ready(member.name.as_str()))
     }
 
     pub(super) fn has_container(&self, member: &Member) -> bool {
-        self.machine(member.host.as_str()).is_some_and(|facts| facts.has_container(member.name.as_str()))
+        self.machine(member.host.as_str())
+            .is_some_and(|facts| facts.has_container(member.name.as_str()))
     }
 
     pub(super) fn has_volumes(&self, group: &Workload, member: &Member) -> bool {
-        self.machine(member.host.as_str()).is_some_and(|facts| has_volumes(facts, group, member))
+        self.machine(member.host.as_str())
+            .is_some_and(|facts| has_volumes(facts, group, member))
     }
 }
 
@@ -113,26 +157,46 @@ impl Rollout<'_> {
     /// The folder has the copies of the hosts' files.
     pub(super) fn observe(&self, options: &Options) -> Result<(TempDir, Observed), Failure> {
         let (folder, hosts) = self.gather_facts(options.on)?;
-        let mut observed = Observed { hosts, ..Observed::default() };
+        let mut observed = Observed {
+            hosts,
+            ..Observed::default()
+        };
         if options.on != On::Hosts {
             return Ok((folder, observed));
         }
         // The restore of a site has found that no store has a member left.
         if options.extent == Extent::Whole {
-            observed.former = self.former_hosts(options, &observed, &Utf8PathBuf::try_from(folder.path().to_owned())?)?;
+            observed.former = self.former_hosts(
+                options,
+                &observed,
+                &Utf8PathBuf::try_from(folder.path().to_owned())?,
+            )?;
         }
-        if let Some(other) = self.without.iter().find(|host| !observed.is_machine(self.plan, host)) {
-            let names = former::in_use(self.plan).into_iter().chain(observed.former.iter().map(FormerHost::name));
+        if let Some(other) = self
+            .without
+            .iter()
+            .find(|host| !observed.is_machine(self.plan, host))
+        {
+            let names = former::in_use(self.plan)
+                .into_iter()
+                .chain(observed.former.iter().map(FormerHost::name));
             let (cluster, names) = (&self.plan.folder, Vec::from_iter(names).join(", "));
-            return Err(Failure::Usage(format!("`--without {other}`: the hosts of {cluster} are {names}")));
+            return Err(Failure::Usage(format!(
+                "`--without {other}`: the hosts of {cluster} are {names}"
+            )));
         }
         let shell = self.shell_with(&observed.former);
         let departures = Departures::of(self.plan, &self.compiled.record, &observed);
         for (group, commands) in member_lists::stores(self.plan) {
-            let carried = departures.early.iter().filter(|one| one.is_carried && one.workload.name == group.name);
+            let carried = departures
+                .early
+                .iter()
+                .filter(|one| one.is_carried && one.workload.name == group.name);
             let members = group.members.iter().chain(carried.map(|one| &one.member));
             let members = Vec::from_iter(members.filter(|one| observed.runs(one)));
-            let lists = member_lists::ask(&Hosts, self.plan, commands, &members, |line| shell.ask(&quoted(&["probe", line])));
+            let lists = member_lists::ask(&Hosts, self.plan, commands, &members, |line| {
+                shell.ask(&quoted(&["probe", line]))
+            });
             if let [list] = &lists[..] {
                 observed.lists.insert(group.name.clone(), list.clone());
             }
@@ -141,17 +205,33 @@ impl Rollout<'_> {
         Ok((folder, observed))
     }
 
-    fn former_hosts(&self, options: &Options, observed: &Observed, copies: &Utf8Path) -> Result<Vec<FormerHost>, Failure> {
+    fn former_hosts(
+        &self,
+        options: &Options,
+        observed: &Observed,
+        copies: &Utf8Path,
+    ) -> Result<Vec<FormerHost>, Failure> {
         let ask = |host: &str, shell: &Shell<'_>| {
             let facts = HostFacts::ask(self.plan, host, copies, &copies.join(LOOK), shell)?;
-            if facts.sudo.is_empty() { Ok(facts) } else { Err(facts.sudo) }
+            if facts.sudo.is_empty() {
+                Ok(facts)
+            } else {
+                Err(facts.sudo)
+            }
         };
         let mut named = BTreeSet::new();
         if let Some(host) = &options.from {
             match ask(host, self.shell) {
-                Ok(facts) if !facts.settings.is_empty() || !observed.settings().is_empty() => named = facts.settings,
-                Ok(_) => refuse(vec![format!("`--from {host}`: no rollout has deployed {} there", self.plan.folder)])?,
-                Err(why) => refuse(vec![format!("`--from {host}` does not answer: {why}; see `ssh {host} sudo -n true`")])?,
+                Ok(facts) if !facts.settings.is_empty() || !observed.settings().is_empty() => {
+                    named = facts.settings
+                }
+                Ok(_) => refuse(vec![format!(
+                    "`--from {host}`: no rollout has deployed {} there",
+                    self.plan.folder
+                )])?,
+                Err(why) => refuse(vec![format!(
+                    "`--from {host}` does not answer: {why}; see `ssh {host} sudo -n true`"
+                )])?,
             }
         }
         let settings = observed.settings().into_iter().chain(&named);
@@ -163,7 +243,12 @@ impl Rollout<'_> {
         });
         for (host, answer) in former.iter_mut().zip(answers) {
             match answer {
-                Some(Ok(facts)) if !host.is(&facts) => host.facts = Err(format!("ssh reaches another machine, with the addresses {}", facts.addresses.join(", "))),
+                Some(Ok(facts)) if !host.is(&facts) => {
+                    host.facts = Err(format!(
+                        "ssh reaches another machine, with the addresses {}",
+                        facts.addresses.join(", ")
+                    ))
+                }
                 Some(answer) => host.facts = answer,
                 None => {}
             }
@@ -176,11 +261,20 @@ impl Rollout<'_> {
     /// A shell that also reaches former hosts.
     pub(super) fn shell_with(&self, former: &[FormerHost]) -> Shell<'_> {
         let mut prelude = self.shell.prelude.clone() + &moving::function();
-        let aliases = Vec::from_iter(former.iter().map(|host| &host.ssh).filter(|alias| !alias.options.is_empty()));
+        let aliases = Vec::from_iter(
+            former
+                .iter()
+                .map(|host| &host.ssh)
+                .filter(|alias| !alias.options.is_empty()),
+        );
         if !aliases.is_empty() {
             prelude += &remote::ssh_function_with(self.plan, &aliases);
         }
-        Shell { folder: self.shell.folder, prelude, advisor: self.shell.advisor.clone() }
+        Shell {
+            folder: self.shell.folder,
+            prelude,
+            advisor: self.shell.advisor.clone(),
+        }
     }
 
     /// Asks all hosts at the same time. Fails with the names of all that do not answer. The folder has the copies of their files.

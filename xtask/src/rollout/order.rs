@@ -17,7 +17,10 @@ pub(super) fn reloads_first(actions: &mut [Action<'_>], fences: bool) {
         Action::OpenFirewall(_) | Action::System { .. } | Action::Move(_) => 0,
         Action::Reload(..) => 1,
         Action::CloseFirewall(_) if fences => 2,
-        Action::Start(..) | Action::Exchange(..) | Action::Configure(..) | Action::CloseFirewall(_) => 3,
+        Action::Start(..)
+        | Action::Exchange(..)
+        | Action::Configure(..)
+        | Action::CloseFirewall(_) => 3,
     });
 }
 

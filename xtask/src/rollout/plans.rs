@@ -1,7 +1,13 @@
 //! The whole plans of rollouts, from fixed facts about the hosts.
 
+mod moves;
+mod random;
+
+use crate::member_lists;
 use camino::Utf8Path;
+use lurus_spec::__private::Listed;
 use lurus_spec::model::{Encryption, ImagePin, Inventory};
+use lurus_spec::plan::Member;
 use lurus_spec::plan::{Kind, Workload};
 use lurus_spec::record::NAME;
 use lurus_spec::targets::compose::{ComposeFile, ObservedContainer};
@@ -40,22 +46,74 @@ impl<'d> Commit<'d> {
         }
     }
 
+    fn hosts_plan(&self) -> &Plan {
+        &self.description.compiled[0].plans[Hosts.name()]
+    }
+
     /// The hosts after a rollout of this commit.
-    fn deployed(&self) -> BTreeMap<String, HostFacts> {
-        let hosts = ["node-1", "node-2", "node-3"];
-        hosts
-            .map(|host| (host.to_owned(), self.healthy_host(host)))
-            .into()
+    fn deployed(&self) -> Observed {
+        let plan = self.hosts_plan();
+        let hosts = former::in_use(plan).into_iter();
+        let lists = member_lists::stores(plan).map(|(group, _)| {
+            (
+                group.name.clone(),
+                group.members.iter().map(listed).collect(),
+            )
+        });
+        Observed {
+            hosts: hosts
+                .map(|host| (host.to_owned(), self.healthy_host(host)))
+                .collect(),
+            lists: lists.collect(),
+            ..Observed::default()
+        }
+    }
+
+    /// What a rollout of this commit sees of the hosts of another.
+    fn finds(&self, mut observed: Observed) -> Observed {
+        let plan = self.hosts_plan();
+        let mut machines = Vec::from_iter(std::mem::take(&mut observed.hosts).into_values());
+        let settings = BTreeSet::from_iter(
+            machines
+                .iter()
+                .flat_map(|facts| facts.settings.union(&facts.remembered))
+                .cloned(),
+        );
+        let mut take = |address: &String| {
+            machines
+                .extract_if(.., |facts| facts.addresses.contains(address))
+                .next()
+        };
+        for host in plan.inventory.hosts() {
+            let facts = take(&host.addresses[0].ip.to_string()).unwrap_or_else(empty_host);
+            observed.hosts.insert(host.name.to_string(), facts);
+        }
+        observed.former = former::find(
+            plan,
+            &self.description.compiled[0].record,
+            &observed.hosts,
+            &settings,
+        );
+        for host in &mut observed.former {
+            host.facts = take(&host.addresses["lan"]).ok_or_else(|| "timed out".to_owned());
+        }
+        observed
     }
 
     fn healthy_host(&self, host: &str) -> HostFacts {
-        let plan = &self.description.compiled[0].plans[Hosts.name()];
+        let plan = self.hosts_plan();
         let cluster = self.workspace.generated.join("shop");
         let runs = cluster.join(Hosts.name()).join(host);
         fs_err::copy(cluster.join(NAME), runs.join(NAME)).unwrap();
         let compose = fs_err::read_to_string(runs.join("docker-compose.yml")).unwrap();
         let mut facts = HostFacts {
             has_engine: true,
+            addresses: vec![
+                plan.inventory.find_host(host).unwrap().addresses[0]
+                    .ip
+                    .to_string(),
+            ],
+            settings: [fs_err::read_to_string(runs.join(NAME)).unwrap()].into(),
             before: ComposeFile::read(&compose).unwrap(),
             described: ComposeFile::read(&compose).unwrap(),
             runs,
@@ -86,7 +144,21 @@ impl<'d> Commit<'d> {
     }
 
     /// What `rollout` lists before it deploys this commit. With a change of encryption, that is the pass which makes it.
-    fn plan(&self, hosts: &BTreeMap<String, HostFacts>, without: &[String]) -> String {
+    fn plan(&self, observed: &Observed, without: &[String]) -> String {
+        match self.stages(observed, without) {
+            Ok((summary, stages)) => [summary, vec![listing("shop", &stages)]]
+                .concat()
+                .join("\n"),
+            Err(refusal) => format!("{refusal:?}"),
+        }
+    }
+
+    fn stages(
+        &self,
+        observed: &Observed,
+        without: &[String],
+    ) -> Result<(Vec<String>, Vec<Stage>), Failure> {
+        let hosts = &observed.hosts;
         let compiled = &self.description.compiled[0];
         let options = Options {
             on: On::Hosts,
@@ -94,7 +166,7 @@ impl<'d> Commit<'d> {
             anyway: false,
             checkout: Checkout::of(&self.workspace, "shop"),
             from: None,
-rolls_back: false,
+            rolls_back: false,
             extent: Extent::Whole,
         };
         let mut rollout = Rollout {
@@ -109,16 +181,26 @@ rolls_back: false,
             skips_migrations: false,
             pass: &Pass::default(),
         };
+        rollout.check_members(observed)?;
+        let missing = rollout.missing_hosts();
+        rollout.without = &missing;
         let passes = rollout.plan_passes(&options, hosts).unwrap();
         rollout.pass = passes.last().unwrap_or(rollout.pass);
         let ordered = rollout.order_components(&options, hosts).unwrap();
         rollout.plan = &ordered;
-        let mut lines = rollout.summary(&options, hosts).unwrap();
-        lines.push(listing(
-            "shop",
-            &rollout.change_hosts(&options, hosts).unwrap(),
-        ));
-        lines.join("\n")
+        Ok((
+            rollout.summary(&options, hosts)?,
+            rollout.change_hosts(&options, observed)?,
+        ))
+    }
+}
+
+fn listed(member: &Member) -> Listed {
+    Listed {
+        id: format!("{}@{}", member.name, member.address),
+        name: member.name.to_string(),
+        addresses: vec![member.address.to_string()],
+        votes: true,
     }
 }
 
@@ -135,9 +217,13 @@ fn empty_hosts() {
     let mut hosts = commit.deployed();
     let unchanged = commit.plan(&hosts, &[]);
     assert!(unchanged.contains("needs 0 steps"), "{unchanged}");
-    hosts.insert("node-2".to_owned(), empty_host());
+    hosts.hosts.insert("node-2".to_owned(), empty_host());
     assert_plan("replaced-host", &commit.plan(&hosts, &[]));
-    hosts.values_mut().for_each(|facts| *facts = empty_host());
+    hosts.lists.clear();
+    hosts
+        .hosts
+        .values_mut()
+        .for_each(|facts| *facts = empty_host());
     assert_plan("first-start", &commit.plan(&hosts, &[]));
 }
 
@@ -159,7 +245,15 @@ fn a_release() {
     let (before, after) = (Commit::of(&TEMPLATE), Commit::of(&release));
     let mut hosts = before.deployed();
     assert_plan("release", &after.plan(&hosts, &[]));
-    let (dead, _) = hosts.remove_entry("node-2").unwrap();
+    let mut sick = before.deployed();
+    for number in [2, 3] {
+        sick.hosts
+            .get_mut(&format!("node-{number}"))
+            .unwrap()
+            .unready = [format!("web-{number}")].into();
+    }
+    assert_plan("release-with-unready-instances", &after.plan(&sick, &[]));
+    let (dead, _) = hosts.hosts.remove_entry("node-2").unwrap();
     assert_plan("release-with-dead-host", &after.plan(&hosts, &[dead]));
 }
 

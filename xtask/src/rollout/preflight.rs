@@ -11,7 +11,6 @@ use super::departures::Departures;
 use super::facts::HostFacts;
 use super::lists::{self, ListChange};
 use super::observe::Observed;
-use crate::target::On;
 use super::problems::{self, problems};
 use super::{Extent, Options, Rollout, certificates, refuse};
 use crate::commit::uncommitted;
@@ -19,6 +18,7 @@ use crate::deploy::history::missing_commits;
 use crate::deploy::{journal, lock};
 use crate::images::SavedImages;
 use crate::outcome::Failure;
+use crate::target::On;
 use crate::terminal::{WARNING, eprint};
 use crate::workspace::Workspace;
 
@@ -63,6 +63,18 @@ impl Rollout<'_> {
         }
     }
 
+    /// Refuses members that cannot join or move. `--anyway` would lose data.
+    pub(super) fn check_members(&self, observed: &Observed) -> Result<(), Failure> {
+        let departures = Departures::of(self.plan, &self.compiled.record, observed);
+        refuse(lists::refusals(
+            self.plan,
+            observed,
+            &departures,
+            &ListChange::all(self.plan, observed),
+        ))?;
+        refuse(departures.refusals(self.plan, observed, self.without))
+    }
+
     /// Refuses to begin while anything speaks against it.
     pub(super) fn check_hosts(
         &self,
@@ -71,11 +83,8 @@ impl Rollout<'_> {
     ) -> Result<(), Failure> {
         let (hosts, anyway) = (&observed.hosts, options.anyway);
         let lists = ListChange::all(self.plan, observed);
-        // These are the causes of what follows, and `--anyway` would lose data.
         if options.on == On::Hosts && options.extent == Extent::Whole {
-            let departures = Departures::of(self.plan, &self.compiled.record, observed);
-            refuse(lists::refusals(self.plan, observed, &departures, &lists))?;
-            refuse(departures.refusals(self.plan, observed, self.without))?;
+            self.check_members(observed)?;
         }
         let mut found = Vec::new();
         let mut locks = BTreeSet::new();
@@ -87,12 +96,26 @@ impl Rollout<'_> {
                 let new = ComposeFile::read(&new.unwrap_or_default()).unwrap_or_default();
                 let renewed = self.with_new_secrets(&[(host.as_str(), facts)].into())?;
                 let gets_secret = |name: &str| renewed.contains_key(name);
-                let rejoins = |name: &str| lists.iter().flat_map(|list| &list.joining).any(|one| one.name.as_str() == name);
-                let is_gone = |name: &str| !new.services.contains_key(name) && facts.before.services.contains_key(name);
-                let broken = problems::broken(self.plan, host, facts, &new, gets_secret).into_iter();
-                found.extend(broken.filter(|(name, _)| !rejoins(name) && !is_gone(name)).map(|(_, problem)| problem));
+                let rejoins = |name: &str| {
+                    lists
+                        .iter()
+                        .flat_map(|list| &list.joining)
+                        .any(|one| one.name.as_str() == name)
+                };
+                let is_gone = |name: &str| {
+                    !new.services.contains_key(name) && facts.before.services.contains_key(name)
+                };
+                let broken =
+                    problems::broken(self.plan, host, facts, &new, gets_secret).into_iter();
+                found.extend(
+                    broken
+                        .filter(|(name, _)| !rejoins(name) && !is_gone(name))
+                        .map(|(_, problem)| problem),
+                );
             }
-            if !facts.has_missed_rotation && certificates::has_other_authority(&self.folder(host), facts) {
+            if !facts.has_missed_rotation
+                && certificates::has_other_authority(&self.folder(host), facts)
+            {
                 found.push(format!(
                     "{host} trusts another CA than this clone has: run `git pull`; if the secrets are not sealed, `cargo xtask secrets fetch {0}` gets the certificates of the hosts",
                     self.plan.folder

@@ -294,7 +294,9 @@ mod tests {
                 &file(image),
                 |_| false,
             )
-            .concat()
+            .into_iter()
+            .map(|(_, text)| text)
+            .collect::<String>()
         };
         assert_eq!(found("shop-1", "good"), "");
         assert!(found("shop-1", "bad").contains("shop-1 on node-1 is restarting: fix that first"));

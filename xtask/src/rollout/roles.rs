@@ -23,41 +23,84 @@ pub(super) struct Roles {
 }
 
 impl Rollout<'_> {
-    pub(super) fn roles(&self, observed: &Observed, change: &Change<'_>, anyway: bool) -> Result<Roles, Failure> {
-        let mut roles = Roles { leaders: self.leaders(observed, change, anyway)?, ..Roles::default() };
+    pub(super) fn roles(
+        &self,
+        observed: &Observed,
+        change: &Change<'_>,
+        anyway: bool,
+    ) -> Result<Roles, Failure> {
+        let mut roles = Roles {
+            leaders: self.leaders(observed, change, anyway)?,
+            ..Roles::default()
+        };
         if change.concerned.is_empty() {
             return Ok(roles);
         }
         roles.notes = self.survey(&Vec::from_iter(change.set_ups()), anyway)?;
         for (host, facts) in &observed.hosts {
-            let drift = facts.drift.iter().map(|what| format!("repairs drift: {what}"));
+            let drift = facts
+                .drift
+                .iter()
+                .map(|what| format!("repairs drift: {what}"));
             roles.notes.entry(host.clone()).or_default().extend(drift);
         }
         let is_complete = observed.former.is_empty()
             && !change.departures.leave_a_gap()
             && change.blank.is_empty()
-            && observed.hosts.values().all(|facts| !facts.has_missed_rotation);
+            && observed
+                .hosts
+                .values()
+                .all(|facts| !facts.has_missed_rotation);
         // While members are missing, their alerts begin to fire one by one.
         if is_complete && self.without.is_empty() && !self.pass.turns_clients() {
-            roles.alerts = Alerts::now(&Hosts, self.plan, self.shell, |_, member| observed.runs(member));
+            roles.alerts = Alerts::now(&Hosts, self.plan, self.shell, |_, member| {
+                observed.runs(member)
+            });
         }
         // A step of encryption changes the ports on which a certificate would be verified.
         if is_complete && !self.pass.moves() {
-            roles.canary = certificates::canary(self.plan, &observed.by_name(), |host| self.folder(host), &|line| self.shell.ask(line));
+            roles.canary = certificates::canary(
+                self.plan,
+                &observed.by_name(),
+                |host| self.folder(host),
+                &|line| self.shell.ask(line),
+            );
         }
         Ok(roles)
     }
 
-    fn leaders(&self, observed: &Observed, change: &Change<'_>, anyway: bool) -> Result<BTreeSet<String>, Failure> {
+    fn leaders(
+        &self,
+        observed: &Observed,
+        change: &Change<'_>,
+        anyway: bool,
+    ) -> Result<BTreeSet<String>, Failure> {
         let departures = &change.departures;
-        let orphaned = Vec::from_iter(departures.orphaned.iter().filter(|(group, ..)| group.switchover.is_some()));
+        let orphaned = Vec::from_iter(
+            departures
+                .orphaned
+                .iter()
+                .filter(|(group, ..)| group.switchover.is_some()),
+        );
         let described = self.plan.members().filter(|(group, one)| {
-            change.restarted.contains(one.name.as_str()) || orphaned.iter().any(|(other, ..)| other.name == group.name)
+            change.restarted.contains(one.name.as_str())
+                || orphaned.iter().any(|(other, ..)| other.name == group.name)
         });
-        let leaving = departures.early.iter().chain(&departures.late).map(|one| (one.workload, &one.member));
-        let asked = described.chain(leaving).filter(|(_, one)| observed.runs(one));
+        let leaving = departures
+            .early
+            .iter()
+            .chain(&departures.late)
+            .map(|one| (one.workload, &one.member));
+        let asked = described
+            .chain(leaving)
+            .filter(|(_, one)| observed.runs(one));
         let leaders = leaders_among(&Hosts, self.plan, self.shell, anyway, asked)?;
-        let leaderless = orphaned.iter().filter(|(group, ..)| !group.members.iter().any(|one| leaders.contains(one.name.as_str())));
+        let leaderless = orphaned.iter().filter(|(group, ..)| {
+            !group
+                .members
+                .iter()
+                .any(|one| leaders.contains(one.name.as_str()))
+        });
         let refusals = leaderless.map(|(group, member, host)| {
             format!(
                 "no member of {} that answers is the primary, so {} on {host} may still be: turn {host} off, wait for the failover, and run the command again; if none comes, see `cargo xtask status {} --on hosts`",

@@ -90,7 +90,10 @@ impl Rollout<'_> {
     fn outdated_secrets(&self, host: &str, facts: &HostFacts) -> Result<BTreeSet<String>, Failure> {
         let file = self.folder(host).join(".env");
         if facts.has_missed_rotation && file.exists() {
-            return Ok(super::problems::others(facts, &fs::read_to_string(file)?).into_iter().map(str::to_owned).collect());
+            return Ok(super::problems::others(facts, &fs::read_to_string(file)?)
+                .into_iter()
+                .map(str::to_owned)
+                .collect());
         }
         earlier::outdated(self.workspace, self.compiled, host, &facts.secrets)
     }

@@ -17,17 +17,18 @@ use lurus_spec::plan::{Kind, Member, Workload};
 use lurus_spec::record::{NAME, Record};
 use lurus_spec::targets::hosts::Hosts;
 
+use super::departures::group_of;
 use super::facts::HostFacts;
 use super::lists::ListChange;
 use super::membership;
-use crate::deploy::missed::can_be_checked;
 use crate::changes::Action;
 use crate::deploy::checks::When;
 use crate::deploy::drain;
 use crate::deploy::migration::Migrations;
+use crate::deploy::missed::can_be_checked;
 use crate::deploy::restart::{Reason, Restart, RollingRestart};
 use crate::deploy::runtime::{ANY, OnHosts, keeps_up, ready, serves};
-use crate::deploy::stage::{Does, Stage, Step, StepKind};
+use crate::deploy::stage::{Does, Effect, Instance, Stage, Step, StepKind};
 use crate::deploy::watch::Alerts;
 use crate::images::SavedImages;
 
@@ -275,6 +276,14 @@ impl<'p> Builder<'p, '_> {
                     let mut members = self.restarts(host, members, Reason::Replacement);
                     self.join_lists(&mut members);
                     self.restart(component, &members);
+                    let orphans = self.orphans(host);
+                    if let Some(step) = self
+                        .stages
+                        .last_mut()
+                        .and_then(|stage| stage.steps.first_mut())
+                    {
+                        step.effects.splice(..0, orphans);
+                    }
                 }
                 self.has_replaced = true;
                 self.check(component, false);
@@ -320,7 +329,9 @@ impl<'p> Builder<'p, '_> {
         let is_running = hosts.iter().flatten().any(|one| one.is_running);
         self.resume(component, is_running);
         let mut others = Vec::new();
-        let (mut joining, hosts): (Vec<_>, Vec<_>) = hosts.into_iter().partition(|members| members.iter().any(|one| self.list_of(one).is_some()));
+        let (mut joining, hosts): (Vec<_>, Vec<_>) = hosts
+            .into_iter()
+            .partition(|members| members.iter().any(|one| self.list_of(one).is_some()));
         joining.sort_by_key(|members| members[0].member.index);
         for mut members in joining {
             self.join_lists(&mut members);
@@ -347,7 +358,10 @@ impl<'p> Builder<'p, '_> {
 
     /// The list that a member has to join.
     fn list_of(&self, one: &Restart<'_>) -> Option<&ListChange<'_>> {
-        self.known.lists.iter().find(|list| list.joining.contains(&one.member))
+        self.known
+            .lists
+            .iter()
+            .find(|list| list.joining.contains(&one.member))
     }
 
     /// Lets members of one host join their stores. They then only have to become ready.
@@ -390,8 +404,13 @@ impl<'p> Builder<'p, '_> {
         let mut rolling = self.rolling(component, false);
         // No other replica may stop while a new one is still cloning.
         rolling.is_resumed = members.iter().any(|one| {
-            let is_new = self.hosts.get(one.host()).is_some_and(|facts| !facts.has_container(one.name()));
-            is_new && one.workload.switchover.is_some() && self.plan.details_of(one.workload).is_rebuilt_by_peers
+            let is_new = self
+                .hosts
+                .get(one.host())
+                .is_some_and(|facts| !facts.has_container(one.name()));
+            is_new
+                && one.workload.switchover.is_some()
+                && self.plan.details_of(one.workload).is_rebuilt_by_peers
         });
         let stages = rolling.stages(members);
         self.stages.extend(stages);
@@ -457,7 +476,8 @@ impl<'p> Builder<'p, '_> {
                 StepKind::Change,
                 format!("{name} on {host}, which an earlier run has started"),
                 serves.into_iter().chain(ready).chain(put_back).collect(),
-            ).that(Does::Start, workload, member)
+            )
+            .that(Does::Start, workload, member)
         });
         let steps: Vec<Step> = steps.collect();
         let is_resumed = !steps.is_empty();
@@ -474,7 +494,11 @@ impl<'p> Builder<'p, '_> {
         }
         let new = members.iter().filter(|one| {
             let facts = self.hosts.get(one.host());
-            let has_list = self.known.lists.iter().any(|list| list.group.name == one.workload.name);
+            let has_list = self
+                .known
+                .lists
+                .iter()
+                .any(|list| list.group.name == one.workload.name);
             !has_list && !facts.is_some_and(|facts| facts.has_container(one.name()))
         });
         let joins = new.filter_map(
@@ -504,6 +528,29 @@ impl<'p> Builder<'p, '_> {
 
     fn alone(&mut self, title: String, lines: Vec<String>) {
         self.stages.push(Stage::alone(title, lines));
+    }
+
+    /// What `--remove-orphans` does on a host to members without data. Those with data have stages of their own before it.
+    fn orphans(&self, host: &str) -> Vec<Effect> {
+        let containers = self
+            .hosts
+            .get(host)
+            .into_iter()
+            .flat_map(|facts| &facts.containers);
+        let orphans = containers.filter_map(|made| {
+            let to = Instance::new(&made.container.service, host);
+            let group = group_of(self.plan, &to.member, host)?;
+            let is_described = group
+                .members
+                .iter()
+                .any(|one| one.host.as_str() == host && one.name.as_str() == to.member);
+            (!is_described && group.volumes.is_empty()).then(|| Effect {
+                group: group.name.to_string(),
+                to,
+                does: Does::Stop,
+            })
+        });
+        orphans.collect()
     }
 
     /// Removes what is not described any more, and forgets the older files.
@@ -545,9 +592,9 @@ impl<'p> Builder<'p, '_> {
         let steps = hosts.iter().map(|(host, facts)| {
             let mut lines = Vec::from_iter(self.runtime.install(host));
             let is_left = |name: &str| {
-                self.plan
-                    .members()
-                    .all(|(_, member)| member.name.as_str() != name || member.host.as_str() != *host)
+                self.plan.members().all(|(_, member)| {
+                    member.name.as_str() != name || member.host.as_str() != *host
+                })
             };
             if facts
                 .containers
@@ -570,11 +617,14 @@ impl<'p> Builder<'p, '_> {
                     .cloned(),
             );
             lines.push(Hosts::roll(self.plan, host, "done"));
-            Step::new(
-                StepKind::Change,
-                format!("{host} finishes the rollout"),
-                lines,
-            )
+            Step {
+                effects: self.orphans(host),
+                ..Step::new(
+                    StepKind::Change,
+                    format!("{host} finishes the rollout"),
+                    lines,
+                )
+            }
         });
         let steps = steps.collect();
         self.stages.push(Stage::of(steps));

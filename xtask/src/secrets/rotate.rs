@@ -15,9 +15,9 @@ mod pods;
 mod running;
 mod steps;
 mod temporary;
-mod without;
 #[cfg(test)]
 mod tests;
+mod without;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::TryLockError;
@@ -112,7 +112,9 @@ pub(crate) fn rotate(
             compiled,
             plan,
             on,
-            runtime: &*runtime::with_readiness(on, plan, without, |_| true, &|line| shell.ask(line)),
+            runtime: &*runtime::with_readiness(on, plan, without, |_| true, &|line| {
+                shell.ask(line)
+            }),
             ask: &|line| shell.ask(line),
             shell: &shell,
         };
@@ -183,7 +185,9 @@ impl Rotation<'_> {
             &written,
         )?;
         if on == On::Hosts {
-            changes.iter_mut().for_each(|change| change.use_temporary_login(plan));
+            changes
+                .iter_mut()
+                .for_each(|change| change.use_temporary_login(plan));
             // The others then follow each other, and can share their restarts.
             changes.sort_by_key(Change::restarts_as_usual);
         }
@@ -252,7 +256,9 @@ impl Rotation<'_> {
     ) -> Result<Vec<Change<'p>>, Failure> {
         // The copies get a value only after its store has accepted it.
         let was_told = |name: &String| olds.contains_key(name) && !written.contains_key(name);
-        let mut postponed = Vec::from_iter(changes.extract_if(.., |change| self.cluster.is_out_of_reach(change) && !was_told(&change.name)));
+        let mut postponed = Vec::from_iter(changes.extract_if(.., |change| {
+            self.cluster.is_out_of_reach(change) && !was_told(&change.name)
+        }));
         let why = postponed.iter().map(|change| {
             format!("{} keeps its value, because {} is only on hosts that are left out: rotate it when they are back", change.name, change.secret.owner)
         });
@@ -262,7 +268,9 @@ impl Rotation<'_> {
         why.for_each(|why| eprint(&format!("{WARNING}skipped:{WARNING:#} {why}\n")));
         for change in changes {
             for phase in &mut change.stages {
-                phase.steps.retain(|task| self.cluster.takes_part(task.member));
+                phase
+                    .steps
+                    .retain(|task| self.cluster.takes_part(task.member));
             }
             change.stages.retain(|phase| !phase.steps.is_empty());
         }
@@ -272,13 +280,27 @@ impl Rotation<'_> {
 
     /// Ends changes that have not reached their store. The new value stays as a comment, in case only the answer was lost.
     fn take_back(&self, changes: &[Change<'_>]) -> Result<(), Failure> {
-        changes.iter().try_for_each(|Change { name, new, old, .. }| {
-            self.edit(|text| {
-                let command = stepwise_change(self.cluster.plan.folder.as_str(), &[], self.cluster.on.name());
-                let swapped = begun(&ended(&text, name, false), name, old, &Old { value: new.clone(), command });
-                Ok(finished::without(&ended(&swapped, name, true), name))
+        changes
+            .iter()
+            .try_for_each(|Change { name, new, old, .. }| {
+                self.edit(|text| {
+                    let command = stepwise_change(
+                        self.cluster.plan.folder.as_str(),
+                        &[],
+                        self.cluster.on.name(),
+                    );
+                    let swapped = begun(
+                        &ended(&text, name, false),
+                        name,
+                        old,
+                        &Old {
+                            value: new.clone(),
+                            command,
+                        },
+                    );
+                    Ok(finished::without(&ended(&swapped, name, true), name))
+                })
             })
-        })
     }
 
     /// Writes the new values into the store, each with the old one in the next line. `text` is what the store had when the operator

@@ -129,7 +129,9 @@ fn of_group(vitals: &Vitals<'_>, group: &Workload) -> Vec<String> {
     };
     // A quorum counts the members on the store's own list.
     let list = vitals.lists.agreed.get(&group.name);
-    let is_listed = |name: &&str| list.is_none_or(|list| list.iter().any(|entry| entry.votes && entry.name == *name));
+    let is_listed = |name: &&str| {
+        list.is_none_or(|list| list.iter().any(|entry| entry.votes && entry.name == *name))
+    };
     let serving = format!(
         "{} of {} {state}{unknown}",
         names().filter(serves).filter(is_listed).count(),

@@ -169,7 +169,9 @@ impl Component for Alertmanager {
     }
 
     fn lower_details(&self, _: &Lowering<'_>, details: &mut Details) {
-        details.workload_mut(&self.meta.name.value).is_rebuilt_by_peers = true;
+        details
+            .workload_mut(&self.meta.name.value)
+            .is_rebuilt_by_peers = true;
     }
 
     fn client_access(&self, lowering: &Lowering<'_>) -> Vec<ClientAccess> {

@@ -11,20 +11,26 @@ pub(super) fn of(etcd: &Etcd, lowering: &Lowering<'_>) -> MemberList {
     let state = lowering.site.encryption(name);
     let endpoint = lower::at(&Symbol::OwnAddress, CLIENT);
     let member = |words: &[&str]| etcdctl(state, &endpoint, &[&["member"], words].concat());
-    let entries = lowering.peers(name, tls::peer_port(state)).into_iter().map(|peer| {
-        let url = format!("{}://{peer}", tls::scheme(state));
-        let urls = format!("--peer-urls={url}");
-        let entry = Entry {
-            admit: member(&["add", peer.name.as_str(), "--learner", &urls]),
-            readdress: member(&["update", Order::FOUND, &urls]),
-            line: format!("([0-9a-f]+), [a-z]+, [^,]*, [a-z]+:..{peer}, .*, true"),
-            peer: format!("{}={url}", peer.name),
-        };
-        (peer.name, entry)
-    });
+    let entries = lowering
+        .peers(name, tls::peer_port(state))
+        .into_iter()
+        .map(|peer| {
+            let url = format!("{}://{peer}", tls::scheme(state));
+            let urls = format!("--peer-urls={url}");
+            let entry = Entry {
+                admit: member(&["add", peer.name.as_str(), "--learner", &urls]),
+                readdress: member(&["update", Order::FOUND, &urls]),
+                line: format!("([0-9a-f]+), [a-z]+, [^,]*, [a-z]+:..{peer}, .*, true"),
+                peer: format!("{}={url}", peer.name),
+            };
+            (peer.name, entry)
+        });
     let peers = "--initial-cluster=";
     let first_start = lower::command(etcd, lowering, lower::EXISTING, 0);
-    let first_start = first_start.iter().map(|word| word.tokens().replace(peers, &format!("{peers}{}", MemberList::PEERS)));
+    let first_start = first_start.iter().map(|word| {
+        word.tokens()
+            .replace(peers, &format!("{peers}{}", MemberList::PEERS))
+    });
     MemberList {
         list: member(&["list"]),
         read,
@@ -42,7 +48,9 @@ fn read(text: &str) -> Vec<Listed> {
         let [id, "started" | "unstarted", name, urls, _, is_learner] = columns[..] else {
             return None;
         };
-        let addresses = urls.split(',').filter_map(|url| url.split(['/', ':']).nth(3));
+        let addresses = urls
+            .split(',')
+            .filter_map(|url| url.split(['/', ':']).nth(3));
         Some(Listed {
             id: id.to_owned(),
             name: name.to_owned(),
@@ -60,7 +68,18 @@ mod tests {
         let list = super::read(
             "a1, started, etcd-1, http://10.0.0.1:2380,https://10.0.0.9:2382, https://10.0.0.1:2379, false\nb2, unstarted, , https://10.0.0.4:2382, , true\n",
         );
-        let shown = list.iter().map(|one| format!("{} {} {} {}", one.id, one.name, one.addresses.join("+"), one.votes));
-        assert_eq!(Vec::from_iter(shown), ["a1 etcd-1 10.0.0.1+10.0.0.9 true", "b2  10.0.0.4 false"]);
+        let shown = list.iter().map(|one| {
+            format!(
+                "{} {} {} {}",
+                one.id,
+                one.name,
+                one.addresses.join("+"),
+                one.votes
+            )
+        });
+        assert_eq!(
+            Vec::from_iter(shown),
+            ["a1 etcd-1 10.0.0.1+10.0.0.9 true", "b2  10.0.0.4 false"]
+        );
     }
 }

@@ -22,7 +22,9 @@ use crate::component::{
 };
 use crate::literal::{Duration, Port, Size};
 use crate::model::{Meta, Setting, Upgrade, VersionStep};
-use crate::plan::{ClientAccess, Comparison, Details, Encrypted, PlatformService, Procedure, Workload};
+use crate::plan::{
+    ClientAccess, Comparison, Details, Encrypted, PlatformService, Procedure, Workload,
+};
 use crate::product::probe;
 use crate::words::Words;
 

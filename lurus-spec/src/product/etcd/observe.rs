@@ -151,9 +151,20 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
         "count by (job) (count by (job, To) (rate(etcd_network_peer_sent_bytes_total{{$job}}[2m]) > 0 \
          or rate(etcd_network_peer_sent_failures_total{{$job}}[2m]) > 0)) > {members}"
     );
-    let sent = Vec::from_iter((1..=members).map(|id| format!("etcd_network_peer_sent_bytes_total{{$job,To=\"{id}\"}}")));
+    let sent = Vec::from_iter(
+        (1..=members).map(|id| format!("etcd_network_peer_sent_bytes_total{{$job,To=\"{id}\"}}")),
+    );
     let sent = Vec::from_iter(sent.iter().map(|series| (series.as_str(), "0+9x60")));
-    let with_stray = |values| [&sent[..], &[("etcd_network_peer_sent_failures_total{$job,To=\"z\"}", values)]].concat();
+    let with_stray = |values| {
+        [
+            &sent[..],
+            &[(
+                "etcd_network_peer_sent_failures_total{$job,To=\"z\"}",
+                values,
+            )],
+        ]
+        .concat()
+    };
     let group = group.alert(
         Alert::new("EtcdMemberListDiffers", Severity::Critical, Duration::minutes(10), listed)
             .says(

@@ -14,15 +14,23 @@ use crate::words::Words;
 const FIRST: usize = 3;
 
 pub(super) fn operations(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Procedure> {
-    let (english, chinese) = (include_str!("runbook.md.hbs"), include_str!("runbook.zh.md.hbs"));
+    let (english, chinese) = (
+        include_str!("runbook.md.hbs"),
+        include_str!("runbook.zh.md.hbs"),
+    );
     data(etcd, lowering).map_or_else(Vec::new, |data| runbook(english, chinese, &data))
 }
 
 pub(super) fn automate(etcd: &Etcd, lowering: &Lowering<'_>, details: &mut Details) {
     // Only a rollout on hosts lets the others join again.
-    let is_supported = lowering.site.is_production() && !lowering.site.does(PlatformService::Election);
+    let is_supported =
+        lowering.site.is_production() && !lowering.site.does(PlatformService::Election);
     if let Some(data) = data(etcd, lowering).filter(|data| is_supported && data["count"] != 1) {
-        details.automate(&etcd.meta.name.value, include_str!("commands.md.hbs"), &data);
+        details.automate(
+            &etcd.meta.name.value,
+            include_str!("commands.md.hbs"),
+            &data,
+        );
     }
 }
 

@@ -99,7 +99,7 @@ pub(super) fn check(
     Some(shell.into_iter().chain(words).map(Text::from).collect())
 }
 
-/// The groups to which a member of this one sends HTTP requests on its own host only, directly or through others.
+/// The groups to which a member of this one sends HTTP requests or SQL on its own host only, directly or through others.
 fn called_on_own_host<'a>(group: &'a Name, lowering: &Lowering<'a>) -> BTreeSet<&'a Name> {
     let (mut found, mut callers) = (BTreeSet::new(), vec![group]);
     while let Some(caller) = callers.pop() {
@@ -107,7 +107,7 @@ fn called_on_own_host<'a>(group: &'a Name, lowering: &Lowering<'a>) -> BTreeSet<
         let needs = declarations.flat_map(|(_, declaration)| &declaration.needs);
         for need in needs.filter(|need| &need.group == caller) {
             let endpoint = lowering.endpoint(&need.endpoint);
-            if endpoint.is_some_and(|endpoint| endpoint.protocol == "http")
+            if endpoint.is_some_and(|endpoint| ["http", "postgres"].contains(&endpoint.protocol))
                 && let Some(Reached::Beside { group, .. }) =
                     lowering.reached(caller, &need.endpoint)
                 && found.insert(group)

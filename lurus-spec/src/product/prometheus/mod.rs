@@ -215,6 +215,7 @@ impl Component for Prometheus {
     }
 
     fn lower_details(&self, _lowering: &Lowering<'_>, details: &mut Details) {
+        details.workload_mut(&self.meta.name.value).is_independent = true;
         details.workload_mut(&self.meta.name.value).firing = Some(lower::firing());
     }
 

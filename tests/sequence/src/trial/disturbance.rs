@@ -103,6 +103,12 @@ impl Trial<'_> {
             Disturbance::HostReturns { .. } => {
                 self.site.machines.power_on(self.fault.victims[0].1)?;
             }
+            Disturbance::HostLost { .. }
+                if !self
+                    .site
+                    .description
+                    .hosts
+                    .contains(&self.fault.victims[0].1) => {}
             Disturbance::HostLost { .. } => {
                 self.site.machines.install(&[self.fault.victims[0].1])?;
                 next = Some(ROLLOUT.to_owned());

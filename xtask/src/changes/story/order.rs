@@ -121,7 +121,10 @@ pub(in crate::changes) fn orders(
         let before = Record::parse(&before.unwrap_or_default());
         let relocated = relocations(plan, &before, &compiled.record);
         if relocated.iter().any(|moved| !moved.keeps_host_name()) {
-            out += &format!("{HEADING}{place}{HEADING:#} {}", moves(plan, &before, &relocated));
+            out += &format!(
+                "{HEADING}{place}{HEADING:#} {}",
+                moves(plan, &before, &relocated)
+            );
             continue;
         }
         // Its passes have files that no commit has, and commands that members get together.
@@ -172,16 +175,29 @@ pub(in crate::changes) fn orders(
 fn moves(plan: &Plan, before: &Record, relocated: &[Relocation<'_>]) -> String {
     let (cluster, first) = (&plan.folder, &relocated[0]);
     let obstacles = BTreeSet::from_iter(relocated.iter().filter_map(|moved| {
-        Some(format!("  {} cannot move: {}\n", moved.member.name, obstacle(plan, moved.workload)?))
+        Some(format!(
+            "  {} cannot move: {}\n",
+            moved.member.name,
+            obstacle(plan, moved.workload)?
+        ))
     }));
     let how = if !obstacles.is_empty() {
         "`rollout` refuses them, unless all hosts are new".to_owned()
-    } else if plan.members().any(|(_, member)| before.has_members_on(member.host.as_str())) {
+    } else if plan
+        .members()
+        .any(|(_, member)| before.has_members_on(member.host.as_str()))
+    {
         format!("`cargo xtask rollout {cluster}` moves them")
     } else {
-        format!("no host stays, so the data moves only with `cargo xtask rollout {cluster} --from {}`", first.from)
+        format!(
+            "no host stays, so the data moves only with `cargo xtask rollout {cluster} --from {}`",
+            first.from
+        )
     };
-    format!("moves members, such as {first}: do not copy these files by hand; {how}\n{}", String::from_iter(obstacles))
+    format!(
+        "moves members, such as {first}: do not copy these files by hand; {how}\n{}",
+        String::from_iter(obstacles)
+    )
 }
 
 /// The steps that bring the hosts of a cluster to its files. `stale` names members that are recreated although their files are as they were.
@@ -198,7 +214,12 @@ pub(crate) fn order<'p>(
     for (host, members) in stale {
         let entry = hosts.entry(host).or_default();
         entry.stale = members.iter().map(String::as_str).collect();
-        entry.absent = entry.stale.iter().copied().filter(|member| is_absent(host, member)).collect();
+        entry.absent = entry
+            .stale
+            .iter()
+            .copied()
+            .filter(|member| is_absent(host, member))
+            .collect();
     }
     ordered(plan, &hosts, &changes(compiled, comparison))
 }

@@ -161,7 +161,7 @@ impl Files {
             anyway: false,
             checkout: Checkout::of(workspace, name),
             from: None,
-rolls_back: false,
+            rolls_back: false,
             extent: Extent::Whole,
         };
         rollout.run(&options, &plan_of).map_err(Refusal)

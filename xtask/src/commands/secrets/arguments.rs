@@ -192,7 +192,7 @@ impl Arguments {
                 ca: rotate.ca,
                 yes: rotate.yes,
                 plan: rotate.plan,
- without: rotate.without.clone(),
+                without: rotate.without.clone(),
             },
             Some(Verb::Team(verb)) => {
                 let (verb, of) = verb.parts();

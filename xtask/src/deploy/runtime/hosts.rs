@@ -53,13 +53,27 @@ impl<'p> OnHosts<'p> {
     }
 
     /// Asks which instances of these groups are unready. [`Runtime::observe`] reports the hosts that do not answer.
-    pub(crate) fn with_readiness(mut self, is_meant: impl Fn(&Workload) -> bool, ask: &Ask<'_>) -> Self {
-        let checked = self.plan.members().filter(|(group, _)| group.gate.is_some() && is_meant(group));
+    pub(crate) fn with_readiness(
+        mut self,
+        is_meant: impl Fn(&Workload) -> bool,
+        ask: &Ask<'_>,
+    ) -> Self {
+        let checked = self
+            .plan
+            .members()
+            .filter(|(group, _)| group.gate.is_some() && is_meant(group));
         let mut hosts = BTreeSet::from_iter(checked.map(|(_, member)| member.host.to_string()));
         hosts.retain(|host| !self.without.contains(host));
         let (script, folder) = (format!("{READINESS}\"$@\""), Hosts::folder(self.plan));
-        let answers = each(&Vec::from_iter(hosts), |host| ask(&Root(host).script(&script, &["unready", &folder])));
-        self.unready = answers.iter().flatten().flat_map(|text| text.lines()).map(str::to_owned).collect();
+        let answers = each(&Vec::from_iter(hosts), |host| {
+            ask(&Root(host).script(&script, &["unready", &folder]))
+        });
+        self.unready = answers
+            .iter()
+            .flatten()
+            .flat_map(|text| text.lines())
+            .map(str::to_owned)
+            .collect();
         self
     }
 
@@ -150,7 +164,10 @@ impl Runtime for OnHosts<'_> {
                 Reason::Replacement => vec![Hosts::exchange(plan, host, &names)],
                 Reason::Secrets if let Some(login) = &self.temporary_login => {
                     let script = format!("{}/rollout.sh", Hosts::folder(plan));
-                    let words = ["sh", &script, "log-in-as"].into_iter().chain(login.split(' ')).chain(names.split(' '));
+                    let words = ["sh", &script, "log-in-as"]
+                        .into_iter()
+                        .chain(login.split(' '))
+                        .chain(names.split(' '));
                     vec![twice(&Root(host).run(&Vec::from_iter(words)))]
                 }
                 Reason::Secrets => vec![twice(&Hosts::up(plan, host, &names))],

@@ -20,7 +20,12 @@ fn group(members: &str) -> Group {
 }
 
 fn store(members: &str) -> Group {
-    Group { has_volumes: true, is_replicated: members.contains(' '), with_data: instances(members), ..group(members) }
+    Group {
+        has_volumes: true,
+        is_replicated: members.contains(' '),
+        with_data: instances(members),
+        ..group(members)
+    }
 }
 
 /// `plan` has stages between semicolons, and their effects between commas.
@@ -40,44 +45,106 @@ fn harms(group: &Group, plan: &str) -> Vec<(usize, Harm)> {
                 "abandon" => Does::Abandon,
                 other => panic!("{other}"),
             };
-            stage.steps[0].effects.push(Effect { group: "group".into(), to: instance(words[1]), does });
+            stage.steps[0].effects.push(Effect {
+                group: "group".into(),
+                to: instance(words[1]),
+                does,
+            });
         }
         stage
     });
-    let violations = replay(&mut [("group".into(), group.clone())].into(), &Vec::from_iter(stages));
+    let violations = replay(
+        &mut [("group".into(), group.clone())].into(),
+        &Vec::from_iter(stages),
+    );
     violations.iter().map(|one| (one.stage, one.harm)).collect()
 }
 
 #[test]
 fn the_move_of_release_0_4_is_refused() {
-    let pg = Group { can_switch_over: true, primaries: instances("pg-3@c"), ..store("pg-1@a pg-2@b pg-3@c") };
-    let released = "start pg-3@d; switch pg-1@a, stop pg-1@a, start pg-1@a; stop pg-3@c, abandon pg-3@c";
-    assert_eq!(harms(&pg, released), [(0, Harm::DataLoss), (2, Harm::Outage)]);
-    assert_eq!(harms(&pg, "switch pg-3@c; stop pg-3@c, abandon pg-3@c; start pg-3@d"), []);
-    assert_eq!(harms(&pg, "switch pg-3@c; stop pg-1@a"), [(1, Harm::Outage)]);
+    let pg = Group {
+        can_switch_over: true,
+        primaries: instances("pg-3@c"),
+        ..store("pg-1@a pg-2@b pg-3@c")
+    };
+    let released =
+        "start pg-3@d; switch pg-1@a, stop pg-1@a, start pg-1@a; stop pg-3@c, abandon pg-3@c";
+    assert_eq!(
+        harms(&pg, released),
+        [(0, Harm::DataLoss), (2, Harm::Outage)]
+    );
+    assert_eq!(
+        harms(
+            &pg,
+            "switch pg-3@c; stop pg-3@c, abandon pg-3@c; start pg-3@d"
+        ),
+        []
+    );
+    assert_eq!(
+        harms(&pg, "switch pg-3@c; stop pg-1@a"),
+        [(1, Harm::Outage)]
+    );
 
     let backups = store("backups-1@c");
     let outage = (0, Harm::UnavoidableOutage);
-    assert_eq!(harms(&backups, "stop backups-1@c; start backups-1@d; abandon backups-1@c"), [outage, (2, Harm::DataLoss)]);
-    assert_eq!(harms(&backups, "stop backups-1@c; copy backups-1@d backups-1@c; abandon backups-1@c"), [outage]);
-    assert_eq!(harms(&backups, "copy backups-1@d backups-1@c"), [(0, Harm::DataLoss)]);
+    assert_eq!(
+        harms(
+            &backups,
+            "stop backups-1@c; start backups-1@d; abandon backups-1@c"
+        ),
+        [outage, (2, Harm::DataLoss)]
+    );
+    assert_eq!(
+        harms(
+            &backups,
+            "stop backups-1@c; copy backups-1@d backups-1@c; abandon backups-1@c"
+        ),
+        [outage]
+    );
+    assert_eq!(
+        harms(&backups, "copy backups-1@d backups-1@c"),
+        [(0, Harm::DataLoss)]
+    );
 }
 
 #[test]
 fn the_release_of_0_4_that_drains_the_last_ready_instance_is_refused() {
-    let web = Group { is_application: true, ready: instances("web-1@a"), ..group("web-1@a web-2@b web-3@c") };
-    let plan = |order: [&str; 3]| order.map(|one| format!("drain {one}, stop {one}, start {one}")).join("; ");
-    assert_eq!(harms(&web, &plan(["web-1@a", "web-2@b", "web-3@c"])), [(0, Harm::Outage)]);
+    let web = Group {
+        is_application: true,
+        ready: instances("web-1@a"),
+        ..group("web-1@a web-2@b web-3@c")
+    };
+    let plan = |order: [&str; 3]| {
+        order
+            .map(|one| format!("drain {one}, stop {one}, start {one}"))
+            .join("; ")
+    };
+    assert_eq!(
+        harms(&web, &plan(["web-1@a", "web-2@b", "web-3@c"])),
+        [(0, Harm::Outage)]
+    );
     assert_eq!(harms(&web, &plan(["web-2@b", "web-3@c", "web-1@a"])), []);
 }
 
 #[test]
 fn a_quorum_counts_every_voter() {
-    let etcd = |voters| Group { voters: instances(voters), ..store("e-1@a e-2@b e-3@c") };
+    let etcd = |voters| Group {
+        voters: instances(voters),
+        ..store("e-1@a e-2@b e-3@c")
+    };
     let (healthy, with_stray) = (etcd("e-1@a e-2@b e-3@c"), etcd("e-1@a e-2@b e-3@c stray@d"));
-    assert_eq!(harms(&healthy, "stop e-1@a, start e-1@a; stop e-2@b, start e-2@b"), []);
-    assert_eq!(harms(&healthy, "stop e-1@a, start e-1@a, stop e-2@b, start e-2@b"), [(0, Harm::Outage)]);
+    assert_eq!(
+        harms(&healthy, "stop e-1@a, start e-1@a; stop e-2@b, start e-2@b"),
+        []
+    );
+    assert_eq!(
+        harms(&healthy, "stop e-1@a, start e-1@a, stop e-2@b, start e-2@b"),
+        [(0, Harm::Outage)]
+    );
     assert_eq!(harms(&with_stray, "stop e-1@a"), [(0, Harm::Outage)]);
     assert_eq!(harms(&with_stray, "leave stray@d; stop e-1@a"), []);
-    assert_eq!(harms(&healthy, "stop e-3@c; join e-3@d"), [(1, Harm::Outage)]);
+    assert_eq!(
+        harms(&healthy, "stop e-3@c; join e-3@d"),
+        [(1, Harm::Outage)]
+    );
 }

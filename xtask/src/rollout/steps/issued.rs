@@ -6,8 +6,8 @@ use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::Builder;
-use crate::remote::Root;
 use crate::deploy::stage::{Stage, Step, StepKind};
+use crate::remote::Root;
 
 impl Builder<'_, '_> {
     /// Gives each host that begins to order certificates one to serve meanwhile: its own, or else that of another host.
@@ -40,9 +40,21 @@ impl Builder<'_, '_> {
             }
             let lines = issuer.certificates.iter().map(|name| {
                 let folder = format!("{home}/provided/{name}");
-                let on = |host, word| Root(host).script(include_str!("issued.sh"), &[word, &folder, Issuer::FILE, Content::CHAIN, Content::KEY]);
-                let commands = Vec::from_iter([on(member.host.as_str(), "write")].into_iter().chain(sources.iter().map(|host| on(host, "read"))));
-                format!("fed_by_first {}", quoted(&Vec::from_iter(commands.iter().map(String::as_str))))
+                let on = |host, word| {
+                    Root(host).script(
+                        include_str!("issued.sh"),
+                        &[word, &folder, Issuer::FILE, Content::CHAIN, Content::KEY],
+                    )
+                };
+                let commands = Vec::from_iter(
+                    [on(member.host.as_str(), "write")]
+                        .into_iter()
+                        .chain(sources.iter().map(|host| on(host, "read"))),
+                );
+                format!(
+                    "fed_by_first {}",
+                    quoted(&Vec::from_iter(commands.iter().map(String::as_str)))
+                )
             });
             stage.steps.push(Step::new(
                 StepKind::Change,

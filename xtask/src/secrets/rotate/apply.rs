@@ -133,7 +133,12 @@ impl Run<'_, '_> {
             if self.stopped.contains(task.member.name.as_str()) {
                 self.restart(cluster, number, tasks, &[], secrets)?;
             }
-            let title = format!("{} for {}", names(changes), task.member.name);
+            let title = format!(
+                "{} for {}{}",
+                names(changes),
+                task.member.name,
+                task.purpose
+            );
             let stage = Stage::alone(title, vec![cluster.inside(task.member, command)?]);
             return cluster.carry_out(
                 &mut self.progress,
@@ -164,7 +169,16 @@ impl Run<'_, '_> {
             // They are not finished yet, so that is not noted.
             Recreation::TemporaryLogin => {
                 let runtime = &cluster.with_temporary_login(changes[0].secret, &due);
-                self.restart(&RunningCluster { runtime, ..*cluster }, number, &due, &[], secrets)
+                self.restart(
+                    &RunningCluster {
+                        runtime,
+                        ..*cluster
+                    },
+                    number,
+                    &due,
+                    &[],
+                    secrets,
+                )
             }
         }
     }
@@ -232,7 +246,10 @@ impl Run<'_, '_> {
 /// Whether two tasks belong to one rolling restart: of one group, for the same secrets.
 fn is_one_restart(one: &SharedTask<'_>, next: &SharedTask<'_>) -> bool {
     let restarts = one.step.tells.is_none() && next.step.tells.is_none();
-    restarts && one.step.recreation == next.step.recreation && one.step.workload.name == next.step.workload.name && one.of == next.of
+    restarts
+        && one.step.recreation == next.step.recreation
+        && one.step.workload.name == next.step.workload.name
+        && one.of == next.of
 }
 
 fn names(changes: &[&Change<'_>]) -> String {

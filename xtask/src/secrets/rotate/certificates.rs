@@ -69,7 +69,8 @@ impl<'a> Reader<'a> {
             workload: self.holder.workload,
             member: self.member,
             tells: self.reload.as_deref(),
- recreation: Recreation::Usual,
+            recreation: Recreation::Usual,
+            purpose: "",
         }
     }
 }
@@ -282,7 +283,10 @@ impl<'a> Run<'a> {
     fn hosts(&self) -> Vec<&'a str> {
         let members = self.store.holders.iter().flat_map(|holder| holder.members);
         let hosts: BTreeSet<&str> = members.map(|member| member.host.as_str()).collect();
-        hosts.into_iter().filter(|host| !self.rotation.cluster.is_left_out(host)).collect()
+        hosts
+            .into_iter()
+            .filter(|host| !self.rotation.cluster.is_left_out(host))
+            .collect()
     }
 
     fn has_unhealthy_server(&self) -> Result<bool, Failure> {
@@ -303,7 +307,7 @@ impl<'a> Run<'a> {
     /// because a host is down.
     fn canary(&self, phase: Phase) -> Option<Canary<'a>> {
         let is_complete = self.rotation.cluster.runtime.down_hosts().is_empty();
- if self.has_ended || !is_complete || !matches!(phase, Phase::Renew | Phase::Switch) {
+        if self.has_ended || !is_complete || !matches!(phase, Phase::Renew | Phase::Switch) {
             return None;
         }
         let cluster = &self.rotation.cluster;

@@ -101,7 +101,7 @@ pub(super) fn changes<'p>(
             new,
             old,
             stages: stages(plan, secret),
- explains: explained(plan, secret),
+            explains: explained(plan, secret),
         });
     }
     Ok(changes)
@@ -110,12 +110,14 @@ pub(super) fn changes<'p>(
 impl<'p> Change<'p> {
     pub(super) fn use_temporary_login(&mut self, plan: &'p Plan) {
         if let Some(login) = temporary_login(&plan.details, &self.secret.name) {
-            (self.explains, self.stages) = super::temporary::phases(self.secret, login, &self.stages);
+            (self.explains, self.stages) =
+                super::temporary::phases(self.secret, login, &self.stages);
         }
     }
 
     pub(super) fn restarts_as_usual(&self) -> bool {
-        self.tasks().all(|task| task.recreation == Recreation::Usual)
+        self.tasks()
+            .all(|task| task.recreation == Recreation::Usual)
     }
 
     pub(super) fn tasks(&self) -> impl Iterator<Item = &Task<'p>> {

@@ -7,11 +7,11 @@ use std::time::Instant;
 
 use camino::Utf8Path;
 use fs_err as fs;
-use lurus_spec::file_tree::digest;
 use lurus_spec::__private::temporary_login;
+use lurus_spec::file_tree::digest;
 use lurus_spec::ir::{Compiled, Plan};
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Act, Secret, Member, Platform as _};
+use lurus_spec::plan::{Act, Member, Platform as _, Secret};
 use lurus_spec::targets::compose::answers;
 use lurus_spec::targets::hosts::Hosts;
 
@@ -22,13 +22,13 @@ use super::{On, pods};
 use crate::commit::Checkout;
 use crate::deploy::checks::When;
 use crate::deploy::lock::HostLock;
+use crate::deploy::missed::can_be_checked;
 use crate::deploy::pause::Pauses;
 use crate::deploy::restart::{Reason, Restart, RollingRestart};
 use crate::deploy::runner::{Secrets, Shell};
 use crate::deploy::runtime::{Ask, OnHosts, Runtime, States};
 use crate::deploy::session::refuse;
 use crate::deploy::stage::{Stage, Step, StepKind};
-use crate::deploy::missed::can_be_checked;
 use crate::deploy::watch::{Alerts, leaders};
 use crate::drift;
 use crate::outcome::Failure;
@@ -196,7 +196,9 @@ impl RunningCluster<'_> {
         Progress {
             start: Instant::now(),
             // While a host is down, its alerts begin to fire one by one.
-            alerts: Alerts::now(self.on.target(), self.plan, self.shell, |_, _| self.runtime.down_hosts().is_empty()),
+            alerts: Alerts::now(self.on.target(), self.plan, self.shell, |_, _| {
+                self.runtime.down_hosts().is_empty()
+            }),
             restarted: BTreeSet::new(),
             pauses: Pauses::default(),
         }
@@ -232,8 +234,14 @@ impl RunningCluster<'_> {
             ..self.safeguards(component, progress, false)
         };
         let stages = rolling.stages(members);
-        if rolling.check.is_none() && !self.runtime.down_hosts().is_empty() && has_peers && !members[0].workload.volumes.is_empty() {
-            eprint(&format!("{WARNING}warning:{WARNING:#} {component} restarts while a member is down, so it may refuse writes meanwhile\n"));
+        if rolling.check.is_none()
+            && !self.runtime.down_hosts().is_empty()
+            && has_peers
+            && !members[0].workload.volumes.is_empty()
+        {
+            eprint(&format!(
+                "{WARNING}warning:{WARNING:#} {component} restarts while a member is down, so it may refuse writes meanwhile\n"
+            ));
         }
         Ok(stages)
     }
@@ -244,7 +252,14 @@ impl RunningCluster<'_> {
         let names = tasks.iter().map(|task| task.member.name.to_string());
         runtime.unready = names.filter(|name| self.runtime.is_unready(name)).collect();
         let login = temporary_login(&self.plan.details, &secret.name);
-        runtime.temporary_login = login.map(|login| format!("{} {} {}", login.temporary, login.user, secret.name.env_name()));
+        runtime.temporary_login = login.map(|login| {
+            format!(
+                "{} {} {}",
+                login.temporary,
+                login.user,
+                secret.name.env_name()
+            )
+        });
         runtime
     }
 
@@ -254,7 +269,11 @@ impl RunningCluster<'_> {
         let steps = members.map(|Member { name, host, .. }| {
             let mut lines = self.runtime.deliver(host.as_str(), Reason::Secrets);
             lines.push(Root(host.as_str()).run(&["sh", &script, "adopt", name.as_str()]));
-            Step::new(StepKind::Change, format!("{host} keeps the new value for the next start"), lines)
+            Step::new(
+                StepKind::Change,
+                format!("{host} keeps the new value for the next start"),
+                lines,
+            )
         });
         Stage::of(steps.collect())
     }
@@ -290,7 +309,9 @@ impl RunningCluster<'_> {
             runtime: self.runtime,
             component,
             leaders: &NOBODY,
-            check: ((is_end || !watches) && can_be_checked(self.plan, self.runtime.down_hosts(), component)).then_some(when),
+            check: ((is_end || !watches)
+                && can_be_checked(self.plan, self.runtime.down_hosts(), component))
+            .then_some(when),
             alerts: progress.alerts.as_ref(),
             is_resumed: false,
             anyway: false,

@@ -45,9 +45,12 @@ fn together<'p>(
     changes: &[Change<'p>],
     places: RangeInclusive<usize>,
 ) -> Option<Vec<SharedTask<'p>>> {
-    if !changes[places.clone()].iter().all(Change::restarts_as_usual) {
- return None;
-}
+    if !changes[places.clone()]
+        .iter()
+        .all(Change::restarts_as_usual)
+    {
+        return None;
+    }
     let mut all: Vec<Left<'p>> = places.map(|place| Left::of(changes, place)).collect();
     let mut turns = Vec::new();
     loop {

@@ -31,7 +31,11 @@ impl Rotation<'_> {
         }
         let mut copies = Vec::from_iter(copies::wanted(compiled));
         copies.retain(|(inside, copy)| self.is_here(inside) && copy.secrets().any(has_earlier));
-        copies.retain(|(inside, _)| !inside.split_once('/').is_some_and(|(_, host)| self.cluster.is_left_out(host)));
+        copies.retain(|(inside, _)| {
+            !inside
+                .split_once('/')
+                .is_some_and(|(_, host)| self.cluster.is_left_out(host))
+        });
         let answers = each(&copies, |(inside, _)| self.digests(inside));
         let answers = answers.into_iter().collect::<Result<Vec<_>, _>>()?;
         let text = earlier::noted(compiled, &folder, text, |name| names.contains(name))?;

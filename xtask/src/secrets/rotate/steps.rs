@@ -24,6 +24,8 @@ pub(super) struct Task<'p> {
     /// The command that it is told both values by; `None` if it is recreated with the new one.
     pub(super) tells: Option<&'p [String]>,
     pub(super) recreation: Recreation,
+    /// The end of its title, if a member is told several things.
+    pub(super) purpose: &'static str,
 }
 
 /// How a member that is not told gets the new value.
@@ -70,7 +72,8 @@ pub(super) fn stages<'p>(plan: &'p Plan, secret: &Secret) -> Vec<Phase<'p>> {
             workload,
             member,
             tells,
- recreation: Recreation::Usual,
+            recreation: Recreation::Usual,
+            purpose: "",
         });
         steps.collect::<Vec<_>>()
     };
@@ -101,7 +104,9 @@ pub(super) fn stages<'p>(plan: &'p Plan, secret: &Secret) -> Vec<Phase<'p>> {
 
 const CLIENTS: &str = "Give it to everything else that uses it";
 
-pub(super) fn filled<'p>(stages: impl IntoIterator<Item = (String, Vec<Task<'p>>)>) -> Vec<Phase<'p>> {
+pub(super) fn filled<'p>(
+    stages: impl IntoIterator<Item = (String, Vec<Task<'p>>)>,
+) -> Vec<Phase<'p>> {
     let stages = stages.into_iter().filter(|(_, steps)| !steps.is_empty());
     stages.map(|(says, steps)| Phase { says, steps }).collect()
 }
@@ -121,7 +126,8 @@ fn readers<'p>(plan: &'p Plan, secret: &SecretName) -> Vec<Task<'p>> {
                 workload,
                 member,
                 tells: None,
- recreation: Recreation::Usual,
+                recreation: Recreation::Usual,
+                purpose: "",
             }));
         }
     }

@@ -10,21 +10,42 @@ use super::steps::{Phase, Recreation, Task};
 fn can_follow(workload: &Workload, secret: &Secret, login: &TemporaryLogin) -> bool {
     let token = Symbol::Secret(secret.name.clone()).token();
     let texts = || workload.env.values().chain(&workload.command);
-    let count = |part: &str| texts().map(|text| text.tokens().matches(part).count()).sum::<usize>();
+    let count = |part: &str| {
+        texts()
+            .map(|text| text.tokens().matches(part).count())
+            .sum::<usize>()
+    };
     let in_urls = count(&format!("://{}:{token}", login.user));
-    workload.kind == Kind::Service && workload.connections.is_some() && !has_secret_files(workload) && in_urls > 0 && in_urls == count(&token)
+    workload.kind == Kind::Service
+        && workload.connections.is_some()
+        && !has_secret_files(workload)
+        && in_urls > 0
+        && in_urls == count(&token)
 }
 
 /// What clients notice, and the phases. The `usual` ones tell the store, and recreate first its clients and then its members.
-pub(super) fn phases<'p>(secret: &Secret, login: &'p TemporaryLogin, usual: &[Phase<'p>]) -> (String, Vec<Phase<'p>>) {
-    let (told, recreated): (Vec<Task<'p>>, Vec<Task<'p>>) = usual.iter().flat_map(|phase| &phase.steps).partition(|task| task.tells.is_some());
-    let (members, clients): (Vec<_>, Vec<_>) = recreated.into_iter().partition(|task| told.iter().any(|one| one.member == task.member));
-    let (followers, others): (Vec<_>, Vec<_>) = clients.into_iter().partition(|task| can_follow(task.workload, secret, login));
+pub(super) fn phases<'p>(
+    secret: &Secret,
+    login: &'p TemporaryLogin,
+    usual: &[Phase<'p>],
+) -> (String, Vec<Phase<'p>>) {
+    let (told, recreated): (Vec<Task<'p>>, Vec<Task<'p>>) = usual
+        .iter()
+        .flat_map(|phase| &phase.steps)
+        .partition(|task| task.tells.is_some());
+    let (members, clients): (Vec<_>, Vec<_>) = recreated
+        .into_iter()
+        .partition(|task| told.iter().any(|one| one.member == task.member));
+    let (followers, others): (Vec<_>, Vec<_>) = clients
+        .into_iter()
+        .partition(|task| can_follow(task.workload, secret, login));
     let (user, temporary) = (&login.user, &login.temporary);
 
     let mut notices = format!("{} does not restart.", secret.owner);
     if !followers.is_empty() {
-        notices += &format!(" Applications restart twice, and log in as {temporary} in between, so none of their connections is refused.");
+        notices += &format!(
+            " Applications restart twice, and log in as {temporary} in between, so none of their connections is refused."
+        );
     }
     let mut groups = Vec::from_iter(others.iter().map(|task| task.workload.name.as_str()));
     groups.dedup();
@@ -36,18 +57,49 @@ pub(super) fn phases<'p>(secret: &Secret, login: &'p TemporaryLogin, usual: &[Ph
     }
     notices += " Programs outside the cluster need the new password as soon as it is set.";
 
-    let tell = |command: &'p [String]| {
-        Vec::from_iter(told.iter().filter(|_| !followers.is_empty()).map(|task| Task { tells: Some(command), ..*task }))
+    let tell = |command: &'p [String], purpose| {
+        Vec::from_iter(
+            told.iter()
+                .filter(|_| !followers.is_empty())
+                .map(|task| Task {
+                    tells: Some(command),
+                    purpose,
+                    ..*task
+                }),
+        )
     };
-    let recreate = |tasks: &[Task<'p>], recreation| Vec::from_iter(tasks.iter().map(|task| Task { recreation, ..*task }));
+    let recreate = |tasks: &[Task<'p>], recreation| {
+        Vec::from_iter(tasks.iter().map(|task| Task {
+            recreation,
+            ..*task
+        }))
+    };
     let phases = [
-        (format!("Create the login {temporary}"), tell(&login.create)),
-        ("Wait until every member has it".to_owned(), tell(&login.check)),
-        (format!("Let applications log in as {temporary}"), recreate(&followers, Recreation::TemporaryLogin)),
+        (
+            format!("Create the login {temporary}"),
+            tell(&login.create, ": create the temporary login"),
+        ),
+        (
+            "Wait until every member has it".to_owned(),
+            tell(&login.check, ": wait for the temporary login"),
+        ),
+        (
+            format!("Let applications log in as {temporary}"),
+            recreate(&followers, Recreation::TemporaryLogin),
+        ),
         (format!("Set the new password of {user}"), told.clone()),
-        (format!("Let all clients log in as {user} with it"), [others, followers.clone()].concat()),
-        (format!("Remove {temporary}"), tell(&login.remove)),
-        ("Keep the password for the members' next start".to_owned(), recreate(&members, Recreation::Deferred)),
+        (
+            format!("Let all clients log in as {user} with it"),
+            [others, followers.clone()].concat(),
+        ),
+        (
+            format!("Remove {temporary}"),
+            tell(&login.remove, ": remove the temporary login"),
+        ),
+        (
+            "Keep the password for the members' next start".to_owned(),
+            recreate(&members, Recreation::Deferred),
+        ),
     ];
     (notices, super::steps::filled(phases))
 }

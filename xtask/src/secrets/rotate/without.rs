@@ -25,14 +25,28 @@ impl RunningCluster<'_> {
     }
 
     pub(super) fn hosts_taking_part(&self) -> Vec<&str> {
-        hosts::names(self.plan).into_iter().filter(|host| !self.is_left_out(host)).collect()
+        hosts::names(self.plan)
+            .into_iter()
+            .filter(|host| !self.is_left_out(host))
+            .collect()
     }
 
     /// Adds the way around hosts that are down, or that were replaced by empty ones, to a failure.
     pub(super) fn with_way_around(&self, failure: Failure) -> Failure {
         let (hosts, folder) = (self.hosts_taking_part(), Hosts::folder(self.plan));
-        let answers = each(&hosts, |host| (self.ask)(&quoted(&["probe", &Root(host).run(&["test", "-d", &folder])])));
-        let absent = Vec::from_iter(hosts.iter().zip(answers).filter(|(_, answer)| answer.is_err()).map(|(host, _)| *host));
+        let answers = each(&hosts, |host| {
+            (self.ask)(&quoted(&[
+                "probe",
+                &Root(host).run(&["test", "-d", &folder]),
+            ]))
+        });
+        let absent = Vec::from_iter(
+            hosts
+                .iter()
+                .zip(answers)
+                .filter(|(_, answer)| answer.is_err())
+                .map(|(host, _)| *host),
+        );
         match absent.is_empty() || absent.len() == hosts.len() {
             true => failure,
             false => failure.then(&missed::way_around(&absent)),
@@ -42,7 +56,9 @@ impl RunningCluster<'_> {
     /// Whether only hosts that are left out could make a store accept the new value.
     pub(super) fn is_out_of_reach(&self, change: &Change<'_>) -> bool {
         let told = Vec::from_iter(change.tasks().filter(|task| task.tells.is_some()));
-        change.secret.in_data && !told.is_empty() && !told.iter().any(|task| self.takes_part(task.member))
+        change.secret.in_data
+            && !told.is_empty()
+            && !told.iter().any(|task| self.takes_part(task.member))
     }
 
     /// Comes before the first change, so that no host can miss one unnoticed.
@@ -52,17 +68,40 @@ impl RunningCluster<'_> {
             return Ok(());
         }
         let marks = self.hosts_taking_part().into_iter().flat_map(|host| {
-            down.iter().map(move |down| Root(host).run(&["touch", &missed::path(plan, down)]))
+            down.iter()
+                .map(move |down| Root(host).run(&["touch", &missed::path(plan, down)]))
         });
         let (names, cluster) = (down.join(", "), &plan.folder);
-        let note = Stage::alone(format!("note that {names} misses this rotation"), marks.collect());
-        let absent = Vec::from_iter(plan.members().filter(|(group, one)| group.kind == Kind::Service && !self.takes_part(one)));
-        let routed = absent.iter().filter(|(group, _)| drain::is_routed(plan, group)).map(|(_, one)| *one);
+        let note = Stage::alone(
+            format!("note that {names} misses this rotation"),
+            marks.collect(),
+        );
+        let absent = Vec::from_iter(
+            plan.members()
+                .filter(|(group, one)| group.kind == Kind::Service && !self.takes_part(one)),
+        );
+        let routed = absent
+            .iter()
+            .filter(|(group, _)| drain::is_routed(plan, group))
+            .map(|(_, one)| *one);
         let keep_out = drain::keep_out(&Hosts, plan, &Vec::from_iter(routed), down);
-        let leaders = BTreeSet::from_iter(absent.iter().filter(|(group, _)| group.leads.is_some()).map(|(_, one)| one.name.as_str()));
-        let leaders = leaders.iter().map(|name| format!("if {name} becomes the primary before that, the old values count again"));
-        let first = format!("{names} keeps the old values: run `cargo xtask rollout {cluster}` as soon as it is back or replaced");
-        for warning in [first].into_iter().chain(leaders).chain(keep_out.notes.iter().cloned()) {
+        let leaders = BTreeSet::from_iter(
+            absent
+                .iter()
+                .filter(|(group, _)| group.leads.is_some())
+                .map(|(_, one)| one.name.as_str()),
+        );
+        let leaders = leaders.iter().map(|name| {
+            format!("if {name} becomes the primary before that, the old values count again")
+        });
+        let first = format!(
+            "{names} keeps the old values: run `cargo xtask rollout {cluster}` as soon as it is back or replaced"
+        );
+        for warning in [first]
+            .into_iter()
+            .chain(leaders)
+            .chain(keep_out.notes.iter().cloned())
+        {
             eprint(&format!("{WARNING}warning:{WARNING:#} {warning}\n"));
         }
         for stage in [note, keep_out].iter().filter(|stage| !stage.is_empty()) {

@@ -114,10 +114,15 @@ pub(in crate::product) fn members(
     let unsharded = [
         ("watchdog.sh", include_str!("watchdog.sh"), Cost::Restart),
         ("members.py", include_str!("members.py"), Cost::Nothing),
-        ("temporary-login.sh", include_str!("temporary-login.sh"), Cost::Nothing),
+        (
+            "temporary-login.sh",
+            include_str!("temporary-login.sh"),
+            Cost::Nothing,
+        ),
     ];
     let unsharded = unsharded.into_iter().filter(|_| servers.share.is_none());
-    let unsharded = unsharded.map(|(name, text, cost)| ConfigFile::new(name, Body::Lines(text.into()), cost));
+    let unsharded =
+        unsharded.map(|(name, text, cost)| ConfigFile::new(name, Body::Lines(text.into()), cost));
     let pause = patroni.loop_wait_or_default().value;
     let state = patroni.encryption(&lowering.site);
     let of_store = patroni.encryption_of_store(&lowering.site);

@@ -14,7 +14,7 @@ use serde_json::json;
 use crate::component::{Lowering, Site};
 use crate::literal::Name;
 use crate::model::{Upgrade, VersionStep};
-use crate::plan::{Steps, Details, Body, ConfigFile, Cost, Procedure, runbook};
+use crate::plan::{Body, ConfigFile, Cost, Details, Procedure, Steps, runbook};
 use crate::product::postgres::common::image::{Base, FROM, OWN, POSTGRES, after};
 use crate::product::postgres::patroni::Patroni;
 use crate::words::Words;
@@ -39,7 +39,6 @@ pub(super) const UPGRADES: &[Upgrade] = &[
                   data; the runbook of that upgrade describes the rollback",
     },
 ];
-
 
 /// The major version of the image that is built for the members, and the former one, whose programs it has too. `None` if it has
 /// only one, or if the author names an image that needs no build.
@@ -84,7 +83,10 @@ pub(super) fn cost(patroni: &Patroni, base: &Base, site: &Site<'_>) -> Cost {
     let Some((new, former)) = versions(patroni, base, site) else {
         return Cost::Restart;
     };
-    let command = format!("cargo xtask run {} upgrade {}", site.cluster, patroni.meta.name.value);
+    let command = format!(
+        "cargo xtask run {} upgrade {}",
+        site.cluster, patroni.meta.name.value
+    );
     Cost::Steps(Steps::renewed(Words::new(
         format!(
             "the data stays on PostgreSQL {former} until you run `{command}`, after all members have the new image; the runbook has the steps (\"{}\")",
@@ -102,13 +104,20 @@ fn title(new: u64, former: u64) -> String {
 
 /// The procedures of the upgrade; none if the image has only one version.
 pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Procedure> {
-    let (english, chinese) = (include_str!("major/runbook.md.hbs"), include_str!("major/runbook.zh.md.hbs"));
+    let (english, chinese) = (
+        include_str!("major/runbook.md.hbs"),
+        include_str!("major/runbook.zh.md.hbs"),
+    );
     data(patroni, lowering).map_or_else(Vec::new, |data| runbook(english, chinese, &data))
 }
 
 pub(super) fn automate(patroni: &Patroni, lowering: &Lowering<'_>, details: &mut Details) {
     if let Some(data) = data(patroni, lowering) {
-        details.automate(&patroni.meta.name.value, include_str!("major/commands.md.hbs"), &data);
+        details.automate(
+            &patroni.meta.name.value,
+            include_str!("major/commands.md.hbs"),
+            &data,
+        );
     }
 }
 

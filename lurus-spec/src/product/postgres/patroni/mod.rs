@@ -332,7 +332,9 @@ impl Component for Patroni {
         super::common::activity::describe(details.workload_mut(name), &self.contents());
         details.workload_mut(name).is_rebuilt_by_peers = true;
         details.workload_mut(name).secret_files = vec!["members", "told"];
-        details.temporary_logins.extend(temporary_login::all(self, lowering));
+        details
+            .temporary_logins
+            .extend(temporary_login::all(self, lowering));
         details.probes.extend(proxies::probes(self, lowering));
         operations::automate(self, lowering, details);
     }

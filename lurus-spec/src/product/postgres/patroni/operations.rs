@@ -3,14 +3,14 @@
 use serde_json::{Value, json};
 
 use crate::component::Lowering;
-use crate::model::Encryption;
 use crate::literal::Name;
-use crate::words::Words;
+use crate::model::Encryption;
 use crate::plan::{Comparison, Details, Procedure, runbook, runbook_words};
 use crate::product::postgres::common::copy;
 use crate::product::postgres::common::image::{POSTGRES, installed};
 use crate::product::postgres::patroni::configuration::{self, PRIMARY_START};
 use crate::product::postgres::patroni::{Patroni, REST, major, move_in};
+use crate::words::Words;
 
 const SCRIPTS: &str = "/etc/patroni";
 
@@ -83,19 +83,29 @@ pub(super) fn automate(patroni: &Patroni, lowering: &Lowering<'_>, details: &mut
     if let [first, _, ..] = lowering.members(name) {
         let promote = runbook_words(["python3", "-c", include_str!("promote.py")]);
         let members = Vec::from_iter(lowering.members(name).iter().map(|member| &member.name));
-        let data = json!({"name": name, "first": first.name, "members": members, "promote": promote});
+        let data =
+            json!({"name": name, "first": first.name, "members": members, "promote": promote});
         details.automate(name, include_str!("commands.md.hbs"), &data);
     }
 }
 
 pub(super) fn member_list(group: &Name, lowering: &Lowering<'_>) -> Comparison {
-    let members = Vec::from_iter(lowering.members(group).iter().map(|member| member.name.clone()));
+    let members = Vec::from_iter(
+        lowering
+            .members(group)
+            .iter()
+            .map(|member| member.name.clone()),
+    );
     // A member that an earlier release has deployed lacks the program.
     let run = r#"[ ! -e "$0" ] || exec python3 "$0" compare "$@""#;
     let words = ["sh", "-c", run, "/etc/patroni/members.py", group.as_str()];
     Comparison {
         what: Words::new("Patroni's member list", "Patroni 的成员列表"),
-        command: words.into_iter().chain(members.iter().map(Name::as_str)).map(str::to_owned).collect(),
+        command: words
+            .into_iter()
+            .chain(members.iter().map(Name::as_str))
+            .map(str::to_owned)
+            .collect(),
         members,
     }
 }

@@ -15,14 +15,37 @@ pub(super) fn all(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<(SecretName
     let all = logins.filter_map(|(user, _, secret)| {
         let temporary = format!("{user}_rotating");
         // A member of a role does not get its REPLICATION attribute.
-        let replicates = contents.others().any(|other| other.name.as_str() == user && other.replicates);
-        if user == "monitor" || Some(user.as_str()) == pooler || replicates || temporary.len() > LONGEST_NAME {
+        let replicates = contents
+            .others()
+            .any(|other| other.name.as_str() == user && other.replicates);
+        if user == "monitor"
+            || Some(user.as_str()) == pooler
+            || replicates
+            || temporary.len() > LONGEST_NAME
+        {
             return None;
         }
         let [create, check, remove] = ["create", "check", "remove"].map(|verb| {
-            ["sh", "/etc/patroni/temporary-login.sh", verb, &user, &temporary].map(str::to_owned).to_vec()
+            [
+                "sh",
+                "/etc/patroni/temporary-login.sh",
+                verb,
+                &user,
+                &temporary,
+            ]
+            .map(str::to_owned)
+            .to_vec()
         });
-        Some((secret, TemporaryLogin { user, temporary, create, check, remove }))
+        Some((
+            secret,
+            TemporaryLogin {
+                user,
+                temporary,
+                create,
+                check,
+                remove,
+            },
+        ))
     });
     all.collect()
 }

@@ -34,14 +34,19 @@ fn all_passwords() {
     )
     .unwrap();
 
-    changes.iter_mut().for_each(|change| change.use_temporary_login(plan));
+    changes
+        .iter_mut()
+        .for_each(|change| change.use_temporary_login(plan));
     changes.sort_by_key(Change::restarts_as_usual);
 
     let (mut stages, mut progress) = (Vec::new(), cluster.begin());
     for round in turns(&changes).chunk_by(is_one_restart) {
         let SharedTask { step, of } = &round[0];
         if step.tells.is_some() {
-            let title = format!("{} for {}", changes[of[0]].name, step.member.name);
+            let title = format!(
+                "{} for {}{}",
+                changes[of[0]].name, step.member.name, step.purpose
+            );
             stages.push(Stage::alone(title, Vec::new()));
             continue;
         }

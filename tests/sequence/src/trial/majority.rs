@@ -1,0 +1,47 @@
+//! The loss of all hosts but one. No cluster survives it, so `status` has to lead the way back.
+
+use anyhow::{Context as _, Result, ensure};
+
+use super::{MOST_COMMANDS, SETTLING, Trial};
+use crate::output::verb;
+use crate::requests::{Kind, now};
+use crate::site::{ROLLOUT, STATUS, eventually};
+
+impl Trial<'_> {
+    pub(super) fn lose_majority(&mut self) -> Result<()> {
+        let (lost, began) = (self.intent.hosts.clone(), now());
+        self.fault.has_struck = true;
+        for &host in &lost {
+            self.site.machines.power_off(host)?;
+        }
+        while let Some(line) = eventually(SETTLING, || self.needed_procedure())? {
+            ensure!(
+                self.commands.len() + 1 < MOST_COMMANDS,
+                "`{line}` would leave no command for the new hosts"
+            );
+            ensure!(self.type_line(&line)?.succeeded(), "`{line}` has failed");
+        }
+        self.site.machines.install(&lost)?;
+        ensure!(
+            self.type_line(ROLLOUT)?.succeeded(),
+            "the rollout onto the new hosts has failed"
+        );
+        self.announced.push((&Kind::ALL, began..now()));
+        ensure!(self.advised_by_status()?.is_none(), "`status` advises more");
+        Ok(())
+    }
+
+    /// `None` once the survivor is a primary, and `status` names no procedure.
+    fn needed_procedure(&self) -> Result<Option<String>> {
+        let status = self.site.read(STATUS)?;
+        let Some(line) = status
+            .advice()
+            .into_iter()
+            .find(|line| verb(line) == Some("run"))
+        else {
+            return self.site.primary().map(|_| None).context(status.text);
+        };
+        println!("$ {STATUS}\n{}", status.text);
+        Ok(Some(line))
+    }
+}

@@ -1,0 +1,102 @@
+//! Hosts that come and go.
+
+use std::sync::LazyLock;
+
+use super::*;
+use crate::fixture::template::placed;
+
+const FIRST: (&str, u8) = ("node-1", 11);
+const SECOND: (&str, u8) = ("node-2", 12);
+const THIRD: (&str, u8) = ("node-3", 13);
+const FOURTH: (&str, u8) = ("node-4", 14);
+
+pub(super) static THREE: LazyLock<Description> =
+    LazyLock::new(|| placed(&[FIRST, SECOND, THIRD], 1));
+pub(super) static FOUR: LazyLock<Description> =
+    LazyLock::new(|| placed(&[FIRST, SECOND, THIRD, FOURTH], 2));
+pub(super) static PRIMARY_MOVED: LazyLock<Description> =
+    LazyLock::new(|| placed(&[FOURTH, SECOND, THIRD], 1));
+pub(super) static BACKUPS_MOVED: LazyLock<Description> =
+    LazyLock::new(|| placed(&[FIRST, SECOND, ("node-3", 15)], 1));
+
+#[test]
+fn a_host_moves_alive() {
+    let (three, moved) = (Commit::of(&THREE), Commit::of(&PRIMARY_MOVED));
+    assert_plan("move", &moved.plan(&moved.finds(three.deployed()), &[]));
+    let four = Commit::of(&FOUR);
+    assert_plan(
+        "move-to-last-host",
+        &moved.plan(&moved.finds(four.deployed()), &[]),
+    );
+}
+
+#[test]
+fn a_host_that_keeps_its_name_moves_after_its_death_once_the_operator_says_so() {
+    let (three, moved) = (Commit::of(&THREE), Commit::of(&BACKUPS_MOVED));
+    let mut observed = moved.finds(three.deployed());
+    assert!(
+        moved
+            .plan(&observed, &[])
+            .contains("stop backups-1 on node-3-old, and copy its volumes to node-3")
+    );
+    observed.former[0].facts = Err("timed out".to_owned());
+    assert!(
+        moved
+            .plan(&observed, &[])
+            .contains("add `--without node-3-old`")
+    );
+    assert_plan(
+        "move-from-dead-host",
+        &moved.plan(&observed, &["node-3-old".to_owned()]),
+    );
+}
+
+#[test]
+fn a_silent_host_that_may_have_the_primary_gets_no_namesake() {
+    let (three, moved) = (Commit::of(&THREE), Commit::of(&PRIMARY_MOVED));
+    let mut observed = moved.finds(three.deployed());
+    observed.former[0].facts = Err("timed out".to_owned());
+    assert!(
+        moved
+            .plan(&observed, &["node-1".to_owned()])
+            .contains("pg-1 on node-1 may still be")
+    );
+}
+
+#[test]
+fn the_only_host_moves_with_all_its_volumes() {
+    let [old, new] = [FIRST, SECOND].map(|host| placed(&[host], 1));
+    let (old, new) = (Commit::of(&old), Commit::of(&new));
+    assert_plan("move-only-host", &new.plan(&new.finds(old.deployed()), &[]));
+}
+
+#[test]
+fn a_stray_member_is_removed_and_a_lost_quorum_names_its_recovery() {
+    let three = Commit::of(&THREE);
+    let mut observed = three.deployed();
+    let stray = Listed {
+        id: "4".into(),
+        name: String::new(),
+        addresses: vec!["10.0.0.14".into()],
+        votes: true,
+    };
+    observed
+        .lists
+        .values_mut()
+        .for_each(|list| list.push(stray.clone()));
+    assert!(
+        three
+            .plan(&observed, &[])
+            .ends_with("1 step\n    1  a member that never started at 10.0.0.14 leaves etcd\n")
+    );
+
+    observed.lists.clear();
+    observed
+        .hosts
+        .extend(["node-1", "node-2"].map(|host| (host.to_owned(), empty_host())));
+    assert!(
+        three
+            .plan(&observed, &[])
+            .contains("run shop quorum-recovery etcd-3")
+    );
+}
