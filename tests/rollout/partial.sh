@@ -40,15 +40,21 @@ signal_web() { for number in "${@:2}"; do on "node-$number" pkill "-$1" --full '
 
 # One instance hangs, and one of another service answers 500 because its HAProxy is gone.
 sick_instances() {
+    # shellcheck disable=SC2016
+    in_edge sh -c 'kill -KILL "$(cat /tmp/eject.pid)"'
     signal_web STOP 2
     on node-3 docker stop lurus-shop-haproxy-3-1 >/dev/null
     eventually has_ejected store-3 web-2
+    says "web-2 is silent" on node-1 sh -c 'docker logs lurus-shop-edge-1-1 2>&1 | grep readiness'
     serves 1
     refuses "web-2 on node-2: fails its readiness check" lurus status shop --on hosts
     grep -qF "a write through haproxy fails on node-3" "$work/said" || fail "status does not name the failed probe"
     on node-3 docker start lurus-shop-haproxy-3-1 >/dev/null
 
-    signal_web STOP 1 3
+    # Two silent instances may only be busy.
+    signal_web STOP 1
+    eventually has_ejected
+    signal_web STOP 3
     eventually all_fail
     eventually has_ejected
     in_edge sh /tmp/nginx.sh drain 0 web-3

@@ -302,9 +302,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hosts_join_and_leave_at_the_end() {
+    fn hosts_that_stay_keep_their_places() {
         for (before, after, instead) in [
-            ("a, b, c", "b, c", Some("a, b")),
+            ("a, b, c", "b, c", Some("c, b")),
             ("a, b", "c, a, b", Some("a, b, c")),
             ("a, b", "b, a", Some("a, b")),
             ("a, b, c", "a, b", None),

@@ -67,3 +67,34 @@ pub(super) fn has_lost_its_progress(run: &Run<'_>, journal: &Journal) -> bool {
             )
         })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fixture::template::TEMPLATE;
+
+    #[test]
+    fn the_first_member_that_is_up_swaps_its_steps_with_the_first() {
+        let plan = &TEMPLATE.compiled[0].plans["hosts"];
+        let acting = |group: &str, without: &[&str]| {
+            let (group, mut values) = (
+                plan.workload(&group.parse().unwrap()).unwrap(),
+                Values::new(),
+            );
+            note(
+                &mut values,
+                &Vec::from_iter(without.iter().map(ToString::to_string)),
+            );
+            Vec::from_iter(
+                group
+                    .members
+                    .iter()
+                    .map(|one| acting(plan, group, one, &values).index),
+            )
+        };
+        assert_eq!(acting("pg", &["node-1"]), [2, 1, 3]);
+        assert_eq!(acting("pg", &["node-1", "node-2"]), [3, 2, 1]);
+        assert_eq!(acting("pg", &["node-2"]), [1, 2, 3]);
+        assert_eq!(acting("web", &["node-1"]), [1, 2, 3]);
+    }
+}

@@ -1,7 +1,9 @@
 # What a host does for members that move: moving.sh PROJECT WORD ARGUMENT…. Each word may be repeated.
 project=$1 word=$2 label=com.docker.compose
 shift 2
-containers() { for member; do docker ps --all --quiet --filter "label=$label.project=$project" --filter "label=$label.service=$member"; done; }
+# A container of somebody else inherits the first label from an image that Compose has built.
+own() { docker ps --quiet --filter "label=$label.project=$project" --filter "label=$label.oneoff" "$@"; }
+containers() { for member; do own --all --filter "label=$label.service=$member" || return; done; }
 path_of() { docker volume inspect --format '{{.Mountpoint}}' "${project}_$1"; }
 exact_tar() { tar --numeric-owner --sparse --xattrs --xattrs-include='*' "$@"; }
 # shellcheck disable=SC2086
@@ -10,9 +12,9 @@ case $word in
     stop | remove)
         found=$(containers "$@")
         [ -n "$found" ] || exit 0
-        docker stop $found
+        docker stop $found >/dev/null
         found=$(containers "$@")
-        [ $word = stop ] || [ -z "$found" ] || docker rm --volumes $found
+        [ "$word" = stop ] || [ -z "$found" ] || docker rm --volumes $found >/dev/null
         ;;
     # size VOLUME…: in KiB.
     size)
@@ -34,7 +36,7 @@ case $word in
     # send|receive|install VOLUME. Half a copy never has the volume's name.
     send)
         path=$(path_of "$1")
-        writers=$(docker ps --quiet --filter "volume=${project}_$1" --filter "label=$label.project=$project")
+        writers=$(own --filter "volume=${project}_$1")
         [ -z "$writers" ] || docker stop $writers >&2
         exact_tar --directory "$path" --create .
         ;;

@@ -663,8 +663,9 @@ vacate() {
 leave() {
     find_folder
     make_state
-    # By the project's name, because an interrupted run may have deleted the files.
-    ! command -v docker > /dev/null || (cd / && docker compose --project-name lurus-recommended down --remove-orphans)
+    # Without containers, an interrupted run may have deleted files that Compose needs.
+    containers=$(! command -v docker > /dev/null || container_hashes lurus-recommended)
+    [ -z "$containers" ] || docker compose -f "$folder/docker-compose.yml" down --remove-orphans
     list_system
     remove_others 'chrony nftables' "$firewall /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf"
     name_hosts < /dev/null

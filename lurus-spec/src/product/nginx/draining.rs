@@ -107,7 +107,7 @@ fn called_on_own_host<'a>(group: &'a Name, lowering: &Lowering<'a>) -> BTreeSet<
         let needs = declarations.flat_map(|(_, declaration)| &declaration.needs);
         for need in needs.filter(|need| &need.group == caller) {
             let endpoint = lowering.endpoint(&need.endpoint);
-            if endpoint.is_some_and(|endpoint| ["http", "postgres"].contains(&endpoint.protocol))
+            if endpoint.is_some_and(|endpoint| ["http", "postgresql"].contains(&endpoint.protocol))
                 && let Some(Reached::Beside { group, .. }) =
                     lowering.reached(caller, &need.endpoint)
                 && found.insert(group)

@@ -44,7 +44,7 @@ sleep() { :; }
 awaits() { echo check >>guards; }
 soon() { :; }
 serves() { :; }
-lock() { echo "lock $2" >>guards; [ ! -e locked ] || { cat locked >&2; return 1; }; }
+lock() { echo "lock $2" >>guards; [ ! -e locked ] || { cat locked >&2; return 10; }; }
 read_history() { :; }
 unlock() { echo "unlock $2" >>guards; }
 "#;

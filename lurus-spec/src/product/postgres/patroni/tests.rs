@@ -235,9 +235,15 @@ fn clients_of_another_network_are_let_in_by_the_address_that_they_come_from() {
     let pg = cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd).database("lurus"));
     cluster.add(HaProxy::new("haproxy").on(NODES).network(APP).postgres(&pg));
     let list = file(&cluster, "hosts/node-1/config/pg-1/patroni/patroni.yml");
-    assert!(list.contains("host lurus app 10.0.1.12/32"), "{list}");
+    assert!(
+        list.contains("host lurus app,app_rotating 10.0.1.12/32"),
+        "{list}"
+    );
     let list = file(&cluster, "local/config/pg-1/patroni/patroni.yml");
-    assert!(list.contains("host lurus app 10.0.1.0/24"), "{list}");
+    assert!(
+        list.contains("host lurus app,app_rotating 10.0.1.0/24"),
+        "{list}"
+    );
 }
 
 #[test]
@@ -405,9 +411,9 @@ fn each_user_is_let_in_to_its_databases_and_has_a_connection_string() {
     let folder = "hosts/node-1/config/pg-1/patroni";
     let list = file(&cluster, &format!("{folder}/patroni.yml"));
     for line in [
-        "host lurus_billing,lurus_provider lurus 10.0.1.12/32",
-        "host lurus_billing,reports reporting 10.0.1.12/32",
-        "host lurus_provider anna 10.0.1.12/32",
+        "host lurus_billing,lurus_provider lurus,lurus_rotating 10.0.1.12/32",
+        "host lurus_billing,reports reporting,reporting_rotating 10.0.1.12/32",
+        "host lurus_provider anna,anna_rotating 10.0.1.12/32",
         "wal_level: logical",
         "work_mem: \"16MB\"",
         "shared_preload_libraries: pg_stat_statements",

@@ -206,7 +206,7 @@ fn members_that_restart_let_a_new_one_in_first() {
 fn no_rollout_is_promised_for_a_new_machine_or_a_new_address() {
     for (name, expected) in [
         ("old", "from old to node-3"),
-        ("node-3", "refuses new addresses"),
+        ("node-3", "if the machines stay the same"),
     ] {
         let older = |text: &str| {
             text.replace("node-3", name)

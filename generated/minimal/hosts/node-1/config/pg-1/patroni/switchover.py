@@ -172,12 +172,18 @@ def main(rest: str, wanted: str | None = None) -> None:
     # The shutdown then has little left to write.
     run(primary, "CHECKPOINT", 1800)
     long = f"SELECT pid, usename, datname, extract(epoch FROM now() - xact_start)::int {CLIENTS} AND xact_start < now() - interval '2 s'"
-    # Other clients keep working meanwhile.
-    until(lambda: not run(primary, long), 30, 0.5)
-    begin, order = time.monotonic(), "hold/0"
+    deadline, order = time.monotonic() + 30, "hold/0"
     try:
-        # Pools first: they connect through the routers.
-        each(pools, Pool.pause)
+        while True:
+            # Other clients keep working meanwhile.
+            until(lambda: not run(primary, long), deadline - time.monotonic(), 0.5)
+            begin = time.monotonic()
+            # Pools first: they connect through the routers.
+            each(pools, Pool.pause)
+            if time.monotonic() > deadline or not run(primary, long):
+                break
+            # A transaction was still young when the pause began.
+            pools = each(each(pools, Pool.resume), Pool.open)
         each(routers, lambda router: router.tell(f"hold/{PAUSE}"))
         with closing(primary):
             time.sleep(0.2)

@@ -41,7 +41,7 @@ install_scripts() {
     for file in nginx.sh eject.sh checks.tsv; do
         if [ -e /etc/nginx/$file ]; then cat /etc/nginx/$file > /tmp/$file.new && mv /tmp/$file.new /tmp/$file; else rm -f /tmp/$file; fi
     done
-    # After a reload, the output of this script is that of `docker exec`, and not the container's log.
+    # After a reload, the output of this script goes to whoever has run it, and not to the log.
     log=/proc/1/fd/2
     [ -w $log ] || log=/dev/null
     if [ -e /tmp/eject.sh ]; then supervise < /dev/null >> $log 2>&1 & else rm -rf $failing; fi

@@ -35,6 +35,12 @@ def leader(members: Members) -> str:
     return next((name for name, member in members.items() if member["role"].endswith("leader")), "")
 
 
+def answers(member: dict[str, str]) -> bool:
+    """The lock of a dead primary lasts for a while."""
+    url = member["api_url"].rsplit("/", 1)[0] + "/leader"
+    return shell('! curl -fs -o /dev/null --max-time 5 "$1" || echo yes', url) == "yes"
+
+
 def compare(component: str, *described: str) -> None:
     _, members = cluster()
     primary = leader(members)
@@ -45,7 +51,10 @@ def compare(component: str, *described: str) -> None:
         if state is None:
             print(f"Patroni does not list {name}")
         elif primary and name != primary and state in ("running", "start failed", "crashed", "in archive recovery"):
-            print(f"{name} does not stream from the primary ({state}); if that lasts for minutes, rebuild it\tprocedure rebuild {name}")
+            if answers(members[primary]):
+                print(f"{name} does not stream from the primary ({state}); if that lasts for minutes, rebuild it\tprocedure rebuild {name}")
+            else:
+                print(f"{name} does not stream, and the primary {primary} does not answer; if it is dead, its lock expires soon")
     if members and not primary:
         best = max(members, key=lambda name: position(members[name]))
         print(f"there is no primary; if the missing members are lost for good, promote {best}\tprocedure forced-failover {best}")
@@ -65,8 +74,8 @@ def can_rebuild(name: str) -> None:
     primary = leader(members)
     if primary == name:
         sys.exit(f"{name} is the primary: switch over first")
-    if not primary or members[primary]["state"] != "running":
-        sys.exit(f"no primary runs, so {name} may have the only copy of the data")
+    if not primary or members[primary]["state"] != "running" or not answers(members[primary]):
+        sys.exit(f"no primary answers, so {name} may have the only copy of the data")
 
 
 def rebuild(name: str) -> None:
