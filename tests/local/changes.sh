@@ -17,8 +17,8 @@ within=(env -u LURUS_E2E_STAGE) store_options=(--contract "$folder/local/clients
 
 inside() { lurus exec $cluster "$1" --on local -- "${@:2}" </dev/null; }
 sql() { inside pg psql -XAt --dbname=orders --command "$1"; }
-rotate() { lurus secrets rotate $cluster "$@" --yes; }
-cargo() { lurus "${@:2}" --yes; }
+sources=$PWD
+cargo() (cd "$sources" && if [ "$2" = run ]; then lurus "${@:2}" --yes; else lurus "${@:2}"; fi)
 
 stage() {
     tell_clients plain "$2"
@@ -31,8 +31,8 @@ settle() {
     local end=$((SECONDS + 300)) advice earlier=
     until lurus status $cluster >"$work/said" 2>&1; do
         [ $SECONDS -lt $end ] || fail "$(<"$work/said")"
-        advice=$(sed -En '/ logs /d; s/^ +((docker|cargo) .*)/\1/p; s/.*; on the primary: /inside pg /p' "$work/said")
-        [ "$advice" != "$earlier" ] || (cd "$work" && package=. eval "$advice") </dev/null
+        advice=$(sed -En '/ logs /d; s/^ +((docker|cargo) .*)/\1/p; s/.*; on the primary: /cargo xtask exec e2e-life pg --on local -- /p' "$work/said")
+        [ "$advice" != "$earlier" ] || (cd "$work" && echo "$ $advice" && eval "$advice") </dev/null
         earlier=$advice
         sleep 2
     done
@@ -77,10 +77,10 @@ drift() {
 
 more_members() {
     stage 2 "a user fewer; more members of etcd, PostgreSQL and Redis"
-    # The runbook's commands, with Ctrl-C for those in the foreground, and its five seconds after each start.
-    sed -En '/^#+ Add members/,/^#+ Remove members/s/^ *(docker .*)/\1/p' "$folder/book/local/components/etcd.md" |
-        sed -E '/ run /s/.*/timeout --signal INT 20 & || true/; / up /s/$/; sleep 15/' >"$work/steps"
-    (cd "$work" && sh -ex steps </dev/null 2>&1 | cut -c -200 | grep -v '^{')
+    # The runbook's commands, with `docker stop` for Ctrl-C, and a pause after each start.
+    sed -En '/id="add-members"/,/id="remove-members"/s/^ *(docker .*)/\1/p' "$folder/book/local/components/etcd.md" |
+        sed -E 's/ run (.*)/ run --detach --name lurus-e2e-first \1; sleep 15; docker stop lurus-e2e-first/; / up /s/$/; sleep 15/' >"$work/steps"
+    (cd "$work" && sh -ex steps </dev/null)
     lurus up $cluster
     [ "$(inside etcd-1 etcdctl member list | grep -c ', started,')" = 5 ] || fail "the new etcd members have not joined"
     settle
@@ -92,7 +92,7 @@ fewer_shards() {
     settle
     stage 4 "fewer shards, and all passwords"
     lurus up $cluster
-    rotate
+    lurus secrets rotate $cluster --yes
     settle
 }
 

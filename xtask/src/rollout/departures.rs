@@ -44,7 +44,7 @@ impl Departure<'_> {
         self.member.name.as_str()
     }
 
-    fn moves_data(&self) -> bool {
+    pub(super) fn moves_data(&self) -> bool {
         self.successor.is_some() && !self.workload.volumes.is_empty()
     }
 }
@@ -64,18 +64,28 @@ impl<'p> Departures<'p> {
                 .map(|new| new.host.as_str())
                 .chain(moves.iter().map(|one| one.host())),
         );
-        // Without data to move, the successor of the last instance can start first.
+        // Without data to move, successors can start first. They do if the others could not stand in for those that leave.
         let is_needed = |one: &&Departure<'_>| {
-            one.is_running
-                && is_served(one.workload)
-                && !one
-                    .workload
-                    .members
-                    .iter()
-                    .any(|peer| observed.is_ready(peer))
+            let group = one.workload;
+            let ready = group
+                .members
+                .iter()
+                .filter(|peer| observed.is_ready(peer))
+                .count();
+            let is_short = is_served(group) && ready * 2 < group.members.len();
+            let flows = plan.flows.iter().filter(|flow| flow.to == group.name);
+            let mut callers = flows
+                .filter_map(|flow| plan.workload(&flow.from))
+                .filter(|caller| caller.connections.is_some());
+            let is_beside = |caller: &Workload| {
+                all.iter()
+                    .any(|other| other.workload.name == caller.name && other.host() == one.host())
+            };
+            // No load balancer takes it out for applications on other hosts.
+            one.is_running && (is_short || group.volumes.is_empty() && !callers.all(is_beside))
         };
         let mut needed = BTreeSet::from_iter(all.iter().filter(is_needed).map(Departure::host));
-        needed.retain(|host| moves.iter().all(|one| one.host() != *host));
+        needed.retain(|host| !busy.contains(host));
         let is_early = |one: &Departure<'_>| {
             // Other stores hand their data over, or forget a member, only while it runs.
             let can_stop = one.workload.volumes.is_empty()
@@ -242,9 +252,19 @@ fn departure<'p>(
     // The old container is removed once the copy is complete, and the new one is created after that. So whoever has the container
     // has the newest data.
     let has_container = facts.has_container(name);
-    let needs_copy = successor.is_some_and(|new| {
-        !observed.has_container(new) && (has_container || !observed.has_volumes(workload, new))
-    });
+    let lacks_volume = |new: &Member| {
+        let there = observed.machine(new.host.as_str());
+        let mut volumes = workload
+            .volumes
+            .iter()
+            .map(|volume| Workload::volume(new, volume));
+        volumes.any(|volume| {
+            facts.volumes.contains(&volume)
+                && there.is_none_or(|there| !there.volumes.contains(&volume))
+        })
+    };
+    let needs_copy = successor
+        .is_some_and(|new| !observed.has_container(new) && (has_container || lacks_volume(new)));
     let is_carried = needs_copy
         && has_volumes(facts, workload, &member)
         && transport(plan, workload) != Some(Transport::Rebuilt);

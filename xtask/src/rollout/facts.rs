@@ -39,7 +39,7 @@ pub(super) struct HostFacts {
     pub(super) marks: BTreeSet<String>,
     /// Members whose containers were made from another folder than the cluster's.
     pub(super) elsewhere: BTreeSet<String>,
-    /// The volumes of the cluster, as its compose file names them.
+    /// The volumes of the cluster that are not empty, as its compose file names them.
     pub(super) volumes: BTreeSet<String>,
     /// How its system differs from the files that it has.
     pub(super) drift: Vec<String>,

@@ -15,6 +15,8 @@ pub(super) struct FormerHost {
     pub(super) ssh: Alias,
     /// By network.
     pub(super) addresses: BTreeMap<String, String>,
+    /// Those that no described host has taken over.
+    own_addresses: Vec<String>,
     /// Its answer, or why there is none.
     pub(super) facts: Result<HostFacts, String>,
 }
@@ -25,8 +27,8 @@ impl FormerHost {
     }
 
     pub(super) fn is(&self, facts: &HostFacts) -> bool {
-        self.addresses
-            .values()
+        self.own_addresses
+            .iter()
             .any(|address| facts.addresses.contains(address))
     }
 }
@@ -46,6 +48,16 @@ pub(super) fn in_use(plan: &Plan) -> BTreeSet<&str> {
     members.map(|member| member.host.as_str()).collect()
 }
 
+/// The values of all components' options, item by item. A store may list hosts in other options than `on`.
+fn named_by_components(settings: &str) -> BTreeSet<&str> {
+    let values = settings
+        .lines()
+        .filter_map(|line| line.strip_prefix("component ")?.split_once(" = "));
+    values
+        .flat_map(|(_, value)| value.trim_matches('"').split(", "))
+        .collect()
+}
+
 /// Those of these settings. They have not been asked yet.
 pub(super) fn find<'t>(
     plan: &Plan,
@@ -60,7 +72,7 @@ pub(super) fn find<'t>(
         .collect();
     let mut found: Vec<FormerHost> = Vec::new();
     for text in settings {
-        let before = Record::parse(text);
+        let (before, used) = (Record::parse(text), named_by_components(text));
         for subject in before.subjects() {
             let Subject::Host(name) = subject else {
                 continue;
@@ -72,8 +84,25 @@ pub(super) fn find<'t>(
                     .get(name)
                     .is_some_and(|facts| facts.settings.contains(text))
             };
-            if addresses.values().any(|one| known.contains(one))
-                || !before.has_members_on(name)
+            let own_addresses = Vec::from_iter(
+                addresses
+                    .values()
+                    .filter(|one| !known.contains(*one))
+                    .cloned(),
+            );
+            let keeps_members = || {
+                let mut members = plan
+                    .members()
+                    .filter(|(_, one)| one.host.as_str() == name)
+                    .peekable();
+                members.peek().is_some()
+                    && members.all(|(_, one)| {
+                        addresses.get(one.network.as_str()) == Some(&one.address.to_string())
+                    })
+            };
+            if own_addresses.is_empty()
+                || !used.contains(name.as_str())
+                || keeps_members()
                 || is_readdressed()
             {
                 continue;
@@ -86,7 +115,7 @@ pub(super) fn find<'t>(
             }
             let value = |option| recorded(&before, subject, option).pop();
             // ~/.ssh/config may lead to the new machine by now.
-            let own_address = addresses.values().next().filter(|_| alias != *name);
+            let own_address = own_addresses.first().filter(|_| alias != *name);
             let options = [
                 (
                     "HostName",
@@ -105,6 +134,7 @@ pub(super) fn find<'t>(
                     options: options.collect(),
                 },
                 addresses,
+                own_addresses,
                 facts: Err("it is left out".to_owned()),
             });
         }

@@ -49,7 +49,11 @@ look() {
     label=com.docker.compose
     docker ps --all --filter "label=$label.project=$project" --filter "label=$label.oneoff=False" \
         --format "{{.Label \"$label.service\"}} {{.Label \"$label.project.working_dir\"}}" 2>/dev/null | grep -v " $home\$"
-    say volumes; docker volume ls --quiet 2>/dev/null | sed -n "s/^${project}_//p"
+    say volumes
+    # `compose run` creates the volumes of all members, so an empty one says nothing.
+    docker volume ls --format '{{.Name}} {{.Mountpoint}}' 2>/dev/null | sed -n "s/^${project}_//p" | while read -r name path; do
+        [ -n "$(find "$path" -maxdepth 0 -empty 2>/dev/null)" ] || echo "$name"
+    done
     say drift; [ ! -e "$state/brought" ] || [ -d "$before" ] || sh "$home/rollout.sh" drift 2>/dev/null
     say secrets
     # Only digests leave the host.

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use lurus_spec::ir::Plan;
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Member, Workload};
+use lurus_spec::record::Record;
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
@@ -31,7 +32,7 @@ pub(super) struct Moving<'a, 'p> {
 
 impl Moving<'_, '_> {
     /// Lets a later run find the former hosts, whichever commit it deploys.
-    pub(super) fn remember(&self) -> Stage {
+    pub(super) fn remember(&self, now: &Record) -> Stage {
         let state = Hosts::state_folder(self.plan);
         let hosts = self
             .observed
@@ -50,6 +51,21 @@ impl Moving<'_, '_> {
             )
         });
         let mut stage = Stage::of(steps.collect());
+        // After a revert, nobody else could tell it where its members are.
+        for host in self
+            .observed
+            .former
+            .iter()
+            .filter(|host| host.facts.is_ok() && !self.observed.has_survivors())
+        {
+            let save = Root(host.name()).script(include_str!("remember.sh"), &[&state]);
+            let line = format!("{} | {save}", quoted(&["printf", "%s", &now.to_string()]));
+            stage.steps.push(Step::new(
+                StepKind::Prepare,
+                format!("{} notes where its members go", host.name()),
+                vec![line],
+            ));
+        }
         for host in self
             .observed
             .former
@@ -134,13 +150,8 @@ impl Moving<'_, '_> {
             .iter()
             .filter(|other| other.component != one.workload.component);
         let mut shared = others.flat_map(|other| &other.shared_volumes);
-        let has_survivors = self
-            .observed
-            .hosts
-            .values()
-            .any(|facts| !facts.containers.is_empty());
         one.is_on_former_host
-            && has_survivors
+            && self.observed.has_survivors()
             && one.workload.leads.is_none()
             && one.workload.connections.is_none()
             && shared.all(|volume| volume.group != one.workload.name)

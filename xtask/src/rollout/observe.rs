@@ -96,27 +96,28 @@ impl Observed {
                 .iter()
                 .any(|group| group.component.as_str() == name && !group.volumes.is_empty())
         };
+        // They stand for all components without data.
+        let names =
+            Vec::from_iter(self.former.iter().map(|host| host.ssh.host.as_str())).join(", ");
         let lines = |settings: &String| {
             let lines =
                 settings
                     .lines()
                     .filter_map(|line| match Vec::from_iter(line.splitn(5, ' '))[..] {
                         ["host", host, ..] if is_former(host) => Some(format!("{line}\n")),
-                        ["component", name, "on", ..] if has_data(name) => {
+                        ["component", name, _, "=", hosts]
+                            if has_data(name)
+                                && hosts.trim_matches('"').split(", ").all(|host| {
+                                    is_former(host) || plan.inventory.find_host(host).is_some()
+                                }) =>
+                        {
                             Some(format!("{line}\n"))
-                        }
-                        ["component", name, "on", "=", hosts] => {
-                            let hosts = Vec::from_iter(
-                                hosts
-                                    .trim_matches('"')
-                                    .split(", ")
-                                    .filter(|host| is_former(host)),
-                            );
-                            Some(format!("component {name} on = \"{}\"\n", hosts.join(", ")))
                         }
                         _ => None,
                     });
-            lines.collect()
+            lines
+                .chain([format!("component - on = \"{names}\"\n")])
+                .collect()
         };
         self.settings().into_iter().map(lines).collect()
     }
@@ -130,6 +131,13 @@ impl Observed {
                 .any(|address| facts.addresses.contains(address))
         });
         Instance::new(&entry.name, machine.map_or(&entry.id, |(host, _)| host))
+    }
+
+    /// Whether a described host has run the cluster before this move.
+    pub(super) fn has_survivors(&self) -> bool {
+        self.hosts
+            .values()
+            .any(|facts| !facts.containers.is_empty() && !facts.marks.contains("first"))
     }
 
     pub(super) fn runs(&self, member: &Member) -> bool {
@@ -197,8 +205,13 @@ impl Rollout<'_> {
             let lists = member_lists::ask(&Hosts, self.plan, commands, &members, |line| {
                 shell.ask(&quoted(&["probe", line]))
             });
-            if let [list] = &lists[..] {
-                observed.lists.insert(group.name.clone(), list.clone());
+            match &lists[..] {
+                [] => {}
+                [list] => drop(observed.lists.insert(group.name.clone(), list.clone())),
+                [..] => refuse(vec![format!(
+                    "the members of {} have different member lists: if hosts have returned after a quorum recovery, turn them off, and replace them with empty ones; else run the command again",
+                    group.name
+                )])?,
             }
         }
         observed.drained = drain::drained(&Hosts, self.plan, &shell, |one| observed.runs(one));

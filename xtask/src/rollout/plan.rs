@@ -93,7 +93,7 @@ impl Rollout<'_> {
         let mut concerned = hosts.clone();
         concerned.retain(|host, _| change.concerned.contains(*host));
 
-        let mut all = vec![moving.remember()];
+        let mut all = vec![moving.remember(&self.compiled.record)];
         if !concerned.is_empty() {
             all.push(self.pass.questions(&Hosts, plan));
             all.extend(roles.canary);

@@ -169,12 +169,22 @@ impl<'d> Commit<'d> {
             rolls_back: false,
             extent: Extent::Whole,
         };
+        let mut shell = shell(self.workspace.above_generated());
+        // Once node-1 has lost its PostgreSQL member to a move, that of node-2 leads.
+        let is_silent = observed.former.iter().any(|host| host.facts.is_err());
+        if !is_silent
+            && !observed
+                .machine("node-1")
+                .is_some_and(|facts| facts.has_container("pg-1"))
+        {
+            shell.prelude = shell.prelude.replace("node-1", "node-2");
+        }
         let mut rollout = Rollout {
             workspace: &self.workspace,
             description: self.description,
             compiled,
             plan: &compiled.plans[Hosts.name()],
-            shell: &shell(self.workspace.above_generated()),
+            shell: &shell,
             images: &SavedImages::default(),
             without,
             patience: None,

@@ -75,6 +75,46 @@ impl Rollout<'_> {
         refuse(departures.refusals(self.plan, observed, self.without))
     }
 
+    /// If no host stays, only the former ones can show that this clone is behind. They are about to lose their secrets.
+    fn check_sole_owners(&self, options: &Options, observed: &Observed) -> Result<(), Failure> {
+        if observed.has_survivors() {
+            return Ok(());
+        }
+        let files = observed
+            .hosts
+            .keys()
+            .map(|host| fs::read_to_string(self.folder(host).join(".env")));
+        let (secrets, cluster) = (
+            String::from_iter(files.flatten()),
+            self.plan.folder.as_str(),
+        );
+        let mut found = Vec::new();
+        for host in &observed.former {
+            let (name, Ok(facts)) = (host.name(), &host.facts) else {
+                continue;
+            };
+            if let others @ [_, ..] = &problems::others(facts, &secrets)[..] {
+                found.push(format!(
+                    "{name} has other values of {}: run `git pull`; if they are not sealed, revert the move, run `cargo xtask secrets fetch {cluster}`, and make it again",
+                    others.join(", ")
+                ));
+            }
+            if facts.marks.contains(journal::FILE)
+                || !facts.lock.is_empty() && !lock::is_abandoned(&facts.lock)
+            {
+                found.push(format!("another command on {name} is unfinished: revert the move, and see `cargo xtask status {cluster} --on hosts`"));
+            }
+            if !options.rolls_back {
+                found.extend(missing_commits(
+                    cluster,
+                    &options.checkout,
+                    [&facts.history],
+                ));
+            }
+        }
+        refuse(found)
+    }
+
     /// Refuses to begin while anything speaks against it.
     pub(super) fn check_hosts(
         &self,
@@ -85,6 +125,7 @@ impl Rollout<'_> {
         let lists = ListChange::all(self.plan, observed);
         if options.on == On::Hosts && options.extent == Extent::Whole {
             self.check_members(observed)?;
+            self.check_sole_owners(options, observed)?;
         }
         let mut found = Vec::new();
         let mut locks = BTreeSet::new();

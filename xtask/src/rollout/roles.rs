@@ -76,15 +76,24 @@ impl Rollout<'_> {
         anyway: bool,
     ) -> Result<BTreeSet<String>, Failure> {
         let departures = &change.departures;
-        let orphaned = Vec::from_iter(
-            departures
-                .orphaned
-                .iter()
+        let alive = departures
+            .early
+            .iter()
+            .filter(|one| one.moves_data())
+            .map(|one| (one.workload, &one.member, one.host()));
+        let dead = departures
+            .orphaned
+            .iter()
+            .map(|(group, member, host)| (*group, *member, host.as_str()));
+        // Their successors start empty, so a primary has to vouch for the data.
+        let moving = Vec::from_iter(
+            alive
+                .chain(dead)
                 .filter(|(group, ..)| group.switchover.is_some()),
         );
         let described = self.plan.members().filter(|(group, one)| {
             change.restarted.contains(one.name.as_str())
-                || orphaned.iter().any(|(other, ..)| other.name == group.name)
+                || moving.iter().any(|(other, ..)| other.name == group.name)
         });
         let leaving = departures
             .early
@@ -95,7 +104,7 @@ impl Rollout<'_> {
             .chain(leaving)
             .filter(|(_, one)| observed.runs(one));
         let leaders = leaders_among(&Hosts, self.plan, self.shell, anyway, asked)?;
-        let leaderless = orphaned.iter().filter(|(group, ..)| {
+        let leaderless = moving.iter().filter(|(group, ..)| {
             !group
                 .members
                 .iter()
@@ -103,7 +112,7 @@ impl Rollout<'_> {
         });
         let refusals = leaderless.map(|(group, member, host)| {
             format!(
-                "no member of {} that answers is the primary, so {} on {host} may still be: turn {host} off, wait for the failover, and run the command again; if none comes, see `cargo xtask status {} --on hosts`",
+                "no member of {} that answers is the primary, so {} on {host} may still be, or have the newest data: if {host} is dead, see that it is off, and wait for the failover; else see `cargo xtask status {} --on hosts`",
                 group.name, member.name, self.plan.folder
             )
         });

@@ -19,7 +19,7 @@ use lurus_spec::targets::local::Local;
 use self::host::Host;
 use super::filter;
 use crate::changes::Compose;
-use crate::changes::relocated::{Relocation, obstacle, relocations};
+use crate::changes::relocated::{Relocation, Transport, obstacle, relocations, transport};
 use crate::changes::rounds::Round;
 use crate::description::Description;
 use crate::sync::Comparison;
@@ -140,7 +140,7 @@ pub(in crate::changes) fn orders(
             continue;
         }
         let how = match get_other_addresses(&changes) {
-            true => "if the machines stay the same, follow \"Change host addresses\" in the runbook; onto a new machine, `rollout` moves the members".to_owned(),
+            true => "if the machines stay the same, follow \"Change host addresses\" in the runbook; onto a new machine, `rollout` moves the members if another host stays, and else starts empty: give the new one a new name".to_owned(),
             false => format!("`cargo xtask rollout {}` does it", compiled.name),
         };
         out += &format!(
@@ -188,6 +188,11 @@ fn moves(plan: &Plan, before: &Record, relocated: &[Relocation<'_>]) -> String {
         .any(|(_, member)| before.has_members_on(member.host.as_str()))
     {
         format!("`cargo xtask rollout {cluster}` moves them")
+    } else if relocated
+        .iter()
+        .any(|moved| transport(plan, moved.workload) == Some(Transport::Rebuilt))
+    {
+        "no host stays, so `rollout` starts an empty cluster: to keep the data, move one host at a time".to_owned()
     } else {
         format!(
             "no host stays, so the data moves only with `cargo xtask rollout {cluster} --from {}`",

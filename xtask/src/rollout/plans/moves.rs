@@ -100,3 +100,35 @@ fn a_stray_member_is_removed_and_a_lost_quorum_names_its_recovery() {
             .contains("run shop quorum-recovery etcd-3")
     );
 }
+
+#[test]
+fn a_member_does_not_leave_a_store_that_has_no_primary() {
+    let (three, moved) = (Commit::of(&THREE), Commit::of(&PRIMARY_MOVED));
+    let mut observed = three.deployed();
+    let containers = &mut observed.hosts.get_mut("node-1").unwrap().containers;
+    containers
+        .iter_mut()
+        .for_each(|made| made.container.state = "exited".into());
+    assert!(
+        moved
+            .plan(&moved.finds(observed), &[])
+            .contains("or have the newest data")
+    );
+}
+
+#[test]
+fn a_machine_stays_a_former_one_if_its_successor_takes_one_of_its_addresses() {
+    let compiled = &PRIMARY_MOVED.compiled[0];
+    let settings =
+        THREE.compiled[0].record.to_string() + "host node-1 address = \"10.0.0.14 on floating\"\n";
+    let found = former::find(
+        &compiled.plans["hosts"],
+        &compiled.record,
+        &BTreeMap::new(),
+        [&settings],
+    );
+    assert_eq!(
+        Vec::from_iter(found.iter().map(|host| host.name())),
+        ["node-1"]
+    );
+}
