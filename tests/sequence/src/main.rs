@@ -33,19 +33,18 @@ const LISTS: &str = "tests/sequence/lists";
 enum Sequence {
     /// Run the steps of a file
     List {
+        /// One step on each line
         file: PathBuf,
         #[command(flatten)]
         options: Options,
     },
     /// Make a list, print it, and run it
     Seed {
+        /// A whole number
         seed: u64,
         /// The number of steps between the start and the final checks
         #[arg(long, default_value_t = 10)]
         steps: usize,
-        /// Only print it
-        #[arg(long)]
-        print: bool,
         #[command(flatten)]
         options: Options,
     },
@@ -60,6 +59,9 @@ enum Sequence {
 
 #[derive(Args)]
 struct Options {
+    /// Only check the syntax of the list, and print it
+    #[arg(long)]
+    print: bool,
     /// Keep the hosts. A list without a start continues on them
     #[arg(long)]
     keep: bool,
@@ -85,12 +87,11 @@ fn execute(command: Sequence) -> Result<()> {
         Sequence::Seed {
             seed,
             steps,
-            print,
             options,
         } => {
             let list = seed::list(seed, steps, seed::Known::read(Path::new(LISTS))?);
-            print!("{list}");
-            if print { Ok(()) } else { run(&list, &options) }
+            println!("# seed {seed} --steps {steps}");
+            run(&list, &options)
         }
         Sequence::Down => Machines::new()?.remove_all(),
         Sequence::Clients { certificate, edges } => clients::run(&certificate, edges),
@@ -98,12 +99,21 @@ fn execute(command: Sequence) -> Result<()> {
 }
 
 fn run(list: &str, options: &Options) -> Result<()> {
-    let steps = parse_list(list)?;
+    let mut steps = parse_list(list)?;
     let starts_again = steps[1..].iter().any(|step| step.operation.is_start());
     ensure!(!starts_again, "only the first step can be a start");
+    if options.released && steps[0].operation.is_start() {
+        steps[0] = Step::parse("start-released")?;
+    }
+    for step in &steps {
+        println!("{}", step.text);
+    }
+    if options.print {
+        return Ok(());
+    }
     let first = &steps[0].operation;
     let site = match first.is_start() {
-        true => Site::create(options.released || *first == Operation::StartReleased),
+        true => Site::create(*first == Operation::StartReleased),
         false => Site::load(),
     };
     let result = site.and_then(|mut site| run_steps(&mut site, &steps));

@@ -112,6 +112,7 @@ pub(crate) enum Moment {
 
 pub(crate) fn parse_list(text: &str) -> Result<Vec<Step>> {
     let (mut steps, mut mistakes) = (Vec::new(), Vec::new());
+    let text = text.trim_start_matches('\u{feff}');
     for (number, line) in (1..).zip(text.lines().map(str::trim)) {
         if line.is_empty() || line.starts_with('#') {
             continue;
@@ -231,7 +232,8 @@ mod tests {
 
     #[test]
     fn all_mistakes_are_named_with_their_lines() {
-        let list = "# a comment\nrelaese\nrelease\nbackup, reverted at 5%\nrelease, killed\n";
+        let list =
+            "\u{feff}# a comment\nrelaese\nrelease\nbackup, reverted at 5%\nrelease, killed\n";
         let mistakes = parse_list(list).unwrap_err().to_string();
         let places = Vec::from_iter(mistakes.lines().map(|line| &line[..6]));
         assert_eq!(places, ["line 2", "line 4", "line 5"]);

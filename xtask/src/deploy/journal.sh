@@ -1,7 +1,7 @@
 # journal.sh FOLDER read|save|end: the files of `journal.rs` on one host.
 if [ "$2" = read ] && [ ! -d "$1" ]; then exit 0; fi
 mkdir -p "$1"
-cd "$1"
+cd "$1" || exit
 case $2 in
     read)
         for file in procedure procedures-ended lock/by maintenance; do [ ! -e $file ] || awk '{ print FILENAME, $0 }' $file; done

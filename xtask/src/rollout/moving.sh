@@ -65,7 +65,7 @@ case $word in
     delete)
         path=$(path_of "$1")
         shift
-        cd "$path"
+        cd "$path" || exit
         rm -rf -- "$@"
         ;;
 esac
