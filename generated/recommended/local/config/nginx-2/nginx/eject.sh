@@ -12,15 +12,16 @@ IFS=$(printf '\t')
 
 # Only 5xx and silence count: during a release, new instances may not have the former path.
 request='printf "%s\r\n" "GET $0 HTTP/1.1" "$@" "Connection: close" ""
-read -r -t 3 _ status _ || exit 3
+read -r -t 3 _ status _ || exit 1
 lines=0
 while read -r -t 1 _ && [ $((lines += 1)) -lt 50 ]; do :; done
-case $status in [1-4]*) ;; *) exit 1 ;; esac'
+case $status in [1-4]*) ;; *) exit 4 ;; esac'
 
 check() {
     server=$1 address=$2 failures=0 passes=0 needed=1
     shift 2
     [ ! -s "$counts/$server" ] || read -r failures passes needed < "$counts/$server"
+    read -r began < /proc/uptime
     if [ -e "/tmp/drained/$server" ]; then
         failures=0 needed=1
     elif nc -w 3 "${address%:*}" "${address##*:}" -e sh -c "$request" "$@"; then
@@ -31,7 +32,10 @@ check() {
             rm "$failing/$server" && touch /tmp/eject.due
         fi
     else
-        [ $? = 3 ] && how=silent || how=failing
+        code=$? how=failing
+        read -r now < /proc/uptime
+        # With a full accept queue, already the connection times out. The exit code of nc does not tell that from a refusal.
+        if [ $code != 4 ] && [ $((${now%%.*} - ${began%%.*})) -ge 2 ]; then how=silent; fi
         failures=$((failures + 1)) passes=0
         if [ ! -e "$failing/$server" ] && [ $failures -ge 2 ]; then
             # Each change is a reload, so a server that flaps stays out for longer each time.
