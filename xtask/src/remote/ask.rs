@@ -4,15 +4,18 @@ use std::collections::BTreeSet;
 use std::io::{self, Read as _, Seek as _};
 use std::process::{ExitStatus, Stdio};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use camino::Utf8Path;
 use fs_err as fs;
 
 use super::{last_line, process};
 
-/// The time limit for one line.
+/// How long a line may print nothing.
 const LONGEST: Duration = Duration::from_secs(60);
+
+/// A line that keeps printing gets this many times its limit: its host is busy, and must not be reported as down.
+const BUSY_FACTOR: u32 = 5;
 
 /// The pauses before a line is repeated whose connection has failed.
 const RETRIES: [Duration; 2] = [Duration::from_millis(200), Duration::from_secs(1)];
@@ -37,7 +40,7 @@ pub(crate) fn ask(
     ask_within(line, input, hidden, LONGEST)
 }
 
-/// The same with another time limit.
+/// The same with another limit on silence.
 pub(crate) fn ask_within(
     line: &str,
     input: Option<&Utf8Path>,
@@ -89,7 +92,11 @@ fn run(
         None => Stdio::null(),
     });
     command.stdout(out.try_clone()?).stderr(error.try_clone()?);
-    let status = process::wait(&mut command.spawn()?, longest, || true)?;
+    let mut silence = Silence::since(Instant::now());
+    let status = process::wait(&mut command.spawn()?, longest * BUSY_FACTOR, || {
+        let printed = out.metadata().map_or(0, |file| file.len());
+        silence.length(printed, Instant::now()) < longest
+    })?;
     let read = |file: &mut std::fs::File| {
         let mut bytes = Vec::new();
         file.rewind()?;
@@ -99,9 +106,37 @@ fn run(
     Ok((status, read(&mut out)?, read(&mut error)?))
 }
 
+/// The time since an output has last grown.
+struct Silence {
+    printed: u64,
+    since: Instant,
+}
+
+impl Silence {
+    fn since(since: Instant) -> Self {
+        Self { printed: 0, since }
+    }
+
+    fn length(&mut self, printed: u64, now: Instant) -> Duration {
+        if printed > self.printed {
+            (self.printed, self.since) = (printed, now);
+        }
+        now - self.since
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_slow_answer_is_not_silence() {
+        let start = Instant::now();
+        let mut silence = Silence::since(start);
+        let lengths = [(0, 50), (10, 55), (10, 100), (20, 110), (20, 171)]
+            .map(|(printed, second)| silence.length(printed, start + Duration::from_secs(second)));
+        assert_eq!(lengths.map(|length| length.as_secs()), [50, 0, 45, 0, 61]);
+    }
 
     fn said(line: &str) -> Result<String, String> {
         ask(line, None, &BTreeSet::new())
