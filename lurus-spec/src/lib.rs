@@ -92,8 +92,9 @@ pub mod __private {
     pub use std::string::{String, ToString};
     pub use std::vec::Vec;
 
-    pub use crate::plan::details::{member_list, temporary_login};
+    pub use crate::plan::details::{member_list, past_server, temporary_login};
     pub use crate::plan::member_list::{Entry, Listed, MemberList};
+    pub use crate::plan::past_server::PastServer;
     pub use crate::plan::temporary_login::TemporaryLogin;
     pub use crate::record::resized::recorded;
     pub use crate::targets::local::machine::{CHECK_MACHINE, PORT_OFFSET, PORT_PREFIX};

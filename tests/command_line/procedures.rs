@@ -172,6 +172,64 @@ fn an_unfinished_restore_is_reported_until_it_is_abandoned() {
 }
 
 #[test]
+fn a_restore_that_was_abandoned_with_stopped_members_is_remembered() {
+    let bank = Bank::new();
+    bank.run("gen", 0);
+    let restore = "restore bank --only all --on local --yes";
+    for way_out in [restore.to_owned(), format!("{restore} --abandon --anyway")] {
+        bank.write("fail.overwrite", "");
+        bank.run(restore, 1);
+        bank.run(&format!("{restore} --abandon"), 0);
+        for command in ["status bank", "up bank", &format!("{restore} --abandon")] {
+            bank.run(command, 1)
+                .says("was abandoned after 1 of 2 steps");
+        }
+        bank.remove("fail.overwrite");
+        bank.run(&way_out, 0);
+        bank.run("status bank", 1).hides("abandoned");
+    }
+}
+
+#[test]
+fn scratch_work_needs_no_lock_and_ends_with_its_command() {
+    let bank = Bank::new();
+    let hears = |text: &str| {
+        let path = bank.0.path("../heard");
+        while fs::read_to_string(&path).ok().as_deref() != Some(text) {
+            std::thread::sleep(std::time::Duration::from_millis(20));
+        }
+    };
+    bank.write("node-2/bank.state/lock/by", "a colleague\n");
+    bank.run("restore bank --past --yes --to now", 0)
+        .says("repeat it with `--to '20");
+    assert_eq!(bank.0.read("../heard"), "lifeline\n");
+    bank.remove("heard");
+    bank.write("waits", "");
+    let mut command = bank.command("restore bank --past --yes");
+    let command = command.stdout(Stdio::null()).stderr(Stdio::null());
+    let mut restore = command.spawn().unwrap();
+    hears("lifeline\n");
+    restore.kill().unwrap();
+    restore.wait().unwrap();
+    hears("lifeline\ncut\n");
+}
+
+#[test]
+fn a_dump_is_a_new_private_file_that_is_complete_or_missing() {
+    let bank = Bank::new();
+    let file = bank.0.root.path().join("ledger.dump");
+    let dump = |code| End::of(bank.command("restore bank --yes --dump").arg(&file), code);
+    bank.write("unreadable", "");
+    dump(1);
+    assert!(!file.exists());
+    bank.remove("unreadable");
+    dump(0).says("8 bytes");
+    assert_eq!(fs::read_to_string(&file).unwrap(), "entries\n");
+    assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+    dump(2).says("it exists");
+}
+
+#[test]
 fn a_destructive_step_that_fails_halfway_stays_unfinished() {
     let bank = Bank::new();
     bank.write("fail.second", "");

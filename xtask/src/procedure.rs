@@ -1,6 +1,7 @@
 //! Runs a procedure of a runbook. It knows no product: components declare the parameters and the steps.
 //!
-//! A [`Request`] chooses the procedure. [`Run::carry_out`] runs its checks, shows the other steps, asks, and runs those under the lock.
+//! A [`Request`] chooses the procedure. [`Run::carry_out`] runs its checks, shows the other steps, asks, and runs those under the lock,
+//! except for a beginning that changes only scratch data.
 //! From the first step that cannot simply be left behind, a [`Journal`] records the progress.
 
 mod consent;
@@ -8,6 +9,7 @@ mod lines;
 #[cfg(test)]
 mod plans;
 mod request;
+mod resume;
 mod site;
 mod step;
 mod time;
@@ -29,6 +31,7 @@ use crate::deploy::history::Deployment;
 use crate::deploy::journal::{Journal, Journals, RESUMES, local_folder};
 use crate::deploy::lock::HostLock;
 use crate::deploy::missed;
+use crate::deploy::runner::Stopped;
 use crate::deploy::session::refuse;
 use crate::members::Running;
 use crate::outcome::{Failure, Verdict};
@@ -37,6 +40,7 @@ use crate::terminal::{GOOD, HEADING, WARNING, count, eprint, print};
 use crate::workspace::Workspace;
 
 /// One procedure on one cluster.
+#[derive(Clone, Copy)]
 pub(crate) struct Run<'a> {
     workspace: &'a Workspace,
     cluster: &'a Running,
@@ -44,6 +48,8 @@ pub(crate) struct Run<'a> {
     request: &'a Request,
     /// The procedure of another cluster whose stream this one reads.
     pub(crate) source: Option<&'a Run<'a>>,
+    /// The file on this machine that takes its stream.
+    pub(crate) file: Option<&'a Utf8Path>,
     /// What the operator types to let it destroy data.
     pub(crate) name: &'a str,
     /// The folder with images for empty hosts.
@@ -64,6 +70,7 @@ impl<'a> Run<'a> {
             automation: request.choose(&cluster.plan)?,
             request,
             source: None,
+            file: None,
             name: cluster.plan.folder.as_str(),
             images: None,
             without: &[],
@@ -86,39 +93,53 @@ impl<'a> Run<'a> {
         runner.shell.prelude += RESUMES;
         let _local_lock = self.lock_local(runner.shell.folder)?;
         let journals = Journals::ask(plan, on, &runner.shell)?;
-        refuse(Vec::from_iter(journals.holder.iter().map(|by| {
+        let needs_lock = !self.steps().iter().all(|step| self.is_aside(step));
+        let holder = journals.holder.iter().filter(|_| needs_lock);
+        refuse(Vec::from_iter(holder.map(|by| {
             format!("{0} is being changed by {by}; if that has ended, `cargo xtask rollout {0} --unlock` removes the lock", plan.folder)
         })))?;
-        runner.down = journals
-            .absent
-            .iter()
-            .map(|(host, _)| host.clone())
-            .collect();
-        let lock = HostLock::new(
-            plan,
-            &runner.shell,
-            journals.remote_hosts(),
-            self.request.command,
-        );
         if approval.abandon {
-            return lock.during(|| self.abandon(&runner, &journals));
+            let hosts = journals.remote_hosts();
+            let lock = HostLock::new(plan, &runner.shell, hosts, self.request.command);
+            return lock.during(|| self.abandon(&runner, &journals, approval.anyway));
         }
+        let fitted = journals.unfinished.as_ref();
+        let fitted = fitted.and_then(|journal| resume::fitted(self.automation, journal));
+        let run = Run {
+            automation: fitted.as_ref().unwrap_or(self.automation),
+            ..*self
+        };
+        run.begin_or_resume(approval, &journals)
+    }
+
+    fn begin_or_resume(
+        &self,
+        approval: &Approval,
+        journals: &Journals,
+    ) -> Result<Verdict, Failure> {
+        let (plan, on) = (&self.cluster.plan, self.cluster.on);
+        let mut runner = Steps::new(self);
+        runner.shell.prelude += RESUMES;
+        runner.down = Vec::from_iter(journals.absent.iter().map(|(host, _)| host.clone()));
         let answering = self
             .without
             .iter()
             .filter(|host| !runner.down.contains(host) && journals.deployed.contains(*host));
         refuse(answering.map(|host| format!("{host} answers, and its members would keep running: leave `--without {host}` out")).collect())?;
         runner.down.extend_from_slice(self.without);
-        let lock = lock
-            .with_way_around(self.has_way_around())
-            .planned_now(None)?
-            .deploying(Deployment {
+        let plan_lock = || {
+            let hosts = journals.remote_hosts();
+            let lock = HostLock::new(plan, &runner.shell, hosts, self.request.command);
+            let lock = lock.with_way_around(self.has_way_around());
+            Ok::<_, Failure>(lock.planned_now(None)?.deploying(Deployment {
                 commit: None,
                 changes: vec![self.title()],
-            });
+            }))
+        };
+        let mut lock = plan_lock()?;
         let mut journal = match &journals.unfinished {
-            Some(journal) => self.resumed(journal, &journals)?,
-            None => self.begin(&runner, &journals)?,
+            Some(journal) => self.resumed(&runner, journal, journals)?,
+            None => self.begin(&runner, journals)?,
         };
         if journal.done == journal.steps.len() {
             print(
@@ -127,9 +148,9 @@ impl<'a> Run<'a> {
         }
         print(&listing(&journal))?;
         print(&self.runbook_link().unwrap_or_default())?;
-        let destroys = self.steps()[journal.done..]
-            .iter()
-            .any(|step| matches!(step.effect, Effect::Destroy | Effect::Stream));
+        let destroys = self.steps()[journal.done..].iter().any(|step| {
+            matches!(step.effect, Effect::Destroy | Effect::Stream) && !self.is_aside(step)
+        });
         if !approval.ask(&journal.title, destroys.then_some(self.name), on)? {
             return Ok(Verdict::Fine);
         }
@@ -138,23 +159,47 @@ impl<'a> Run<'a> {
         let mut progress = Progress {
             run: self,
             runner: &runner,
-            journals: &journals,
+            journals,
             is_recorded: journals.unfinished.is_some(),
             anyway: approval.anyway,
             start,
         };
-        progress
-            .finish(&mut journal, lock)
-            .map_err(|failure| match progress.is_recorded {
-                true => failure.then(&journal.refusal()),
-                false => failure,
-            })?;
+        // No journal keeps the meaning of a relative time during the scratch work.
+        let is_aside = self.steps().first().is_some_and(|step| self.is_aside(step));
+        let same_time = self.request.same_time(&journal.values);
+        let same_time = same_time.filter(|_| is_aside && journals.unfinished.is_none());
+        if let Some(advice) = &same_time {
+            print(&format!("{advice}\n"))?;
+        }
+        let mut work = || {
+            if progress.aside(&mut journal)? {
+                if journal.done == journal.steps.len() && !progress.is_recorded {
+                    return Ok(());
+                }
+                // A release may have run meanwhile.
+                lock = plan_lock()?;
+            }
+            progress.finish(&mut journal, &lock)
+        };
+        work().map_err(|failure| match (progress.is_recorded, &same_time) {
+            (true, _) => failure.then(&journal.refusal()),
+            (false, Some(advice)) => failure.then(advice),
+            (false, None) => failure,
+        })?;
+        if destroys {
+            journals.forget(&runner.shell, &journal.title)?;
+        }
         print(&format!(
             "{GOOD}done:{GOOD:#} {} after {} s\n",
             journal.title,
             start.elapsed().as_secs()
         ))?;
         Ok(Verdict::Fine)
+    }
+
+    /// Whether a step leaves all alone that clients and other commands use.
+    fn is_aside(&self, step: &AutomatedStep) -> bool {
+        step.effect == Effect::Scratch || step.effect == Effect::Stream && self.file.is_some()
     }
 
     fn has_way_around(&self) -> bool {
@@ -166,7 +211,12 @@ impl<'a> Run<'a> {
     /// The component that declares it.
     fn component(&self) -> Option<&'a Name> {
         let mut all = self.cluster.plan.details.automations();
-        Some(all.find(|(_, own)| *own == self.automation)?.0)
+        let this = self.automation;
+        let is_same = |own: &Automation| {
+            (&own.procedure, &own.verb, &own.subject)
+                == (&this.procedure, &this.verb, &this.subject)
+        };
+        Some(all.find(|(_, own)| is_same(own))?.0)
     }
 
     fn runbook_link(&self) -> Option<String> {
@@ -234,7 +284,12 @@ impl<'a> Run<'a> {
         })
     }
 
-    fn resumed(&self, journal: &Journal, journals: &Journals) -> Result<Journal, Failure> {
+    fn resumed(
+        &self,
+        runner: &Steps<'_>,
+        journal: &Journal,
+        journals: &Journals,
+    ) -> Result<Journal, Failure> {
         if journal.command != self.request.typed {
             refuse(vec![journal.refusal()])?;
         }
@@ -250,12 +305,20 @@ impl<'a> Run<'a> {
             )])?;
         }
         let mut journal = journal.clone();
+        // The release that began it may have had fewer.
+        for parameter in &self.automation.parameters {
+            journal.values.entry(parameter.name.clone()).or_default();
+        }
         if without::has_lost_its_progress(self, &journal) {
             print(
                 "the member that was being restored is left out, so another one begins again; what clients have written to the restored data is lost\n",
             )?;
             without::note(&mut journal.values, self.without);
             journal.done = 0;
+            // What the checks have found for its scratch work was about the other member.
+            if self.steps().iter().any(|step| self.is_aside(step)) {
+                journal.values = self.checked(runner, journal.values)?;
+            }
         }
         self.must_reach(&self.steps()[journal.done..], journals)?;
         print(&format!(
@@ -303,8 +366,15 @@ impl<'a> Run<'a> {
             self.cluster.other_target().trim().to_owned()
         } else if hosts.iter().all(|host| can_spare(host)) {
             missed::way_around(&hosts)
-        } else if journals.unfinished.is_some() {
-            "the procedure has steps there: bring the host back; or add `--abandon`, replace the host, run `rollout`, and begin again".to_owned()
+        } else if journals.unfinished.is_some() || !journals.abandoned.is_empty() {
+            let flags =
+                match self.automation.verb == "restore" && self.steps().iter().any(stops_members) {
+                    true => "--abandon --anyway",
+                    false => "--abandon",
+                };
+            format!(
+                "the procedure has steps there: bring the host back; or add `{flags}`, replace the host, run `rollout`, and begin again"
+            )
         } else {
             "the procedure has steps there: bring the host back, or replace it and run `rollout`"
                 .to_owned()
@@ -313,17 +383,39 @@ impl<'a> Run<'a> {
             .map_err(|failure| failure.then(&advice))
     }
 
-    fn abandon(&self, runner: &Steps<'_>, journals: &Journals) -> Result<Verdict, Failure> {
-        let Some(journal) = &journals.unfinished else {
-            return Err(Failure::Usage(
-                "no procedure is unfinished: leave `--abandon` out".to_owned(),
-            ));
+    /// With `anyway`, the operator accepts whatever data the members have.
+    fn abandon(
+        &self,
+        runner: &Steps<'_>,
+        journals: &Journals,
+        anyway: bool,
+    ) -> Result<Verdict, Failure> {
+        let (plan, shell, title) = (&self.cluster.plan, &runner.shell, self.title());
+        let abandoned = journals.abandoned.iter().find(|old| old.title == title);
+        let said = match (&journals.unfinished, abandoned) {
+            (Some(journal), _) => {
+                let mut rest = "nothing was undone, and stopped members stay stopped".to_owned();
+                if anyway {
+                    journals.forget(shell, &journal.title)?;
+                } else if resume::leaves_members_unfit(plan, journal) {
+                    journals.abandon(shell, journal)?;
+                    rest += "; their data may be incomplete, so `rollout` refuses until you have restored again";
+                }
+                journals.end(shell, journal)?;
+                format!("{}\n{rest}", journal.summary())
+            }
+            (None, Some(_)) if anyway => {
+                journals.forget(shell, &title)?;
+                format!("{title}; `rollout` now starts the members with the data that they have")
+            }
+            (None, Some(old)) => return refuse(vec![old.aftermath()]).map(|()| Verdict::Fine),
+            (None, None) => {
+                return Err(Failure::Usage(
+                    "no procedure is unfinished: leave `--abandon` out".to_owned(),
+                ));
+            }
         };
-        journals.end(&runner.shell, journal)?;
-        print(&format!(
-            "{WARNING}abandoned:{WARNING:#} {}\nnothing was undone: stopped members stay stopped, and their data may be incomplete, so restore again before a rollout starts them\n",
-            journal.summary()
-        ))?;
+        print(&format!("{WARNING}abandoned:{WARNING:#} {said}\n"))?;
         Ok(Verdict::Fine)
     }
 
@@ -355,8 +447,25 @@ struct Progress<'a> {
 }
 
 impl Progress<'_> {
+    /// Runs the next steps as far as they need no lock, and says whether there were any.
+    fn aside(&self, journal: &mut Journal) -> Result<bool, Failure> {
+        let (steps, first) = (self.run.steps(), journal.done);
+        while let Some(step) = steps
+            .get(journal.done)
+            .filter(|step| self.run.is_aside(step))
+        {
+            let number = format!("{}/{}", journal.done + 1, steps.len());
+            let result = self
+                .runner
+                .run(self.start, &number, step, &mut journal.values);
+            result.map_err(|stopped| failure_at(&number, step, &stopped))?;
+            journal.done += 1;
+        }
+        Ok(journal.done > first)
+    }
+
     /// A rollout takes the lock itself. Around it, the journal keeps other commands out.
-    fn finish(&mut self, journal: &mut Journal, planned: HostLock<'_>) -> Result<(), Failure> {
+    fn finish(&mut self, journal: &mut Journal, planned: &HostLock<'_>) -> Result<(), Failure> {
         let (run, shell) = (self.run, &self.runner.shell);
         planned.during(|| {
             let now = Journals::ask(&run.cluster.plan, run.cluster.on, shell)?;
@@ -418,11 +527,7 @@ impl Progress<'_> {
                         self.journals.end(shell, journal)?;
                         self.is_recorded = false;
                     }
-                    let why = stopped.why.replace('\n', "\n  ");
-                    let failure = Failure::Machine(format!(
-                        "stopped at step {number}, {}:\n  {why}",
-                        label(step)
-                    ));
+                    let failure = failure_at(&number, step, &stopped);
                     return Err(match step.effect == Effect::Try {
                         true => failure.then("to go on without this step, add `--anyway`"),
                         false => failure,
@@ -437,6 +542,11 @@ impl Progress<'_> {
         }
         Ok(())
     }
+}
+
+fn failure_at(number: &str, step: &AutomatedStep, stopped: &Stopped) -> Failure {
+    let (label, why) = (label(step), stopped.why.replace('\n', "\n  "));
+    Failure::Machine(format!("stopped at step {number}, {label}:\n  {why}"))
 }
 
 fn stops_members(step: &AutomatedStep) -> bool {

@@ -68,6 +68,10 @@ pub struct AutomatedStep {
     pub must_fail: bool,
     /// The text after which the program of an `instead` is stopped.
     pub until: Option<String>,
+    /// Whether its programs are told that the command still runs, so that they can end with it.
+    pub is_attached: bool,
+    /// Its title in the journals of an earlier release.
+    pub formerly: Option<String>,
     lines: Vec<Vec<String>>,
 }
 
@@ -94,6 +98,8 @@ pub enum Effect {
     SetUp,
     /// A rollout.
     Deploy,
+    /// It changes only data that no client uses. Those at the beginning run without the lock.
+    Scratch,
 }
 
 /// Which member of a group an act is for, when its step runs.
@@ -109,6 +115,8 @@ pub enum Pick {
     At,
     /// The named one if it runs and its host answers, and else nobody.
     Running,
+    /// The one with the group's recovered server, or else the best place for that.
+    Past,
 }
 
 impl Automation {
@@ -197,6 +205,7 @@ impl Automation {
 fn placeholder(name: &str) -> String {
     match name {
         "only" => "PATTERN".to_owned(),
+        "dump" => "FILE".to_owned(),
         "ignore" => "ROLE".to_owned(),
         "without-rows" => "TABLE".to_owned(),
         _ => name.trim_start_matches("without-").to_uppercase(),
@@ -207,6 +216,8 @@ impl AutomatedStep {
     /// Reads a block; `None` if its head names no effect.
     pub(super) fn read(head: &str, text: &str) -> Option<Self> {
         let (effect, title) = head.split_once(": ")?;
+        let attached = effect.strip_prefix("attached ");
+        let effect = attached.unwrap_or(effect);
         let must_fail = effect == "check-fails";
         let effect = match effect {
             "check" | "check-fails" => Effect::Check,
@@ -219,6 +230,7 @@ impl AutomatedStep {
             "stream" => Effect::Stream,
             "set-up" => Effect::SetUp,
             "deploy" => Effect::Deploy,
+            "scratch" => Effect::Scratch,
             _ => return None,
         };
         Some(Self {
@@ -226,6 +238,8 @@ impl AutomatedStep {
             title: title.to_owned(),
             must_fail,
             until: None,
+            is_attached: attached.is_some(),
+            formerly: None,
             lines: lines_of_words(text),
         })
     }
@@ -243,6 +257,7 @@ impl AutomatedStep {
                 ("any:", Pick::Any),
                 ("at:", Pick::At),
                 ("running:", Pick::Running),
+                ("past:", Pick::Past),
             ] {
                 if let Some(member) = words.get(1).and_then(|word| word.strip_prefix(prefix)) {
                     (pick, words[1]) = (meant, member.to_owned());

@@ -8,6 +8,7 @@ use serde::Serialize;
 use super::automation::Automation;
 use super::container::Container;
 use super::member_list::MemberList;
+use super::past_server::PastServer;
 use super::temporary_login::TemporaryLogin;
 use super::{PortName, Text};
 use crate::literal::Name;
@@ -38,6 +39,11 @@ pub fn temporary_login<'d>(
 /// The list that a workload keeps of its members.
 pub fn member_list<'d>(details: &'d Details, workload: &Name) -> Option<&'d MemberList> {
     details.workload(workload).member_list.as_ref()
+}
+
+/// How the recovered server of a workload is found.
+pub fn past_server<'d>(details: &'d Details, workload: &Name) -> Option<&'d PastServer> {
+    details.workload(workload).past_server.as_ref()
 }
 
 impl Details {
@@ -123,6 +129,7 @@ pub struct WorkloadDetails {
     /// The files and folders in its volumes that hold passwords. A host that leaves the cluster deletes them.
     pub secret_files: Vec<&'static str>,
     pub(crate) member_list: Option<MemberList>,
+    pub(crate) past_server: Option<PastServer>,
     /// A command that prints the active alerts as JSON: `data.alerts`, each with `state`, `labels` and `annotations`.
     #[doc(hidden)]
     pub firing: Option<Vec<Text>>,

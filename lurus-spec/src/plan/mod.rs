@@ -83,6 +83,7 @@ pub(crate) mod member_list;
 mod migration;
 mod operation;
 mod order;
+pub(crate) mod past_server;
 mod platform;
 mod platform_service;
 mod provided;

@@ -180,12 +180,17 @@ impl Section {
             self.automations.push(Automation::declared(id, &text)?);
             return Ok(());
         }
-        if head == "auto until" {
+        if head == "auto until" || head == "auto formerly" {
             let step = self
                 .automations
                 .last_mut()
                 .and_then(|command| command.steps.last_mut());
-            step.ok_or("`auto until` belongs to no step")?.until = Some(text.trim().to_owned());
+            let step = step.ok_or_else(|| format!("`{head}` belongs to no step"))?;
+            let field = match head {
+                "auto until" => &mut step.until,
+                _ => &mut step.formerly,
+            };
+            *field = Some(text.trim().to_owned());
             return Ok(());
         }
         let manual = self.steps.last_mut();

@@ -21,7 +21,7 @@ const MOST_SQL: usize = 30_000;
 Examples:
   cargo xtask copy shop shop-staging --scrub scrub.sql
   cargo xtask copy shop local --scrub scrub.sql          into the cluster of `cargo xtask up shop`
-  cargo xtask copy shop shop-staging --database billing --no-scrub
+  cargo xtask copy shop shop-staging --database billing --no-scrub --without-rows events
 
 The source is only read. Nobody can read the copy before the SQL has run; if that fails, the
 destination keeps its database.")]
@@ -42,6 +42,9 @@ pub(crate) struct Arguments {
     /// Copy the data as it is
     #[arg(long, group = "scrubbing")]
     no_scrub: bool,
+    /// Copy this table empty. May be repeated
+    #[arg(long, value_name = "TABLE")]
+    without_rows: Vec<String>,
     /// The target of the source
     #[arg(long, value_name = "TARGET", value_enum, default_value_t = On::Hosts)]
     on: On,
@@ -70,7 +73,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         Request::new("copy", verb, cluster, arguments.store.as_deref())
             .option("database", arguments.database.as_deref())
     };
-    let sending = request("copy-out", &source);
+    let sending = request("copy-out", &source).options("without-rows", &arguments.without_rows);
     let mut receiving = request("copy-in", &destination).option("scrub", scrub.as_deref());
     receiving.typed = arguments.typed();
     let sender = Run::new(workspace, &source, &sending)?;
@@ -128,6 +131,8 @@ impl Arguments {
                 .filter_map(|(name, value)| Some([name, value?]))
                 .flatten(),
         );
+        let emptied = self.without_rows.iter();
+        words.extend(emptied.flat_map(|table| ["--without-rows", table]));
         words.extend(self.no_scrub.then_some("--no-scrub"));
         words.extend(
             self.overwrite_production

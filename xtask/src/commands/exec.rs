@@ -3,12 +3,14 @@
 use std::io::{self, IsTerminal as _};
 
 use clap::Args;
+use lurus_spec::__private::{PastServer, past_server};
 use lurus_spec::plan::{Member, Text, Workload};
 use lurus_spec::targets::Access;
 
+use crate::deploy::answer::Answer;
 use crate::members::{Running, Where, choose, named};
 use crate::outcome::{Failure, Verdict};
-use crate::remote::process;
+use crate::remote::{each, process};
 use crate::workspace::Workspace;
 
 /// Run a command in a member, or open its console
@@ -38,6 +40,7 @@ Examples:
   cargo xtask psql shop                              the first database of the description
   cargo xtask psql shop -- -d billing -c 'TABLE plans'
   cargo xtask psql shop pg-2                         on this member, even if it is a replica
+  cargo xtask psql shop --past                       the server of `restore shop --past --to TIME`
   cargo xtask psql shop <report.sql
 
 psql runs inside the member, so it does not see the files of this machine. The exit code is its own.")]
@@ -46,6 +49,9 @@ pub(crate) struct Client {
     place: Where,
     /// A component or a member [default: the only component that has this client]
     name: Option<String>,
+    /// Connect to the recovered server, which the last restore with `--to` has left running
+    #[arg(long)]
+    past: bool,
     /// Arguments for the client
     #[arg(last = true)]
     arguments: Vec<String>,
@@ -67,13 +73,9 @@ pub(crate) struct Queries {
 pub(crate) fn queries(workspace: &Workspace, arguments: &Queries) -> Result<Verdict, Failure> {
     let cluster = Running::open(workspace, &arguments.place)?;
     let command = |group: &Workload| cluster.plan.details_of(group).queries.clone();
-    run_declared(
-        &cluster,
-        "queries to show",
-        arguments.name.as_deref(),
-        &[],
-        command,
-    )
+    let name = arguments.name.as_deref();
+    let (name, words) = declared(&cluster, "queries to show", name, command)?;
+    enter(&cluster, choose(&cluster, name)?.1, &words)
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Exec) -> Result<Verdict, Failure> {
@@ -98,23 +100,53 @@ pub(crate) fn client(
         let command = &group.console.as_ref()?.command;
         (command.first()?.tokens() == program).then(|| command.clone())
     };
-    run_declared(
-        &cluster,
-        program,
-        arguments.name.as_deref(),
-        &arguments.arguments,
-        command,
-    )
+    let (name, mut words) = declared(&cluster, program, arguments.name.as_deref(), command)?;
+    words.extend(literal(&arguments.arguments));
+    if !arguments.past {
+        return enter(&cluster, choose(&cluster, name)?.1, &words);
+    }
+    let (member, past) = with_past_server(&cluster, name)?;
+    enter(&cluster, member, &[past.enter.clone(), words].concat())
 }
 
-/// Runs a command that products declare, in the named component or in the only one that has it.
-fn run_declared(
-    cluster: &Running,
+/// Of the members with this name, the one that has a recovered server.
+fn with_past_server<'c>(
+    cluster: &'c Running,
+    name: &str,
+) -> Result<(&'c Member, &'c PastServer), Failure> {
+    let (plan, shell) = (&cluster.plan, cluster.deploy_shell());
+    let members = named(plan, name)?;
+    let past = past_server(&plan.details, &members[0].0.name).ok_or_else(|| {
+        Failure::Usage(format!(
+            "{name} cannot have a recovered server: it has no backups, or is restored only as a whole"
+        ))
+    })?;
+    let answers = each(&members, |(_, member)| {
+        let line = cluster.on.target().asks(plan, member, &past.is_here);
+        line.map_or(Answer::No, |line| Answer::to(&shell, &line))
+    });
+    let mut silent = String::new();
+    for ((_, member), answer) in members.into_iter().zip(answers) {
+        match answer {
+            Answer::Yes => return Ok((member, past)),
+            Answer::No => {}
+            Answer::Unknown(why) => silent += &format!("\n{} does not answer: {why}", member.name),
+        }
+    }
+    Err(Failure::Machine(format!(
+        "no running member of {name} has a recovered server: start one with `cargo xtask restore {} {name} --on {} --past --to TIME`{silent}",
+        plan.folder,
+        cluster.on.name()
+    )))
+}
+
+/// A command that products declare, with the given name or that of the only component that has it.
+fn declared<'c>(
+    cluster: &'c Running,
     program: &str,
-    name: Option<&str>,
-    arguments: &[String],
+    name: Option<&'c str>,
     command: impl Fn(&Workload) -> Option<Vec<Text>>,
-) -> Result<Verdict, Failure> {
+) -> Result<(&'c str, Vec<Text>), Failure> {
     let groups = cluster.plan.workloads.iter();
     let groups = groups.filter(|group| command(group).is_some());
     let mut components: Vec<&str> = groups.map(|group| group.component.as_str()).collect();
@@ -131,9 +163,8 @@ fn run_declared(
         (None, _) => return Err(refuse(format!("several components have {program}"))),
     };
     let (group, _) = named(&cluster.plan, name)?[0];
-    let mut words = command(group).ok_or_else(|| refuse(format!("{name} has no {program}")))?;
-    words.extend(literal(arguments));
-    enter(cluster, choose(cluster, name)?.1, &words)
+    let words = command(group).ok_or_else(|| refuse(format!("{name} has no {program}")))?;
+    Ok((name, words))
 }
 
 fn literal(words: &[String]) -> Vec<Text> {

@@ -1,13 +1,15 @@
 //! `restore`: runs the recovery procedure that fits the options.
 
-use camino::Utf8PathBuf;
+use camino::{Utf8Path, Utf8PathBuf};
 use clap::Args;
+use tempfile::NamedTempFile;
 
 use crate::deploy::missed;
 use crate::members::{Running, Where};
 use crate::outcome::{Failure, Verdict};
 use crate::procedure::{Approval, Request, Run};
 use crate::target::On;
+use crate::terminal::{GOOD, print};
 use crate::workspace::Workspace;
 
 /// Restore a table, a database, a store or the whole site from the backups
@@ -15,9 +17,12 @@ use crate::workspace::Workspace;
 #[command(after_help = "\
 Examples:
   cargo xtask restore shop --table orders --to '10 minutes ago'    beside the live table
-  cargo xtask restore shop --table orders --swap                   put it in the live one's place
+  cargo xtask restore shop --table orders --merge                  add the rows that it lacks
+  cargo xtask restore shop --table orders --swap                   or replace all of its rows
+  cargo xtask restore shop --past --to '14:05 UTC'                 for `psql --past`, and later restores
+  cargo xtask restore shop --dump app.dump                         a dump of that time, on this machine
   cargo xtask restore shop --database app --to '14:05 UTC'         beside the live database
-  cargo xtask restore shop pg --to 2026-12-20T14:05:00Z            all of it, with downtime
+  cargo xtask restore shop pg --to 2026-12-20T14:05:00Z            all of it, with a short downtime
   cargo xtask restore shop cache                                   its newest backup
   cargo xtask restore shop --site                                  everything, onto empty hosts
 
@@ -31,28 +36,37 @@ pub(crate) struct Arguments {
     /// The point in time: `10 minutes ago`, ISO 8601, or `2026-12-20 14:05` with `UTC`, `local` or a zone such as `Europe/Berlin`
     #[arg(long, value_name = "TIME")]
     to: Option<String>,
-    /// Restore only this table, beside the live one
+    /// Restore only this table, beside the live one. May be repeated
     #[arg(long)]
-    table: Option<String>,
+    table: Vec<String>,
     /// Restore only this database, beside the live one; with `--table`, that table's database
     #[arg(long)]
     database: Option<String>,
     /// Replace the live table or database with the restored one
     #[arg(long, conflicts_with = "discard")]
     swap: bool,
-    /// Drop what a restore has left beside the live table or database
+    /// Add the restored rows that the live tables lack, in one transaction and without triggers
+    #[arg(long, requires = "table", conflicts_with_all = ["swap", "discard"])]
+    merge: bool,
+    /// Drop what a restore has left beside the live table or database; with `--past`, delete the recovered server
     #[arg(long)]
     discard: bool,
+    /// Only start the recovered server. Tables, databases and dumps without `--to` then come from it
+    #[arg(long)]
+    past: bool,
+    /// Write the past database, or its tables, into this new file on this machine, for `pg_restore`
+    #[arg(long, value_name = "FILE")]
+    dump: Option<Utf8PathBuf>,
     /// Restore only the missing keys, streams or files with such a name, while the store is in use; `*` matches any text
     #[arg(long, value_name = "PATTERN")]
     only: Option<String>,
-    /// Set up empty hosts, restore the newest data of every store, and start everything
-    #[arg(long, conflicts_with_all = ["store", "to", "table", "database", "swap", "discard", "only"])]
+    /// Set up empty hosts, restore every store, and start everything
+    #[arg(long, conflicts_with_all = ["store", "table", "database", "swap", "discard", "only", "past", "dump"])]
     site: bool,
     /// With `--site`: copy the images in this folder to hosts that cannot reach a registry
     #[arg(long, value_name = "FOLDER", requires = "site")]
     images: Option<Utf8PathBuf>,
-    /// Overwrite a whole store although its current data cannot be backed up first
+    /// Overwrite a whole store although its current data cannot be backed up first. With `--abandon`, accept the data that stopped members have
     #[arg(long, conflicts_with_all = ["site", "table", "database", "only"])]
     anyway: bool,
     /// Restore a store without the members on this host, which is down. They follow the restored one when it is back. May be repeated
@@ -77,18 +91,67 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     };
     let mut request = Request::new("restore", verb, &cluster, arguments.store.as_deref())
         .option("database", arguments.database.as_deref())
-        .option("table", arguments.table.as_deref())
+        .options("table", &arguments.table)
         .option("only", arguments.only.as_deref())
         .option("to", arguments.to.as_deref())
+        .option("dump", arguments.dump.as_deref().map(Utf8Path::as_str))
+        .flag("past", arguments.past)
+        .flag("merge", arguments.merge)
         .flag("swap", arguments.swap)
         .flag("discard", arguments.discard);
     request.typed.extend(arguments.site.then_some(" --site"));
-    if let Some(part) = arguments.table.as_ref().or(arguments.database.as_ref()) {
+    let tables = (!arguments.table.is_empty()).then(|| arguments.table.join("`, `"));
+    if arguments.dump.is_some() {
+        request.noun = "dump".to_owned();
+    } else if arguments.past {
+        request.noun = "work on the recovered server".to_owned();
+    } else if let Some(part) = tables.as_ref().or(arguments.database.as_ref()) {
         request.noun = format!("restore of `{part}`");
     }
+    let dump = arguments.dump.as_deref().map(Dump::begin).transpose()?;
     let mut run = Run::new(workspace, &cluster, &request)?;
     missed::must_be_hosts(&cluster.plan, cluster.on, &arguments.without)?;
     run.without = &arguments.without;
     run.images = arguments.images.as_deref();
-    run.carry_out(&arguments.approval.anyway(arguments.anyway))
+    run.file = dump.as_ref().map(|dump| dump.partial_path.as_path());
+    let verdict = run.carry_out(&arguments.approval.anyway(arguments.anyway))?;
+    if let Some(dump) = dump.filter(|_| !arguments.approval.plan && !arguments.approval.abandon) {
+        dump.finish()?;
+    }
+    Ok(verdict)
+}
+
+/// A file that only its owner can read, and that gets its name once it is complete.
+struct Dump<'a> {
+    path: &'a Utf8Path,
+    partial: NamedTempFile,
+    partial_path: Utf8PathBuf,
+}
+
+impl<'a> Dump<'a> {
+    fn begin(path: &'a Utf8Path) -> Result<Self, Failure> {
+        let refuse = |why| Failure::Usage(format!("nothing was changed: --dump {path}: {why}"));
+        if path.symlink_metadata().is_ok() {
+            return Err(refuse("it exists: name a new file".to_owned()));
+        }
+        let whole = std::path::absolute(path).map_err(|why| refuse(why.to_string()))?;
+        let mut builder = tempfile::Builder::new();
+        let partial = builder.prefix("lurus-dump.").suffix(".partial");
+        let partial = partial.tempfile_in(whole.parent().unwrap_or(&whole));
+        let partial = partial.map_err(|why| refuse(format!("its folder: {}", why.kind())))?;
+        Ok(Self {
+            path,
+            partial_path: partial.path().to_owned().try_into()?,
+            partial,
+        })
+    }
+
+    fn finish(self) -> Result<(), Failure> {
+        let path = self.path;
+        let file = self.partial.persist_noclobber(path);
+        let bytes = file.map_err(|why| why.error)?.metadata()?.len();
+        print(&format!(
+            "{GOOD}written:{GOOD:#} {path}, {bytes} bytes; `pg_restore` reads it\n"
+        ))
+    }
 }

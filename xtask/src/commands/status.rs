@@ -177,6 +177,15 @@ impl Report<'_> {
             }])?;
             // The usual fixes would start members with half of their data.
             self.has_hints = false;
+        } else if !journals.abandoned.is_empty() {
+            let findings = journals.abandoned.iter().map(|abandoned| Finding {
+                subject: None,
+                kind: Kind::Unfinished,
+                says: abandoned.aftermath(),
+                types: vec![abandoned.command.clone()],
+            });
+            self.findings(findings.collect())?;
+            self.has_hints = false;
         }
         self.has_hints &= has_hints;
         drift.findings.sort_by_key(|finding| finding.kind);

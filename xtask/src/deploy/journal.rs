@@ -20,6 +20,9 @@ use crate::target::On;
 /// The file's name in a host's folder of state. `lock.sh` and `journal.sh` know it too.
 pub(crate) const FILE: &str = "procedure";
 
+/// The file of those that were abandoned while members were unfit to start.
+pub(crate) const ABANDONED: &str = "procedure-abandoned";
+
 /// For the prelude of a shell that may take the lock although there is a journal.
 pub(crate) const RESUMES: &str = "resumes_procedure=yes\n";
 
@@ -48,6 +51,17 @@ impl Journal {
         )
     }
 
+    /// For one that was abandoned.
+    pub(crate) fn aftermath(&self) -> String {
+        format!(
+            "{} was abandoned after {} of {} steps, and members that start now may lose data: restore again, to another time if need be; or accept their data with `{} --abandon --anyway`",
+            self.title,
+            self.done,
+            self.steps.len(),
+            self.command
+        )
+    }
+
     pub(crate) fn refusal(&self) -> String {
         format!(
             "{}: resume it with `{}`, or add `--abandon` to that command",
@@ -72,6 +86,8 @@ pub(crate) struct Journals {
     /// The hosts that a rotation has left out.
     pub(crate) behind: BTreeSet<String>,
     pub(crate) unfinished: Option<Journal>,
+    /// The restores that have left members unfit to start.
+    pub(crate) abandoned: Vec<Journal>,
 }
 
 /// The state of a cluster on `local`. `root` is the folder with `generated`.
@@ -81,8 +97,11 @@ pub(crate) fn local_folder(root: &Utf8Path, cluster: &str) -> Utf8PathBuf {
 
 /// Refuses to change a cluster in the middle of a procedure.
 pub(crate) fn must_be_finished(plan: &Plan, on: On, shell: &Shell<'_>) -> Result<(), Failure> {
-    let unfinished = Journals::ask(plan, on, shell)?.unfinished;
-    refuse(unfinished.iter().map(Journal::refusal).collect())
+    let journals = Journals::ask(plan, on, shell)?;
+    refuse(match &journals.unfinished {
+        Some(journal) => vec![journal.refusal()],
+        None => journals.abandoned.iter().map(Journal::aftermath).collect(),
+    })
 }
 
 impl Journals {
@@ -128,10 +147,14 @@ impl Journals {
             }
             for line in answer.iter().flat_map(|text| text.lines()) {
                 match line.split_once(' ').unwrap_or_default() {
-                    (FILE, json) if json.starts_with('{') => {
-                        copies.push(serde_json::from_str(json).map_err(|why| {
+                    (file @ (FILE | ABANDONED), json) if json.starts_with('{') => {
+                        let list = match file {
+                            FILE => &mut copies,
+                            _ => &mut all.abandoned,
+                        };
+                        list.push(serde_json::from_str(json).map_err(|why| {
                             Failure::Machine(format!(
-                                "cannot read {host}:{}/{FILE}: {why}",
+                                "cannot read {host}:{}/{file}: {why}",
                                 all.folder
                             ))
                         })?);
@@ -157,6 +180,11 @@ impl Journals {
         all.unfinished = copies
             .into_iter()
             .max_by_key(|copy| (!ended.contains(copy.began.as_str()), copy.done));
+        let mut seen = BTreeSet::new();
+        all.abandoned.retain(|old| {
+            !ended.contains(format!("{} forgotten", old.began).as_str())
+                && seen.insert(old.began.clone())
+        });
         Ok(all)
     }
 
@@ -177,6 +205,17 @@ impl Journals {
 
     pub(crate) fn end(&self, shell: &Shell<'_>, journal: &Journal) -> Result<(), Failure> {
         self.write(shell, &journal.began, "end")
+    }
+
+    /// Remembers it beyond its [end](Self::end).
+    pub(crate) fn abandon(&self, shell: &Shell<'_>, journal: &Journal) -> Result<(), Failure> {
+        self.write(shell, &serde_json::to_string(journal)?, "abandon")
+    }
+
+    /// Forgets the abandoned ones with this title.
+    pub(crate) fn forget(&self, shell: &Shell<'_>, title: &str) -> Result<(), Failure> {
+        let mut meant = self.abandoned.iter().filter(|old| old.title == title);
+        meant.try_for_each(|old| self.write(shell, &old.began, "forget"))
     }
 
     fn write(&self, shell: &Shell<'_>, text: &str, word: &str) -> Result<(), Failure> {

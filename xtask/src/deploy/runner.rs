@@ -34,6 +34,9 @@ pub(crate) const FUNCTIONS: &str = concat!(
     include_str!("served.sh")
 );
 
+/// The time between two signs of life to an attached step.
+const HEARTBEAT: Duration = Duration::from_secs(10);
+
 /// How lines run.
 pub(crate) struct Shell<'a> {
     /// The folder with `generated`.
@@ -214,16 +217,33 @@ impl<'a> Shell<'a> {
             let reads = secrets.are_read && at == step.lines.len();
             let mut child = process::shell(&format!("{}{}", self.prelude, step.command(line)))
                 .current_dir(self.folder)
-                .stdin(if reads { Stdio::piped() } else { Stdio::null() })
+                .stdin(match reads || step.is_attached {
+                    true => Stdio::piped(),
+                    false => Stdio::null(),
+                })
                 .stdout(printed.try_clone()?)
                 .stderr(printed.try_clone()?)
                 .spawn()?;
+            // It closes however this process ends.
+            let mut lifeline = child.stdin.take_if(|_| step.is_attached);
+            let mut last_beat = None::<Instant>;
+            let mut beat = || {
+                if let Some(input) = &mut lifeline
+                    && last_beat.is_none_or(|last| last.elapsed() > HEARTBEAT)
+                {
+                    let text = last_beat.map_or("lifeline\n", |_| "\n");
+                    let _ = input.write_all(text.as_bytes());
+                    last_beat = Some(Instant::now());
+                }
+            };
+            beat();
             if let Some(mut input) = child.stdin.take() {
                 // A command that does not read its input may have ended before.
                 let _ = input.write_all((secrets.values.join("\n") + "\n").as_bytes());
             }
             let left = step.deadline.saturating_sub(start.elapsed());
             let status = process::wait(&mut child, left, || {
+                beat();
                 if told.elapsed() > progress.interval() {
                     told = Instant::now();
                     progress.update(place, step, &last(1).unwrap_or_default());
@@ -236,6 +256,7 @@ impl<'a> Shell<'a> {
                     said += &(last(usize::MAX)? + "\n");
                     continue;
                 }
+                _ if interrupt::is_requested() && step.is_attached => "interrupted".to_owned(),
                 _ if interrupt::is_requested() => {
                     "interrupted; what it started on a host may still run".to_owned()
                 }

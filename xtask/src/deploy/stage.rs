@@ -107,6 +107,8 @@ pub(crate) struct Step {
     pub(crate) deadline: Duration,
     /// What its lines do to members, in their order. The [checker](super::safety) reads only these.
     pub(crate) effects: Vec<Effect>,
+    /// Whether its lines get a lifeline as their input: that word, and then a newline every few seconds.
+    pub(crate) is_attached: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -168,6 +170,7 @@ impl Step {
             kind,
             title,
             lines,
+            is_attached: false,
             deadline,
             effects: Vec::new(),
         }

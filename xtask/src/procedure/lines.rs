@@ -1,5 +1,6 @@
 //! Turns the acts of a step into shell lines for a target. Members are chosen just before the step, since the primary may have moved.
 
+use lurus_spec::__private::past_server;
 use lurus_spec::plan::automation::{AutomatedStep, Effect, Pick, Values};
 use lurus_spec::plan::{Act, Kind, Member, Text, Workload};
 use lurus_spec::targets::Access;
@@ -49,6 +50,7 @@ impl<'a> Lines<'a> {
             let chosen = match pick {
                 Pick::Named => Some(named),
                 Pick::Primary => self.primary(group)?,
+                Pick::Past => self.for_past(group)?,
                 Pick::Any => match self.primary(group)? {
                     None => self.first_with(&group.members, &[Text::literal("true")])?,
                     primary => primary,
@@ -61,7 +63,7 @@ impl<'a> Lines<'a> {
             match (chosen, act) {
                 (Some(member), act) => Ok(Some((group, member, act))),
                 (None, _) if pick == Pick::Running => Ok(None),
-                (None, Act::Run(words)) if pick != Pick::Primary => {
+                (None, Act::Run(words)) if !matches!(pick, Pick::Primary | Pick::Past) => {
                     Ok(Some((group, named, Act::Instead(literal(&words)))))
                 }
                 (None, _) => Err(format!(
@@ -121,6 +123,18 @@ impl<'a> Lines<'a> {
             &group.members,
             primary_test(group).unwrap_or(&[Text::literal("true")]),
         )
+    }
+
+    /// A member that does not answer may have the recovered server, but is no place for a new one.
+    fn for_past(&self, group: &'a Workload) -> Result<Option<&'a Member>, String> {
+        if let Some(past) = past_server(&self.cluster.plan.details, &group.name) {
+            let holder = self.first_with(&group.members, &past.is_here)?;
+            let fitting = || self.first_with(&group.members, &past.fits_here).ok()?;
+            if let Some(member) = holder.or_else(fitting) {
+                return Ok(Some(member));
+            }
+        }
+        self.primary(group)
     }
 
     /// The first member in which a test succeeds; `None` only if all have said no.

@@ -44,3 +44,6 @@ must_fail() {
         *) return 75 ;;
     esac
 }
+
+# into_file FILE COMMAND
+into_file() { eval "$2" >"$1"; }

@@ -56,12 +56,39 @@ impl Request {
         self
     }
 
+    /// An option that may be repeated. Steps get one value, with a line for each.
+    pub(crate) fn options(mut self, name: &str, values: &[String]) -> Self {
+        for value in values {
+            self = self.option(name, Some(value));
+        }
+        // An empty one has to stay visible, so that it is refused.
+        if values.len() > 1 {
+            let has_empty = values.iter().any(String::is_empty);
+            let lines = (!has_empty).then(|| values.join("\n"));
+            self.given
+                .insert(name.to_owned(), lines.unwrap_or_default());
+        }
+        self
+    }
+
     pub(crate) fn flag(mut self, name: &str, is_set: bool) -> Self {
         if is_set {
             self.given.insert(name.to_owned(), "yes".to_owned());
             self.typed += &format!(" --{name}");
         }
         self
+    }
+
+    /// What to type in place of a time such as `10 minutes ago`, which moves on.
+    pub(super) fn same_time(&self, values: &Values) -> Option<String> {
+        let (name, _) = self.given.iter().find(|(name, text)| {
+            let text = text.trim().to_lowercase();
+            (text == "now" || text.ends_with(" ago")) && values.get(*name) != self.given.get(*name)
+        })?;
+        let time = quoted(&[values.get(name)?]);
+        Some(format!(
+            "if this stops before it says that it can resume, repeat it with `--{name} {time}`"
+        ))
     }
 
     /// The procedures with its verb and its subject; never none.

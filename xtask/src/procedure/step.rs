@@ -90,9 +90,12 @@ impl<'a> Steps<'a> {
             | Effect::Try
             | Effect::Wait
             | Effect::SetUp
+            | Effect::Scratch
             | Effect::Deploy => self.lines().of(step, values),
         };
-        let planned = planned(step, lines.map_err(refused)?).allowing(LONGEST);
+        let mut planned = planned(step, lines.map_err(refused)?).allowing(LONGEST);
+        // On Kubernetes, a repeated command attaches to the pod of the interrupted one.
+        planned.is_attached = step.is_attached && self.run.cluster.on != On::K3s;
         if step.effect == Effect::Healthy && planned.lines.is_empty() && !self.down.is_empty() {
             eprint(&format!(
                 "{WARNING}not checked, because a host is down:{WARNING:#} {}\n",
@@ -128,16 +131,23 @@ impl<'a> Steps<'a> {
             || parameters.any(|own| own.name == name && own.kind == ParameterKind::Found)
     }
 
-    /// The line that feeds a step from the stream of the other cluster. The data passes through this machine, and is not stored here.
+    /// The line that writes a stream into the operator's file, or feeds it from the other cluster through this machine.
     fn pipe(&self, step: &AutomatedStep, values: &Values) -> Result<Vec<String>, String> {
+        if let Some(file) = self.run.file {
+            let sender = self.lines().of(step, values)?.join(" && ");
+            return Ok(vec![quoted(&["into_file", file.as_str(), &sender])]);
+        }
         let source = self
             .run
             .source
             .ok_or("only `copy` runs a step with a stream")?;
-        let sending = source
-            .steps()
-            .iter()
-            .find(|own| own.effect == Effect::Stream);
+        // The streams of both ends are paired from the last one on: a receiver may do without the first.
+        let streams = |run: &'a Run<'a>| {
+            let steps = run.steps().iter().rev();
+            steps.filter(|own| own.effect == Effect::Stream)
+        };
+        let mut pairs = streams(self.run).zip(streams(source));
+        let sending = pairs.find_map(|(own, other)| (own == step).then_some(other));
         let sender = Steps::new(source)
             .lines()
             .of(sending.ok_or("the source has no stream")?, values)?;
@@ -215,9 +225,12 @@ fn planned(step: &AutomatedStep, lines: Vec<String>) -> Step {
         Effect::Wait | Effect::Healthy => StepKind::Wait,
         Effect::Destroy => StepKind::Removal,
         Effect::Restart => StepKind::Restart,
-        Effect::Change | Effect::Try | Effect::Stream | Effect::SetUp | Effect::Deploy => {
-            StepKind::Change
-        }
+        Effect::Change
+        | Effect::Try
+        | Effect::Stream
+        | Effect::SetUp
+        | Effect::Deploy
+        | Effect::Scratch => StepKind::Change,
     };
     Step::new(kind, step.title.clone(), lines)
 }

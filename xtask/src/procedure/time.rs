@@ -1,6 +1,6 @@
 //! Times as people type them.
 
-use jiff::civil::{DateTime, Time};
+use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp, ZonedDateTime};
 
@@ -38,15 +38,21 @@ fn read(text: &str, now: &ZonedDateTime) -> Result<(Timestamp, Option<String>), 
             .map_err(|_| wrong())?;
         return Ok((time.timestamp(), None));
     }
+    if let Some(reordered) = of_date(text) {
+        return read(&reordered, now);
+    }
     // `date` and `git log` put a space before the offset.
     if let Ok(time) = text.replace(" +", "+").replace(" -", "-").parse() {
         return Ok((time, None));
     }
-    let zoned = text.rsplit_once(' ').and_then(|(clock, name)| {
+    let zulu = text.strip_suffix(['Z', 'z']).map(|clock| (clock, "z"));
+    let zulu = zulu.filter(|(clock, _)| clock.ends_with(|last: char| last.is_ascii_digit()));
+    let zoned = zulu.or(text.rsplit_once(' ')).and_then(|(clock, name)| {
         let zone = match name.to_lowercase().as_str() {
             "utc" | "gmt" | "z" => TimeZone::UTC,
             "local" => now.time_zone().clone(),
-            // Abbreviations such as CST mean several zones.
+            // Abbreviations such as CST mean several zones, except for the one that this machine uses now.
+            _ if name == now.strftime("%Z").to_string() => TimeZone::fixed(now.offset()),
             _ => TimeZone::get(name).ok().filter(|_| name.contains('/'))?,
         };
         Some((clock, zone))
@@ -75,6 +81,15 @@ fn read(text: &str, now: &ZonedDateTime) -> Result<(Timestamp, Option<String>), 
     }
 }
 
+/// What `date` prints, as `2026-12-20 14:05:00 UTC`.
+fn of_date(text: &str) -> Option<String> {
+    let [_, month, day, clock, zone, year] = Vec::from_iter(text.split_whitespace())[..] else {
+        return None;
+    };
+    let date = Date::strptime("%b %d %Y", format!("{month} {day} {year}")).ok()?;
+    Some(format!("{date} {clock} {zone}"))
+}
+
 fn wall_clock(text: &str, now: &ZonedDateTime) -> Option<DateTime> {
     // A date alone is no point in time, and these parsers would ignore an offset.
     let (_, after_hour) = text.split_once(':')?;
@@ -92,6 +107,12 @@ fn wall_clock(text: &str, now: &ZonedDateTime) -> Option<DateTime> {
             None => (now.date(), lower.trim_start_matches("today ")),
         },
     };
+    if time.ends_with('m') {
+        let time = time.replace(' ', "");
+        let mut formats = ["%I:%M%p", "%I:%M:%S%p"].into_iter();
+        let time = formats.find_map(|format| Time::strptime(format, &time).ok())?;
+        return Some(DateTime::from_parts(date, time));
+    }
     let zero = if time.find(':') == Some(1) { "0" } else { "" };
     Some(DateTime::from_parts(
         date,
@@ -141,6 +162,10 @@ mod tests {
             "2026-12-20T15:05 local",
             "14:05 utc",
             "today 15:05 local",
+            "14:05Z",
+            "2:05 pm UTC",
+            "2026-12-20 15:05:00 CET",
+            "Sun Dec 20 15:05:00 CET 2026",
         ] {
             let (time, note) = past(text, &now()).unwrap();
             assert_eq!(

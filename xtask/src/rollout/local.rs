@@ -249,9 +249,11 @@ pub(crate) fn down(
     if !status.success() {
         return Err(project.failed(workspace, "down"));
     }
-    let journal = journal::local_folder(workspace.above_generated(), cluster).join(journal::FILE);
-    if volumes && journal.exists() {
-        fs_err::remove_file(journal)?;
+    let state = journal::local_folder(workspace.above_generated(), cluster);
+    for file in [journal::FILE, journal::ABANDONED].map(|name| state.join(name)) {
+        if volumes && file.exists() {
+            fs_err::remove_file(file)?;
+        }
     }
     print(&format!("{GOOD}down:{GOOD:#} {cluster}\n"))?;
     Ok(Verdict::Fine)

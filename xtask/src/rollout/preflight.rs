@@ -31,7 +31,8 @@ impl Rollout<'_> {
     ) -> Result<(), Failure> {
         let has_journal = hosts
             .values()
-            .any(|facts| facts.marks.contains(journal::FILE));
+            .flat_map(|facts| &facts.marks)
+            .any(|mark| mark == journal::FILE || mark == journal::ABANDONED);
         if has_journal && options.extent == Extent::Whole {
             journal::must_be_finished(self.plan, options.on, self.shell)?;
         }

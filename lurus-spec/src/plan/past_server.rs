@@ -1,0 +1,14 @@
+//! A copy of a store as it was at an earlier time, which one of its members keeps beside the live data.
+
+use super::Text;
+
+/// Commands that run in a member.
+#[derive(Clone, Debug)]
+pub struct PastServer {
+    /// Succeeds if this member has it.
+    pub is_here: Vec<Text>,
+    /// Succeeds if this member is a better place for it than the primary.
+    pub fits_here: Vec<Text>,
+    /// Runs the command that follows as its client.
+    pub enter: Vec<Text>,
+}
