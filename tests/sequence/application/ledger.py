@@ -80,7 +80,7 @@ class Handler(BaseHTTPRequestHandler):
 
 
 if sys.argv[1:] == ["migrate"]:
-    connect().cursor().execute(f"{SCHEMA}; INSERT INTO migrations VALUES (%s)", [RELEASE])
+    connect().cursor().execute(f"{SCHEMA}; INSERT INTO migrations SELECT %s EXCEPT TABLE migrations", [RELEASE])
 else:
     signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
     ThreadingHTTPServer.request_queue_size = 128

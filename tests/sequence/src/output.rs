@@ -36,6 +36,11 @@ impl<'a> Stage<'a> {
     }
 }
 
+/// Whether a stage of a restore leaves clients and their data alone.
+pub(crate) fn is_preparation(title: &str) -> bool {
+    title.contains(" beside the live ") || title.starts_with("check ")
+}
+
 impl Outcome {
     pub(crate) fn succeeded(&self) -> bool {
         self.code == Some(0)

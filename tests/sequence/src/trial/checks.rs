@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 
 use super::{Snapshot, Trial};
 use crate::machines::{Facts, differences};
-use crate::output::{Outcome, names, verb};
+use crate::output::{Outcome, is_preparation, names, verb};
 use crate::requests::{Request, aftermath, now};
 use crate::site::{ROLLOUT, STATUS, eventually};
 
@@ -133,7 +133,9 @@ impl Trial<'_> {
 
     /// After a killed command, nobody may take the cluster for finished, or roll out over half a restore or rotation.
     pub(super) fn interruption_is_known(&self, killed: &Outcome) -> Result<()> {
-        let has_begun = killed.stages().any(|stage| stage.number > 0);
+        let is_restore = verb(&killed.line) == Some("restore");
+        let mut stages = killed.stages().filter(|stage| stage.number > 0);
+        let has_begun = stages.any(|stage| !(is_restore && is_preparation(stage.title)));
         let line = match verb(&killed.line) {
             Some("restore") => &format!("{ROLLOUT} --anyway"),
             Some("rotate") if !killed.line.contains(" --c") => ROLLOUT,

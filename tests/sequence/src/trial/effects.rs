@@ -7,6 +7,7 @@ use anyhow::{Context as _, Result, ensure};
 use super::{Trial, none};
 use crate::description::application;
 use crate::machines::Host;
+use crate::output::is_preparation;
 use crate::site::Site;
 use crate::step::{Disturbance, Moment, Operation};
 
@@ -103,6 +104,7 @@ impl Trial<'_> {
         } else if let Operation::Restore { .. } = operation {
             let stages = self.commands.iter().flat_map(|command| command.stages());
             let numbers = stages
+                .filter(|stage| !is_preparation(stage.title))
                 .map(|stage| stage.number)
                 .filter(|number| *number > 0);
             ensure!(

@@ -11,7 +11,7 @@ use fs_err as fs;
 
 use super::Trial;
 use crate::machines::output;
-use crate::output::{Outcome, Stage};
+use crate::output::{Outcome, Stage, is_preparation};
 use crate::requests::{announced, now};
 use crate::step::{Disturbance, Moment};
 
@@ -84,7 +84,8 @@ impl Trial<'_> {
                 if let Some(stage) = Stage::parse(&line) {
                     last_progress = now();
                     self.stages.push((now(), stage.title.to_owned()));
-                    if stage.number > 0 && !std::mem::replace(&mut has_begun, true) {
+                    let is_noticed = stage.number > 0 && !is_preparation(stage.title);
+                    if is_noticed && !std::mem::replace(&mut has_begun, true) {
                         self.announced.push((announced(&text), now()..f64::MAX));
                     }
                     if !has_ended && self.is_due(&stage) {
