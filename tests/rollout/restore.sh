@@ -9,7 +9,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/client.sh
 . tests/rollout/client.sh
 
-scenarios=(first_start first_backups bad_input deleted_rows daily_commands wrong_database staging_copy point_in_time other_stores killed_restore corrupt_page site_lost site_restored)
+scenarios=(first_start first_backups bad_input past_server deleted_rows daily_commands wrong_database staging_copy point_in_time other_stores killed_restore corrupt_page site_lost site_restored)
 program=shop-edited package=tests/shop
 programs() { get_programs shop shop-edited; }
 hosts=(node-1 node-2 node-3)
@@ -103,6 +103,28 @@ bad_input() {
     says "nothing was changed" lurus restore shop pg --to now --plan
     is "$(started pg-1)$(started web-1)" "$before" "the start times"
     is_clean
+}
+
+# One recovery on a replica serves queries, a dump and a merge, through a restart of that replica.
+past_server() {
+    local before holder
+    mark kept
+    before=$(now)
+    sql "DELETE FROM marks; DELETE FROM \"Bob's Orders\" WHERE id > 900"
+    runs past restore --past --to "$before"
+    is_clean
+    holder=$(lurus status shop --on hosts | grep -oP 'pg-\d(?=: a recovered server of)')
+    [ "$holder" != "$(primary)" ] || fail "the primary has the recovered server"
+    lurus restart shop "$holder" --yes
+    says kept lurus psql shop --past -- -c 'TABLE marks' </dev/null
+    rm -f "$work/app.dump"
+    says written: restore --dump "$work/app.dump" --table marks
+    is "$(head -c 5 "$work/app.dump")" PGDMP "the beginning of the dump"
+    says "Uses the recovered server" restore --table marks --table "Bob's Orders"
+    says "100 rows added, 900 identical, 0 conflicting" restore --table marks --table "Bob's Orders" --merge
+    is "$(marks) $(orders)" "kept 1000" "the rows"
+    says Deleted: restore --past --discard
+    refuses "--past --to TIME" lurus psql shop --past </dev/null
 }
 
 deleted_rows() {

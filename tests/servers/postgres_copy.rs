@@ -66,16 +66,28 @@ fn hypertables_are_loaded_while_their_database_is_being_restored() {
     let extension = "CREATE EXTENSION IF NOT EXISTS timescaledb WITH SCHEMA public;\n";
     let table = format!("COPY notes FROM stdin;\n{extension}\\.\n");
     let folder = folder(&[
-        ("dump.sh", &format!("{DATABASES}\ndump_database shop")),
-        ("database.sql", &format!("{extension}{table}")),
-        ("psql", "#!/bin/sh\necho public\n"),
-        ("pg_dump", "#!/bin/sh\ncat database.sql\n"),
+        (
+            "dump.sh",
+            &format!("{DATABASES}\nPGDATABASE=shop dump_sections"),
+        ),
+        ("pre-data", extension),
+        ("post-data", &table),
+        (
+            "psql",
+            "#!/bin/sh\ncase $* in *timescaledb*) echo public ;; esac\n",
+        ),
+        (
+            "pg_dump",
+            "#!/bin/sh\nfor last; do :; done\ncat \"${last#*=}\"\n",
+        ),
     ]);
     let output = shell(&folder, "dump.sh").output().unwrap();
     let loaded = String::from_utf8(output.stdout).unwrap();
     let call = |turn| format!("SELECT public.timescaledb_{turn}_restore();");
-    let expected = format!("{extension}{}\n{table}{}", call("pre"), call("post"));
-    assert!(loaded.starts_with(&expected), "{loaded}");
+    let start = format!("{extension}{}\n", call("pre"));
+    assert!(loaded.starts_with(&start), "{loaded}");
+    let (_, rest) = loaded.split_once(&table).expect(&loaded);
+    assert!(rest.contains(&call("post")), "{loaded}");
 }
 
 /// What `restore.sh` says on pg-1 while only the server with this address and port runs.

@@ -1,5 +1,4 @@
-//! Runs scripts of PostgreSQL's members, and those that bring a table or everything back, on a real server. Its archive is a folder, in
-//! place of pgBackRest's.
+//! Runs scripts of PostgreSQL's members on a real server. Those that need a repository are in `restore.rs`.
 
 use std::fs;
 use std::path::Path;
@@ -13,25 +12,11 @@ use crate::compiled::{RELEASED, compiled, read};
 use crate::doubles::folder;
 use crate::rules::site::{NODES, empty};
 
-const FILES: [(&str, &str); 9] = [
-    // These need a real repository: see `restore.rs`.
-    ("route.py", ""),
+const FILES: [(&str, &str); 5] = [
     ("restore.py", ""),
     (
         "databases.sh",
         include_str!("../../lurus-spec/src/product/postgres/common/files/databases.sh"),
-    ),
-    (
-        "recover.sh",
-        include_str!("../../lurus-spec/src/product/postgres/common/archive/recover.sh"),
-    ),
-    (
-        "dropped.sh",
-        include_str!("../../lurus-spec/src/product/postgres/common/archive/dropped.sh"),
-    ),
-    (
-        "one-table.sh",
-        include_str!("../../lurus-spec/src/product/postgres/common/archive/one-table.sh"),
     ),
     (
         "one-database.sh",
@@ -47,44 +32,6 @@ const FILES: [(&str, &str); 9] = [
     ),
 ];
 
-/// What the scripts ask of pgBackRest.
-const ARCHIVE: &str = r#"#!/bin/sh
-set -eu
-for word; do
-  case $word in
-    --pg1-path=*) data=${word#*=} ;;
-    --target=*) target=${word#*=} ;;
-  esac
-done
-case $* in
-  *--output=json*) echo '[]' ;;
-  *archive-get*) cp "archive/$3" "$4" ;;
-  *restore)
-    rmdir "$data"
-    cp -a base "$data"
-    touch "$data/recovery.signal"
-    printf "%s = '%s'\n" restore_command "cp $PWD/archive/%f %p" recovery_target_lsn "$target" recovery_target_inclusive off \
-      recovery_target_action promote >>"$data/postgresql.auto.conf"
-    ;;
-  *check)
-    last=$(psql -qAtXd postgres -c 'SELECT pg_walfile_name(pg_switch_wal())')
-    until [ -e "archive/$last" ]; do sleep 0.1; done
-    ;;
-esac
-"#;
-
-/// Customers with orders, which are in partitions and have items.
-const FILL: &str = "
-CREATE TABLE customers (id int PRIMARY KEY);
-INSERT INTO customers SELECT generate_series(1, 100);
-CREATE TABLE orders (id int PRIMARY KEY, customer int REFERENCES customers) PARTITION BY RANGE (id);
-CREATE SCHEMA \"Old\";
-CREATE TABLE \"Old\".\"Orders 1\" PARTITION OF orders FOR VALUES FROM (0) TO (500);
-CREATE TABLE orders_2 PARTITION OF orders FOR VALUES FROM (500) TO (2000);
-INSERT INTO orders SELECT id, 1 + id % 100 FROM generate_series(1, 1000) AS id;
-CREATE TABLE items (id int, \"order\" int REFERENCES orders);
-";
-
 /// A server of its own for a test, which ends with it.
 struct Server {
     folder: TempDir,
@@ -98,7 +45,7 @@ impl Server {
         let programs = String::from_utf8(programs).expect("a path");
         // Servers of other members do not run.
         let none = ("pg_isready".to_owned(), "#!/bin/sh\nexit 2\n".to_owned());
-        let mut files = vec![("pgbackrest".to_owned(), ARCHIVE.to_owned()), none];
+        let mut files = vec![none];
         files.extend(FILES.map(|(name, text)| {
             // A socket is found by its whole path.
             let text = text.replace("/tmp/side", "$PWD/side");
@@ -124,7 +71,7 @@ impl Server {
             programs: programs.trim().to_owned(),
         };
         server.says(
-            "chmod 755 . && mkdir -m 777 archive volume && printf 'pg1-path=%s/volume/data\\npg1-port=5432\\n' \"$PWD\" >pgbackrest.conf",
+            "chmod 755 . && mkdir -m 777 volume && printf 'pg1-path=%s/volume/data\\npg1-port=5432\\n' \"$PWD\" >pgbackrest.conf",
         );
         // The server refuses to run as root.
         if server.says("id -u") == "0" {
@@ -132,8 +79,7 @@ impl Server {
         }
         server.says("initdb --auth=trust --username=postgres volume/data");
         server.says(
-            "printf \"%s = '%s'\\n\" listen_addresses '' unix_socket_directories \"$PWD\" archive_mode on archive_command \"cp %p $PWD/archive/%f\" \
-             >>volume/data/postgresql.conf",
+            "printf \"%s = '%s'\\n\" listen_addresses '' unix_socket_directories \"$PWD\" >>volume/data/postgresql.conf",
         );
         server.says("pg_ctl --pgdata=volume/data --log=log --wait start");
         server
@@ -190,49 +136,6 @@ impl Drop for Server {
     fn drop(&mut self) {
         self.shell("pg_ctl --pgdata=volume/data --mode=immediate stop");
     }
-}
-
-#[test]
-#[ignore = "needs PostgreSQL; .ci/run has it"]
-fn a_table_comes_back_with_its_partitions_and_without_the_keys_that_do_not_fit() {
-    let server = Server::start();
-    server.ask(FILL);
-    server.says("pg_basebackup --pgdata=base --checkpoint=fast");
-    server.ask("DROP TABLE orders CASCADE; DELETE FROM customers WHERE id = 7");
-    let dropped = server.says("sh dropped.sh 1");
-    let position = dropped.split_whitespace().nth(2).expect("a position");
-    let said = server.says(&format!("sh one-table.sh postgres orders {position}"));
-    assert!(
-        said.contains("public.orders is back with 1000 rows."),
-        "{said}"
-    );
-    assert!(
-        said.contains("is not present in table \"customers\""),
-        "{said}"
-    );
-    assert_eq!(
-        server.ask("SELECT count(*) FROM \"Old\".\"Orders 1\""),
-        "499"
-    );
-    // Whoever types what it prints has everything again.
-    let keys = said.lines().filter_map(|line| {
-        let (_, statement) = line.split_once("ALTER TABLE ")?;
-        Some(format!("ALTER TABLE {statement}"))
-    });
-    let keys: Vec<String> = keys.collect();
-    server.ask(&format!(
-        "INSERT INTO customers VALUES (7);\n{}",
-        keys.join("\n")
-    ));
-    let known = "SELECT count(*) FROM pg_constraint WHERE contype = 'f' AND conparentid = 0";
-    assert_eq!(server.ask(known), "2");
-    // One that is still there is in the way with all of its partitions.
-    let refused = server.shell("sh one-table.sh postgres orders 0/1");
-    let refused = String::from_utf8(refused.stderr).expect("a text");
-    assert!(
-        refused.contains("ALTER TABLE \"Old\".\"Orders 1\" SET SCHEMA before;"),
-        "{refused}"
-    );
 }
 
 /// The passwords and the shared settings of Patroni are in the backup too. An empty store would be filled with those of that time, such as

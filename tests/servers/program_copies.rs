@@ -21,8 +21,8 @@ esac
 echo 2
 "#;
 
-const HISTORY: &str =
-    include_str!("../../lurus-spec/src/product/postgres/common/archive/history.py");
+/// The modules that the repository shares with the members.
+const SHARED: [&str; 3] = ["history.py", "lifeline.py", "stanza.py"];
 
 /// A volume, and the program beside it.
 struct Repository(TempDir);
@@ -33,11 +33,11 @@ impl Repository {
             Path::new(env!("CARGO_MANIFEST_DIR")).join("../lurus-spec/src/product/backups/files");
         let own = folder(&[
             ("shelf-books.sh", BOOKS),
-            ("history.py", HISTORY),
             ("backups.sh", "exec python3 backups.py \"$@\" 2>&1\n"),
         ]);
-        for file in fs::read_dir(program).unwrap() {
-            let path = file.unwrap().path();
+        let shared = SHARED.map(|name| program.join("../../postgres/common/archive").join(name));
+        let files = fs::read_dir(program).unwrap();
+        for path in files.map(|file| file.unwrap().path()).chain(shared) {
             fs::copy(&path, own.path().join(path.file_name().unwrap())).unwrap();
         }
         let volume = own.path().join("volume");

@@ -4,8 +4,11 @@ use std::process::Command;
 
 fn passes(scenario: &str) {
     let mut run = Command::new("bash");
-    run.args(["servers/restore/run.sh", scenario]);
-    let output = run.output().expect("bash is installed");
+    succeeds(run.args(["servers/restore/run.sh", scenario]));
+}
+
+fn succeeds(command: &mut Command) {
+    let output = command.output().expect("the program is installed");
     let said = [output.stdout, output.stderr].concat();
     let said = String::from_utf8_lossy(&said);
     assert!(output.status.success(), "{said}");
@@ -33,4 +36,34 @@ fn tables_and_databases_are_restored_beside_the_live_ones_and_swapped() {
 #[ignore = "needs Docker and the images; .ci/run has them"]
 fn a_copy_is_complete_and_scrubbed_or_changes_nothing() {
     passes("copy");
+}
+
+#[test]
+#[ignore = "needs Docker and the images; .ci/run has them"]
+fn missing_rows_are_merged_and_hard_schemas_come_back_from_one_recovery() {
+    passes("merge");
+}
+
+#[test]
+#[ignore = "needs Docker and the images; .ci/run has them"]
+fn the_recovered_server_answers_gives_way_and_ends_with_its_command() {
+    passes("past");
+}
+
+#[test]
+#[ignore = "needs Docker and the images; .ci/run has them"]
+fn a_whole_store_is_recovered_before_it_is_switched() {
+    passes("switch");
+}
+
+#[test]
+#[ignore = "needs Docker and the images; .ci/run has them"]
+fn random_schemas_come_back_in_each_way() {
+    passes("random");
+}
+
+#[test]
+#[ignore = "needs Python; .ci/run has it"]
+fn a_backup_and_a_timeline_are_chosen_in_an_archive_of_any_age() {
+    succeeds(Command::new("python3").arg("servers/restore/test_history.py"));
 }

@@ -403,7 +403,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "000102dbb923bda7"
+      lurus.config: "e1f350eeb24498df"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -471,7 +471,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "a095728aa29be8bd"
+      lurus.config: "1b4504e40f9379df"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -539,7 +539,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "7e90977d5c49ebab"
+      lurus.config: "e563a7e646057067"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:

@@ -54,7 +54,7 @@ sql "ALTER TABLE $table DROP later"
 gives 10 'TABLE report'
 state=$(restore check-swap-table '' "$name" | sed -n 's/^set state=//p')
 says 0 'The 10 that it had' restore swap-table '' "$name" "$state"
-says 0 'already swapped' restore table '' "$name" "$good" "$state"
+says 0 'already swapped' restore swap-table '' "$name" "$state"
 PGUSER=app gives '100|49|1' 'SELECT count, (SELECT count(*) FROM low), (SELECT count(*) FROM items WHERE of = 1) FROM report'
 PGUSER=app gives 204 "INSERT INTO $table DEFAULT VALUES RETURNING twice"
 says 1 'add --to' restore swap-table '' "$name"
@@ -63,14 +63,19 @@ kill $client
 
 echo "--- a killed restore, a sequence that was set back, a publication, and a dropped table"
 sql 'TRUNCATE customers RESTART IDENTITY CASCADE' 'CREATE PUBLICATION everything FOR ALL TABLES' 'CREATE TABLE customers_before ()'
+restore discard
 setsid python3 /etc/pgbackrest/restore.py table shop customers "$good" &
-until [[ -e $volume/side/data/postmaster.pid ]]; do kill -0 $!; sleep 0.05; done
+until [[ -e $volume/recovered/past/data/postmaster.pid ]]; do kill -0 $!; sleep 0.05; done
 kill -KILL -- -$!
-says 0 customers_before_2 restore table shop public.customers "$good" yes
+restore table shop public.customers "$good" swap
+says 0 customers_before_2 restore swap-table shop public.customers
 gives 10 "SELECT count(*) FROM customers WHERE name = E'é\\n\\\\.\\n'"
 gives 11 'INSERT INTO customers DEFAULT VALUES RETURNING id'
 gives '' "SELECT 1 FROM pg_publication_tables WHERE tablename = 'customers_before_2'"
-says 0 'is back with 1 rows' restore table shop 'Old notes' "$good" yes
+says 0 'under its own name' restore check-table shop 'Old notes' "$good" swap
+state=$(found state)
+says 0 'is back with 1 rows' restore table shop 'Old notes' "$good" swap
+restore swap-table shop 'Old notes' "$state"
 
 echo "--- a database: a wrong target, the right one, and the swap"
 export PGDATABASE=$other
@@ -85,9 +90,11 @@ gives 1 'TABLE customers'
 
 echo "--- a dropped database"
 dropdb --force shop
-says 0 'loses what was written' restore check-database shop "$good" yes
-state=$(sed -n 's/^set state=//p' said)
-says 0 'Clients get the restored shop' restore database shop "$good" "$state"
-says 0 'already swapped' restore database shop "$good" "$state"
+says 0 'loses what was written' restore check-database shop "$good" swap
+state=$(found state)
+restore database shop "$good" swap
+says 0 'Clients get the restored shop' restore swap-database shop "$state"
+says 0 'already swapped' restore swap-database shop "$state"
 PGDATABASE=shop PGUSER=app gives 100 'TABLE report'
-[[ ! -e $volume/side ]]
+restore discard
+[[ ! -e $volume/recovered ]]

@@ -20,27 +20,51 @@ PGPORT=5433 sql "CREATE ROLE production; CREATE ROLE app; CREATE EXTENSION postg
     CREATE TABLE notes AS SELECT 'CREATE USER MAPPING is only text here' AS note;
     CREATE FUNCTION who() RETURNS name SECURITY DEFINER LANGUAGE sql AS 'SELECT current_user';
     SELECT lo_from_bytea(7, 'a');
+    CREATE TABLE history (old text);
+    CREATE FUNCTION remember() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO history VALUES (OLD.email); RETURN NEW; END';
+    CREATE TRIGGER remember AFTER UPDATE ON users FOR EACH ROW EXECUTE FUNCTION remember();
+    CREATE TABLE users_restored AS TABLE users; COMMENT ON TABLE users_restored IS 'Restored rows of public.users: 1000';
+    CREATE TABLE users_before_2 AS TABLE users;
+    CREATE TABLE prices_before AS SELECT 1 AS own;
+    CREATE TABLE sessions (id int PRIMARY KEY, token text); INSERT INTO sessions VALUES (1, 'CONFIDENTIAL');
+    CREATE TABLE visits (session int REFERENCES sessions);
     CREATE SERVER billing FOREIGN DATA WRAPPER postgres_fdw;
     CREATE USER MAPPING FOR production SERVER billing OPTIONS (user 'it', password 'THE_KEY');
     CREATE SUBSCRIPTION feed CONNECTION 'password=THE_KEY' PUBLICATION none WITH (connect = false)"
 sql 'CREATE TABLE old AS SELECT 1' "ALTER DATABASE shop SET search_path = public, \"It's\"" 'REVOKE TEMPORARY ON DATABASE shop FROM PUBLIC'
-PGPORT=5433 copy send '' >dump
+PGPORT=5433 says 1 'visits refers to the rows of public.sessions' copy inspect '' sessions
+PGPORT=5433 says 1 'There is no table sesions' copy inspect '' sesions
+PGPORT=5433 says 0 'are not copied: public.users_before_2, public.users_restored' copy inspect '' $'sessions\npublic.visits'
+PGPORT=5433 copy send '' $'sessions\npublic.visits' >dump
+PGPORT=5433 copy send-schema '' >schema
+says 1 0 grep -c CONFIDENTIAL schema
 says 1 0 grep -c THE_KEY dump
 scrub="UPDATE users SET email = id || '@example.com' -- without a semicolon"
 
 echo "--- refusals change nothing"
-says 1 'There is no database shpo' copy size shpo
-says 0 'set size=' copy size ''
+says 1 'There is no database shpo' copy inspect shpo
+says 0 'set size=' copy inspect ''
 says 1 'free some space' copy check shop 900000000000000
 says 0 'replaces shop' copy check '' 1000 "$scrub"
 says 1 'cut off' copy receive shop </dev/null
 says 1 'cut off' copy receive shop "$scrub" < <(sed /CONFIDENTIAL500/q dump)
 says 1 'column "mail"' copy receive shop 'UPDATE users SET mail = NULL' <dump
 says 1 'did not commit' copy receive shop "BEGIN; $scrub" <dump
+says 1 'has changed no row' copy receive shop '-- UPDATE users SET email = NULL' <dump
+says 1 'No row was copied' copy rehearse shop "$scrub"$'\n; UPDATE users SET mail = NULL' <schema
+copy rehearse shop "$scrub"$'\n; SELECT 1 / count(*) FROM users' <schema
+says 1 'copy it again' copy swap shop 1
 gives 1 'TABLE old'
 
 echo "--- no file of the destination ever has an original value"
-says 0 'shop is the copy now' copy receive '' "$scrub" <dump
+says 0 'public.users: 1000 of 1000 rows changed or deleted; not fired: remember' copy load '' "$scrub" <dump
+loaded=$(found copy)
+gives 1 'TABLE old'
+for _ in 1 2; do says 0 'shop is the copy now' copy swap '' "$loaded"; done
+PGDATABASE=postgres gives f "SELECT datallowconn FROM pg_database WHERE datname = 'shop_before_copy'"
+sh "$PWD/differences.sh" >said
+if grep -E 'before_copy|citext' said; then exit 1; fi
+PGUSER=app gives '1|0|1' "UPDATE users SET email = email WHERE id = 1" 'SELECT own, (SELECT count(*) FROM sessions), (SELECT count(*) FROM history) FROM prices_before'
 sql CHECKPOINT
 # Without a stanza, all WAL is still here.
 grep -rsl CONFIDENTIAL "$volume" /tmp/server.log >said || true

@@ -42,6 +42,9 @@ position=$(sql "ALTER TABLE $table RENAME TO renamed" 'SELECT pg_current_wal_ins
 says 0 'table public.renamed in the database shop' sh /etc/pgbackrest/one-table.sh shop renamed "$position"
 [[ $(sql 'SELECT count(*) FROM renamed') == $((5000 - 226)) ]]
 grep 'no clean backup has all the WAL' said
+restore prepare "$position" word
+grep -F "|$(labels | tail -n 1)|" "$volume/recovered/prepared/run/route"
+restore discard
 cp segment "$segment"
 
 echo "--- a restore in place repairs the server, and backups expire again"

@@ -6,7 +6,7 @@ export PGDATA=$volume/pgdata PGBACKREST_STANZA=pg PGDATABASE=shop LINK_SECRET=se
 mkdir /tmp/program
 cd /tmp/program
 cp /tmp/product/postgres/common/archive/*.{sh,py} /tmp/product/postgres/common/files/databases.sh /etc/pgbackrest/
-cp /tmp/product/backups/files/*.py /etc/pgbackrest/{link.sh,recover.sh,{history,route,corruption}.py} /tmp/product/postgres/common/files/*.sh .
+cp /tmp/product/backups/files/*.py /etc/pgbackrest/{link.sh,recover.sh,{history,route,corruption,stanza,lifeline}.py} /tmp/product/postgres/common/files/*.sh .
 sed '/{{#/,/{{\//d; s/{{[a-z]*}}//' /tmp/product/postgres/common/files/member.sh.hbs >member.sh
 for name in cluster database; do
     sed 's/{{#if locales}}//; s/{{else}}/--/; s/{{[/a-z]*}}//; /LOCALE ..C.. ENCODING/d' "/tmp/product/postgres/common/files/$name.sql.hbs" >$name.sql
@@ -43,11 +43,15 @@ says() {
 gives() { sql "${@:2}" >said 2>&1 && [[ $(<said) == "$1" ]]; }
 restore() { python3 /etc/pgbackrest/restore.py "$@"; }
 now() { sql 'SELECT now()'; }
+# found NAME: the value that the last command has set for the runner.
+found() { sed -n "s/^set $1=//p" said; }
 
 touch /tmp/kept
 sh link.sh /tmp/link
 repository pgbackrest server 2>/dev/null &
 initdb --no-sync --data-checksums --auth=trust >/dev/null
 printf '%s\n' fsync=off autovacuum=off archive_mode=on "archive_command='pgbackrest archive-push %p'" >>"$PGDATA/postgresql.conf"
+# As Patroni writes them.
+printf "recovery_target%s = ''\n" '' _lsn _name _time _xid >>"$PGDATA/postgresql.conf"
 start
 sh "$PWD/post_bootstrap.sh"

@@ -41,6 +41,11 @@ bare_database() { bare_beside; }
 database() { restore check-database shop "$target" && restore database shop "$target"; }
 bare_all() { stop && rm -r "$PGDATA" && bare_recovery "$PGDATA" 5432; }
 all() { restore check-all "$target" && stop && rm -r "$PGDATA" && sh /etc/pgbackrest/restore.sh --yes "$target" && start; }
+bare_five_tables() { bare_table; }
+five_tables() { restore check-table '' "$five" "$target" && restore table '' "$five" "$target"; }
+bare_switch() { :; }
+# Only what happens while the server is down.
+switch() { stop && PREPARED=word sh /etc/pgbackrest/restore.sh --yes "$target" && start; }
 bare_plain_copy() { pg_dump | bare_load; }
 plain_copy() { copy send shop | copy receive shop; }
 bare_scrubbed_copy() { bare_plain_copy && PGDATABASE=bare sql "$scrub"; }
@@ -48,16 +53,19 @@ scrubbed_copy() { copy send shop | copy receive shop "$scrub"; }
 
 repository pgbackrest --stanza=pg stanza-create
 sql "CREATE TABLE orders AS SELECT id, md5(id::text) AS email, repeat(md5((-id)::text), 12) AS note FROM generate_series(1, $1 * 2000) AS id" \
+    'CREATE TABLE a AS TABLE orders LIMIT 1000; CREATE TABLE b AS TABLE a; CREATE TABLE c AS TABLE a; CREATE TABLE d AS TABLE a' \
     'ALTER TABLE orders ADD PRIMARY KEY (id)' 'VACUUM FREEZE' 'ALTER SYSTEM SET fsync = on' 'SELECT pg_reload_conf()'
 backups copy pg
 sleep 1
-target=$(now)
+target=$(now) five=$'orders\na\nb\nc\nd'
 sql "SELECT pg_database_size('shop') / 1000000 || ' MB' FROM pg_current_xact_id()" >&3
 shift
-[ $# -gt 0 ] || set -- table database all plain_copy scrubbed_copy
+[ $# -gt 0 ] || set -- table five_tables database all switch plain_copy scrubbed_copy
 for task; do
     measure "bare_$task"
     dropdb --if-exists bare 2>/dev/null
+    [ "$task" != switch ] || restore prepare "$target" word
     measure "$task"
+    restore discard
     sql 'DROP TABLE IF EXISTS orders_restored' 'DROP DATABASE IF EXISTS shop_restored' 2>/dev/null
 done

@@ -33,7 +33,7 @@ for store in pg shelf; do
 done
 cp -r /etc/pgbackrest /small/program
 sed -i 's|^pg1-path=.*|pg1-path=/small/pgdata|' /small/program/pgbackrest.conf
-says 1 'free some space' python3 /small/program/restore.py check-all "$first"
+says 1 'free some space' python3 /small/program/restore.py check-disk "$first"
 says 1 'Check that the repository runs' env PGBACKREST_REPO1_HOST_PORT=1 PGBACKREST_IO_TIMEOUT=1 python3 /etc/pgbackrest/restore.py check-all ''
 
 echo "--- another store: the chosen backup is tested, and outlives its retention"

@@ -38,6 +38,7 @@ data:
 
     import s3
     from repository import HERE, PASS, VOLUME, Problem, write_whole
+    from stanza import Archive, number_of
 
     CONFIG = f"{HERE}/pgbackrest.conf"
 
@@ -61,62 +62,54 @@ data:
         return [backup for known in info(archive) for backup in known["backup"]]
 
 
-    def segments(archive, database=None):
-        """The timeline of each WAL segment and when it arrived, by its number. A database that was re-created counts from the
-        beginning again, and has a number of its own; the default is the newest."""
-        files = json.loads(pgbackrest(archive, "repo-ls", f"archive/{archive}", "--recurse", "--output=json"))
-        found = [(match, files[path]["time"]) for path in files if (match := SEGMENT.match(path))]
-        database = database or max((int(match[1]) for match, _ in found), default=0)
-        timelines = {}
-        for match, arrived in found:
-            if int(match[1]) == database:
-                timelines.setdefault(match[2], {})[number_of(match[0])] = match[2], arrived
-        known = {}
-        for _, own in sorted(timelines.items(), reverse=True):
-            # What an older timeline has beyond the beginning of a newer one was given up.
-            beginning = min(known, default=None)
-            known.update({number: segment for number, segment in own.items() if beginning is None or number < beginning})
-        return known
-
-
-    SEGMENT = re.compile(r"[0-9]+-([0-9]+)/[0-9A-F]{16}/([0-9A-F]{8})[0-9A-F]{16}(?=-[0-9a-f]{40})")
-
-
-    def number_of(segment):
-        """The last 16 digits of its name without the timeline. A number is followed by the next one."""
-        return int(segment[-16:-8], 16) * 256 + int(segment[-8:], 16)
+    def current(runs):
+        """Without what an older timeline has beyond the beginning of a newer one, which was given up. In the order of the numbers."""
+        kept, end = [], 2**64
+        for timeline in sorted({run.timeline for run in runs}, reverse=True):
+            own = [run.within(0, end) for run in runs if run.timeline == timeline]
+            kept = [run for run in own if run.numbers] + kept
+            end = kept[0].numbers.start
+        return kept
 
 
     def state(archive):
         """How many segments are missing since the newest backup began, which pgBackRest itself does not notice; when the newest one
         arrived; and whether a backup is needed at once."""
-        known, found = backups(archive), segments(archive)
-        newest = max((arrived for _, arrived in found.values()), default=0)
-        if not known:
-            return 0, newest, True
-        start, stop = (known[-1]["archive"][end] for end in ["start", "stop"])
-        later = [number for number in found if number >= number_of(start)]
-        lost = max(later) - number_of(start) + 1 - len(later) if later else 0
+        known = backups(archive)
+        # A database that was re-created counts from the beginning again, and has an archive of its own.
+        filled = [about for stanza in info(archive) for about in stanza["archive"] if about["max"]]
+        if not filled:
+            return 0, 0, True
+        about = max(filled, key=lambda about: about["database"]["id"])
+        is_backed_up = bool(known) and known[-1]["database"] == about["database"]
+        start, stop = (known[-1]["archive"][end] if is_backed_up else about["max"] for end in ["start", "stop"])
+        wal = Archive(archive, about["id"])
+        runs = current(wal.runs_since(min(start, about["max"])))
+        newest = wal.segment(runs[-1].timeline, runs[-1].numbers[-1]).arrived
+        later = [run.within(number_of(start), 2**64).numbers for run in runs]
+        lost = max(0, runs[-1].numbers.stop - number_of(start) - sum(map(len, later)))
         # After a point-in-time recovery, the newest backup may be on an abandoned timeline.
-        given_up = found.get(number_of(stop), [None])[0] != stop[:8]
-        return lost, newest, lost > 0 or given_up
+        given_up = not any(run.timeline == int(stop[:8], 16) and number_of(stop) in run.numbers for run in runs)
+        return lost, newest, lost > 0 or given_up or not is_backed_up
 
 
     def moments(archive):
         """The time ranges that point-in-time recovery covers."""
-        arrived, spans = {}, []
-        for backup in backups(archive):
-            database, number = backup["database"]["id"], number_of(backup["archive"]["start"])
-            if database not in arrived:
-                arrived[database] = segments(archive, database)
-            while number + 1 in arrived[database]:
-                number += 1
-            start = backup["timestamp"]["stop"]
-            end = max(start, arrived[database].get(number, (None, 0))[1])
-            if spans and start <= spans[-1][1]:
-                spans[-1][1] = max(end, spans[-1][1])
-            else:
-                spans.append([start, end])
+        spans = []
+        for about in (about for stanza in info(archive) for about in stanza["archive"]):
+            wal = Archive(archive, about["id"])
+            runs = current(wal.runs())
+            for backup in (backup for backup in backups(archive) if backup["database"] == about["database"]):
+                following, last = number_of(backup["archive"]["start"]) + 1, None
+                for run in runs:
+                    if run.numbers.start <= following <= run.numbers.stop:
+                        following, last = run.numbers.stop, run
+                start = backup["timestamp"]["stop"]
+                end = max(start, wal.segment(last.timeline, following - 1).arrived if last else 0)
+                if spans and start <= spans[-1][1]:
+                    spans[-1][1] = max(end, spans[-1][1])
+                else:
+                    spans.append([start, end])
         return spans
 
 
@@ -395,13 +388,15 @@ data:
     import archive
     import catalog
     import changes
+    import lifeline
     import metrics
     import owner
     import programs
     from former import Former
-    from history import Refusal, shown
+    from history import shown
     from repository import HERE, VOLUME, Problem, alone, write_whole
     from restic import Restic
+    from stanza import Refusal
 
     # Less than this is no room for anything.
     LEAST = 64 << 20
@@ -414,6 +409,8 @@ data:
         former = Former(site)
         keepers = Restic(site, former), former
         sure = "--yes" in words
+        if sure:
+            lifeline.attach()
         match [word for word in words if word != "--yes"]:
             case ["serve"]:
                 serve(site, keepers)
@@ -636,9 +633,9 @@ data:
 
     def can_restore(keepers: Any, name: str, store: dict[str, Any], moment: str, erases: bool) -> None:
         if "archives" in store:
-            # A member checks the target, after it has archived its newest WAL.
+            # A member that is about to be erased checks the target itself, after it has archived its newest WAL.
             for stanza in store["archives"]:
-                History(stanza).route("")
+                History(stanza).route("" if erases else moment)
             return
         at = programs.parsed(moment)
         if at and at > time.time():
@@ -768,7 +765,7 @@ data:
     import subprocess
     import sys
 
-    from history import Refusal, info
+    from stanza import Refusal, info
 
 
     def output(*command: str, **env: str) -> str:
@@ -929,26 +926,17 @@ data:
     the newest timeline, and notices no gap in the WAL; PostgreSQL takes a gap for its end.
     """
 
-    import ctypes
-    import json
-    import os
     import re
     import subprocess
-    import tempfile
     import time
+    from collections.abc import Iterator
     from dataclasses import dataclass, field
     from datetime import datetime, timezone
     from functools import cached_property
-    from typing import Any
 
-    # An object of `pgbackrest info`.
-    Info = dict[str, Any]
-    SEGMENT_BYTES = 16 << 20
+    from stanza import SEGMENT_BYTES, Archive, Info, Refusal, Run, Segment, info, position
+
     LSN = re.compile("[0-9A-F]+/[0-9A-F]+")
-
-
-    class Refusal(Exception):
-        """Why something cannot be done, and what to do instead."""
 
 
     def shown(moment: float) -> str:
@@ -965,11 +953,6 @@ data:
         return f"{max(2, round(seconds / length))} {unit}"
 
 
-    def position(lsn: str) -> int:
-        high, low = lsn.split("/")
-        return int(high, 16) << 32 | int(low, 16)
-
-
     def timeline_of(backup: Info) -> int:
         return int(backup["archive"]["stop"][:8], 16)
 
@@ -979,101 +962,66 @@ data:
         return int(backup["timestamp"]["stop"]) + 1
 
 
-    def pgbackrest(stanza: str, *words: str) -> bytes:
-        done = subprocess.run(["pgbackrest", f"--stanza={stanza}", "--log-level-console=off", "--log-level-stderr=error", *words], capture_output=True)
-        if done.returncode:
-            raise Refusal(f"Cannot read the backups of {stanza}: {(done.stderr or done.stdout[-500:]).decode(errors='replace').strip()}")
-        return done.stdout
-
-
-    def info(stanza: str, *options: str) -> Info:
-        # With a wrong passphrase, its message quotes random bytes.
-        found: Info = json.loads(pgbackrest(stanza, "info", "--output=json", *options).decode(errors="replace"), strict=False)[0]
-        # `info` exits with 0 even if it could read nothing.
-        for status in (repository["status"] for repository in found["repo"]):
-            if status["code"] == 99 and re.search("(Crypto|Format)Error", status["message"]) and "info file" in status["message"]:
-                raise Refusal(f"The backups of {stanza} were made with another passphrase, or are damaged: set its secret to the former value.")
-            if status["code"] == 99:
-                raise Refusal(f"Cannot read the backups of {stanza}. Check that the repository runs: {status['message']}")
-        return found
-
-
-    @dataclass
-    class Segment:
-        stanza: str
-        version: str
-        path: str
-        name: str
-        arrived: float
-        stored_bytes: int
-
-        @cached_property
-        def commits(self) -> list[tuple[int, float]]:
-            """The position and the time of each commit."""
-            waldump = f"/usr/lib/postgresql/{self.version}/bin/pg_waldump"
-            if not os.path.exists(waldump):
-                # Such WAL can be listed here, but not replayed.
-                return [(2**64, self.arrived)]
-            # `archive-get` needs a data directory of the same system. Images have this library for pgBackRest, but not always its program.
-            packed, plain = pgbackrest(self.stanza, "repo-get", self.path), ctypes.create_string_buffer(SEGMENT_BYTES)
-            if ctypes.CDLL("libzstd.so.1").ZSTD_decompress(plain, ctypes.c_size_t(len(plain)), packed, ctypes.c_size_t(len(packed))) != len(plain):
-                raise Refusal(f"The WAL file {self.name} is damaged.")
-            with tempfile.TemporaryDirectory() as folder:
-                with open(f"{folder}/{self.name}", "wb") as file:
-                    file.write(plain)
-                # It fails at the end of the file, where the last record is cut off.
-                with subprocess.Popen([waldump, "--rmgr=Transaction", file.name], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env={"TZ": "UTC"}) as dump:
-                    found = (re.search(rb"lsn: (\S+), prev \S+ desc: COMMIT (\S+ \S+)", line) for line in dump.stdout or [])
-                    commits = [(position(it[1].decode()), datetime.fromisoformat(f"{it[2].decode()}+00:00").timestamp()) for it in found if it]
-            if dump.returncode not in (0, 1):
-                raise Refusal(f"pg_waldump exited with {dump.returncode} on the WAL file {self.name}.")
-            return commits
+    def segments(archive: Archive, runs: list[Run], begin: int) -> Iterator[Segment]:
+        """Those from this number on."""
+        return (archive.segment(run.timeline, number) for run in runs for number in run.within(begin, 2**64).numbers)
 
 
     @dataclass
     class Span:
         """WAL without a gap, and the backups that begin in it."""
 
-        segments: dict[int, Segment]
+        archive: Archive
+        runs: list[Run]
         backups: list[Info]
         # Whether later WAL exists that this does not reach.
         is_cut: bool
+
+        @property
+        def numbers(self) -> range:
+            return range(self.runs[0].numbers.start, self.runs[-1].numbers.stop)
 
         @property
         def start(self) -> float:
             return usable_from(self.backups[0])
 
         @cached_property
-        def end(self) -> float:
-            """The last commit. PostgreSQL reaches a time only if a commit follows it."""
+        def last_commit(self) -> tuple[int, float]:
+            """Its position and its time. PostgreSQL reaches a time only if a commit follows it."""
             unreadable = 0
-            for segment in reversed(self.segments.values()):
-                try:
-                    if segment.commits:
-                        return segment.commits[-1][1]
-                except Refusal:
-                    self.is_cut, unreadable = True, unreadable + 1
-                    if unreadable == 3:
-                        raise
-            return self.start
+            for run in reversed(self.runs):
+                for number in reversed(run.numbers):
+                    try:
+                        if commits := self.archive.segment(run.timeline, number).commits():
+                            return commits[-1]
+                    except Refusal:
+                        self.is_cut, unreadable = True, unreadable + 1
+                        if unreadable == 3:
+                            raise
+            return 0, self.start
+
+        @property
+        def end(self) -> float:
+            return self.last_commit[1]
 
 
     @dataclass
     class Branch:
         """A database from one restore to the next: a timeline, and those that failovers have added to it."""
 
+        archive: Archive
         # The last of them.
         timeline: int
         # Where it left the WAL that it was restored from.
         fork: int
-        segments: dict[int, Segment] = field(default_factory=dict)
+        runs: list[Run] = field(default_factory=list)
         spans: list[Span] = field(default_factory=list)
 
         def began_by(self, moment: float) -> bool:
             if not self.fork:
                 return self.spans[0].start <= moment
-            own = (segment for number, segment in self.segments.items() if number >= self.fork // SEGMENT_BYTES)
-            return next((at <= moment for segment in own for lsn, at in segment.commits if lsn >= self.fork), False)
+            own = segments(self.archive, self.runs, self.fork // SEGMENT_BYTES)
+            return next((at <= moment for segment in own for lsn, at in segment.commits() if lsn >= self.fork), False)
 
 
     @dataclass
@@ -1090,12 +1038,20 @@ data:
             """The newest without corrupt pages, or else the newest."""
             return next((backup for backup in reversed(self.backups) if not backup.get("error")), self.backups[-1])
 
+        @property
+        def older(self) -> list[Info]:
+            """What is left if its backup turns out to be damaged, the best first."""
+            return [backup for backup in reversed(self.backups[: self.backups.index(self.backup)]) if not backup.get("error")]
+
         def seconds(self) -> float:
             """A cautious estimate. Fetching a segment takes its time even if it is nearly empty."""
             until = seconds_of(self.target) if self.target and not LSN.fullmatch(self.target) else time.time()
-            first = position(self.backup["lsn"]["start"]) // SEGMENT_BYTES
-            replayed = [it for number, it in self.span.segments.items() if number >= first and it.arrived <= until + 60]
-            return 5 + int(self.backup["info"]["size"]) / 50e6 + sum(0.2 + it.stored_bytes / 10e6 for it in replayed)
+            seconds = 5 + int(self.backup["info"]["size"]) / 50e6
+            for segment in segments(self.span.archive, self.span.runs, position(self.backup["lsn"]["start"]) // SEGMENT_BYTES):
+                if segment.arrived > until + 60:
+                    break
+                seconds += 0.2 + segment.stored_bytes / 10e6
+            return seconds
 
 
     def seconds_of(target: str) -> float:
@@ -1109,23 +1065,17 @@ data:
         def __init__(self, stanza: str) -> None:
             self.stanza, self.info = stanza, info(stanza)
             self.backups: list[Info] = self.info["backup"]
-            # A major upgrade begins a new archive.
             self.branches = [branch for archive in self.info["archive"] for branch in self.read(archive) if branch.spans]
 
-        def read(self, archive: Info) -> list[Branch]:
-            folder, version = f"archive/{self.stanza}/{archive['id']}", archive["id"].split("-")[0]
-            files = json.loads(pgbackrest(self.stanza, "repo-ls", "--recurse", "--output=json", folder))
-            backups = [backup for backup in self.backups if backup["database"] == archive["database"]]
-            timelines: dict[int, dict[int, Segment]] = {}
-            for path, about in sorted(files.items()):
-                if it := re.search("/(([0-9A-F]{8})([0-9A-F]{8})([0-9A-F]{8}))-[0-9a-f]{40}.zst$", path):
-                    segment = Segment(self.stanza, version, f"{folder}/{path}", it[1], about["time"], about["size"])
-                    timelines.setdefault(int(it[2], 16), {})[int(it[3], 16) * 256 + int(it[4], 16)] = segment
+        def read(self, about: Info) -> list[Branch]:
+            archive = Archive(self.stanza, about["id"])
+            backups = [backup for backup in self.backups if backup["database"] == about["database"]]
+            timelines: dict[int, list[Run]] = {}
+            for run in archive.runs():
+                timelines.setdefault(run.timeline, []).append(run)
             branches: list[Branch] = []
             for timeline in timelines:
-                name = f"{timeline:08X}.history"
-                text = pgbackrest(self.stanza, "repo-get", f"{folder}/{name}").decode() if name in files else ""
-                switches = re.findall(r"^(\d+)\t(\S+)\t(.*)", text, re.M)
+                switches = re.findall(r"^(\d+)\t(\S+)\t(.*)", archive.history(timeline), re.M)
                 # Where each earlier timeline was left. After a recovery that stopped before a failover, the file still lists that failover.
                 ends = {int(parent): min(position(lsn) for _, lsn, _ in switches[at:]) for at, (parent, _, _) in enumerate(switches)}
                 fork = max(ends.values(), default=0)
@@ -1133,15 +1083,16 @@ data:
                     branches[-1].spans[-1].is_cut = True
                 if branches and (previous := branches[-1].timeline) in ends:
                     is_failover = all(why.startswith("no recovery target") for parent, _, why in switches if int(parent) >= previous)
-                    if is_failover and max(timelines[previous]) <= ends[previous] // SEGMENT_BYTES:
+                    if is_failover and timelines[previous][-1].numbers[-1] <= ends[previous] // SEGMENT_BYTES:
                         fork = branches.pop().fork
                 ends[timeline] = 2**64
-                branch, begin = Branch(timeline, fork), 0
+                branch, begin = Branch(archive, timeline, fork), 0
                 for line, end in ends.items():
                     # The segment with a switch is read from the new timeline.
-                    branch.segments |= {number: it for number, it in timelines.get(line, {}).items() if begin <= number < end // SEGMENT_BYTES}
+                    parts = (run.within(begin, end // SEGMENT_BYTES) for run in timelines.get(line, []))
+                    branch.runs += [part for part in parts if part.numbers]
                     begin = end // SEGMENT_BYTES
-                branch.spans = spans(branch.segments, [it for it in backups if position(it["lsn"]["stop"]) <= ends.get(timeline_of(it), 0)])
+                branch.spans = spans(branch, [it for it in backups if position(it["lsn"]["stop"]) <= ends.get(timeline_of(it), 0)])
                 branches.append(branch)
             return branches
 
@@ -1169,7 +1120,7 @@ data:
             if LSN.fullmatch(target):
                 for span in newest.spans:
                     backups = [backup for backup in span.backups if position(backup["lsn"]["stop"]) <= position(target)]
-                    if backups and position(target) // SEGMENT_BYTES in span.segments:
+                    if backups and position(target) // SEGMENT_BYTES in span.numbers:
                         return Route(span, backups, newest.timeline, target)
                 raise self.refusal(f"No backup of {self.stanza} has the WAL up to {target}.")
             moment = seconds_of(target)
@@ -1191,17 +1142,61 @@ data:
             raise self.refusal(f"{target} is in a gap of the WAL archive of {self.stanza}.")
 
 
-    def spans(segments: dict[int, Segment], backups: list[Info]) -> list[Span]:
-        runs: list[dict[int, Segment]] = []
-        for number, segment in segments.items():
-            if number - 1 not in segments:
-                runs.append({})
-            runs[-1][number] = segment
+    def spans(branch: Branch, backups: list[Info]) -> list[Span]:
+        found: list[Span] = []
+        for run in branch.runs:
+            if not found or found[-1].numbers.stop != run.numbers.start:
+                found.append(Span(branch.archive, [], [], is_cut=True))
+            found[-1].runs.append(run)
+        for span in found:
+            span.backups = [it for it in backups if all((position(lsn) - 1) // SEGMENT_BYTES in span.numbers for lsn in it["lsn"].values())]
+            span.is_cut = span is not found[-1]
+        return [span for span in found if span.backups]
+  backups.lifeline.py: |
+    # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
+    """Ends work on a host with the command that began it. `lifeline.py COMMAND…` does that for another program.
 
-        def within(run: dict[int, Segment]) -> list[Info]:
-            return [it for it in backups if all((position(lsn) - 1) // SEGMENT_BYTES in run for lsn in it["lsn"].values())]
+    Nothing signals a program in a container when its caller has gone. So `cargo xtask` writes `lifeline` to the input, and then a
+    newline every few seconds. Without that word, nothing is watched.
+    """
 
-        return [Span(run, within(run), run is not runs[-1]) for run in runs if within(run)]
+    import contextlib
+    import os
+    import select
+    import signal
+    import subprocess
+    import sys
+    import threading
+
+    # A laptop that has lost its network closes nothing.
+    SILENT_SECONDS = 120
+
+
+    def watch(line: int) -> None:
+        if not os.read(line, 4096).startswith(b"lifeline"):
+            return
+        while select.select([line], [], [], SILENT_SECONDS)[0] and os.read(line, 4096):
+            pass
+        os.killpg(0, signal.SIGTERM)
+
+
+    def attach() -> None:
+        """From here on, SIGTERM runs `finally` blocks, and children get no input."""
+        for number in (signal.SIGHUP, signal.SIGTERM):
+            signal.signal(number, lambda *_: sys.exit(1))
+        if os.isatty(0):
+            return
+        # The leader of a session has its own group already.
+        with contextlib.suppress(PermissionError):
+            os.setpgid(0, 0)
+        line = os.dup(0)
+        os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+        threading.Thread(target=watch, args=(line,), daemon=True).start()
+
+
+    if __name__ == "__main__":
+        attach()
+        sys.exit(subprocess.call(sys.argv[1:]))
   backups.link.sh: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     # link.sh FOLDER: makes the certificate by which the members and the repository know each other. All of them make the same authority
@@ -1928,7 +1923,11 @@ data:
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     # recover.sh DATA SIDE MOMENT OPTION…: brings the database from the archive into the folder DATA, as it was at MOMENT (a time, a
     # position of the log, or '' for the end), and starts a server on it that only a socket in the folder SIDE reaches. Ends when the log
-    # is replayed. OPTIONs are those of `pgbackrest restore`. With SKIP_CORRUPT_PAGES=yes, the server reads the corrupt pages of a backup as empty.
+    # is replayed. OPTIONs are those of `pgbackrest restore`.
+    #   SKIP_CORRUPT_PAGES=yes  the server reads the corrupt pages of a backup as empty
+    #   USE_OLDER_BACKUP=yes    if a backup is damaged, the one before it is restored
+    #   STAGE=prepare           the server stops at MOMENT, or at the position UNTIL, before it would begin a timeline
+    #   STAGE=finish            goes on from there; on the timeline TIMELINE, if there has been a failover since. CORRUPT is that of route.py
     set -eu
     data=$1 side=$2 moment=$3
     shift 3
@@ -1959,46 +1958,64 @@ data:
       exit 1
     }
 
-    # What is there is overwritten only if there is room for what replaces it. An earlier moment may need less than the newest backup.
-    need=$(pgbackrest info --output=json 2>/dev/null | grep -oE '"size":[0-9]+\},"label"' | tr -dc '0-9\n' |
-      if [ -z "$moment" ]; then tail -n 1; else sort -n | head -n 1; fi)
-    room=$(($(free) + $(du -sk "$data" | cut -f 1)))
-    if [ -n "$need" ] && [ "$room" -lt $((need / 1024 + 65536)) ]; then
-      echo "The data and its log need $((need / 1048576 + 64)) MiB here, and there is room for $((room / 1024)) MiB. Nothing was changed." >&2
-      exit 1
-    fi
+    # copy OPTION…
+    copy() {
+      pgbackrest --log-level-console=detail --pg1-path="$data" "$@" restore >"$side/copy.log" 2>&1 &
+      copying=$! said=
+      while kill -0 "$copying" 2>/dev/null; do
+        sleep 0.5
+        done=$(grep -oE '[0-9]+\.[0-9]+%' "$side/copy.log" | tail -n 1)
+        [ "${done%?.*}" = "$said" ] || echo "copied $done"
+        said=${done%?.*}
+      done
+      wait "$copying"
+    }
 
-    here=$(dirname "$0")
-    python3 "$here/route.py" "$moment" "$@" >"$side/route"
-    IFS='|' read -r backup timeline corrupt to_end <"$side/route" || true
-    [ -z "$to_end" ] || moment=
-    [ -z "$timeline" ] || set -- "$@" --target-timeline="$timeline"
-    if [ -n "$backup" ] && [ "${corrupt:-$backup}" != "$backup" ]; then
-      if sh "$0" "$data" "$side" "$moment" "$@" --set="$backup"; then exit 0; fi
-      is_unreadable "$side/server.log" || exit 1
-      echo "Restoring $corrupt instead, with its corrupt pages." >&2
-      exec env PGBACKREST_DELTA=y sh "$0" "$data" "$side" "$moment" "$@" --set="$corrupt"
-    fi
-    [ -z "$backup" ] || set -- "$@" --set="$backup"
-    # From 2.60 on, pgBackRest would refuse the whole backup for one page. Earlier releases do not have the option.
-    if pgbackrest help restore checksum-page-error >/dev/null 2>&1; then set -- "$@" --no-checksum-page-error; fi
-    case $moment in
-      '') ;;
-      [0-9A-F]*/[0-9A-F]*) set -- "$@" --type=lsn --target="$moment" --target-exclusive --target-action=promote ;;
-      *) set -- "$@" --type=time --target="$moment" --target-action=promote ;;
-    esac
+    # restore_backup OPTION…
+    restore_backup() {
+      # What is there is overwritten only if there is room for what replaces it. An earlier moment may need less than the newest backup.
+      need=$(pgbackrest info --output=json 2>/dev/null | grep -oE '"size":[0-9]+\},"label"' | tr -dc '0-9\n' |
+        if [ -z "$moment" ]; then tail -n 1; else sort -n | head -n 1; fi)
+      room=$(($(free) + $(du -sk "$data" | cut -f 1)))
+      if [ -n "$need" ] && [ "$room" -lt $((need / 1024 + 65536)) ]; then
+        echo "The data and its log need $((need / 1048576 + 64)) MiB here, and there is room for $((room / 1024)) MiB. Nothing was changed." >&2
+        exit 1
+      fi
 
-    pgbackrest --log-level-console=detail --pg1-path="$data" "$@" restore >"$side/copy.log" 2>&1 &
-    copy=$! said=
-    while kill -0 "$copy" 2>/dev/null; do
-      sleep 1
-      done=$(grep -oE '[0-9]+\.[0-9]+%' "$side/copy.log" | tail -n 1)
-      [ "${done%?.*}" = "$said" ] || echo "copied $done"
-      said=${done%?.*}
-    done
-    wait "$copy" || fail "$side/copy.log"
-    # PostgreSQL takes every exit code up to 125 for the end of the WAL, and would start without the rest. pgBackRest means that only by 1.
-    sed -i "/^restore_command /s/'\$/ || exit \$((\$? == 1 ? 1 : 200))'/" "$data/postgresql.auto.conf"
+      python3 "$here/route.py" "$moment" "$@" >"$side/route"
+      IFS='|' read -r backup timeline corrupt to_end older <"$side/route" || true
+      [ -z "$to_end" ] || moment=
+      [ -z "$timeline" ] || set -- "$@" --target-timeline="$timeline"
+      if [ -n "$backup" ] && [ "${corrupt:-$backup}" != "$backup" ]; then
+        if sh "$0" "$data" "$side" "$moment" "$@" --set="$backup"; then exit 0; fi
+        is_unreadable "$side/server.log" || exit 1
+        echo "Restoring $corrupt instead, with its corrupt pages." >&2
+        exec env PGBACKREST_DELTA=y sh "$0" "$data" "$side" "$moment" "$@" --set="$corrupt"
+      fi
+      # From 2.60 on, pgBackRest would refuse the whole backup for one page. Earlier releases do not have the option.
+      if pgbackrest help restore checksum-page-error >/dev/null 2>&1; then set -- "$@" --no-checksum-page-error; fi
+      case $moment in
+        '') ;;
+        [0-9A-F]*/[0-9A-F]*) set -- "$@" --type=lsn --target="$moment" --target-exclusive --target-action=promote ;;
+        *) set -- "$@" --type=time --target="$moment" --target-action=promote ;;
+      esac
+
+      [ "${USE_OLDER_BACKUP:-}" = yes ] || older=
+      until copy "$@" ${backup:+--set="$backup"}; do
+        # The errors of a wrong checksum, a wrong format, a file that is cut off or missing, and one that cannot be decrypted.
+        if [ -z "$older" ] || ! grep -qE 'ERROR: \[0(26|29|42|55|95)\]' "$side/copy.log"; then fail "$side/copy.log"; fi
+        echo "warning: the backup $backup is damaged, so ${older%% *} and the WAL since then are restored: $(sed -n 's/.*ERROR: *//p' "$side/copy.log" | tail -n 1)" >&2
+        backup=${older%% *}
+        older=${older#"$backup"}
+        older=${older# }
+        export PGBACKREST_DELTA=y
+      done
+      # PostgreSQL takes every exit code up to 125 for the end of the WAL, and would start without the rest. pgBackRest means that only by 1.
+      sed -i "/^restore_command /s/'\$/ || exit \$((\$? == 1 ? 1 : 200))'/" "$data/postgresql.auto.conf"
+    }
+
+    here=$(dirname "$0") corrupt=${CORRUPT:-}
+    [ "${STAGE:-}" = finish ] || restore_backup "$@"
 
     # The files of the real server give its memory, its addresses and its rules for access: none of them is right here.
     PATH=/usr/lib/postgresql/$(cat "$data/PG_VERSION")/bin:$PATH
@@ -2020,7 +2037,12 @@ data:
     set -- "$@" port=5432 listen_addresses= ssl=off unix_socket_directories="$side" hba_file="$side/hba" ident_file="$side/ident" \
       shared_buffers=128MB synchronous_standby_names= logging_collector=off shared_preload_libraries="$libraries" \
       hot_standby=off log_startup_progress_interval=1s
-    pg_ctl -D "$data" -l "$side/server.log" -s -w -t 86400 start -o "$(printf ' -c %s' "$@")" >/dev/null 2>&1 || fail "$side/server.log"
+    [ "${STAGE:-}" != prepare ] || set -- "$@" recovery_target_action=shutdown
+    # Not as an option: PostgreSQL would refuse the empty targets that Patroni writes into the files which it reads afterwards.
+    [ -z "${UNTIL:-}" ] || echo "recovery_target_lsn = '$UNTIL'" >>"$data/postgresql.auto.conf"
+    [ -z "${TIMELINE:-}" ] || set -- "$@" recovery_target_timeline="$TIMELINE"
+    # A server that stops by itself looks like one that has failed to start.
+    pg_ctl -D "$data" -l "$side/server.log" -s -w -t 86400 start -o "$(printf ' -c %s' "$@") -c lc_messages=C" >/dev/null 2>&1 || true
     said=
     while pg_ctl -D "$data" status >/dev/null; do
       # A connection that is refused would be among the reasons.
@@ -2032,8 +2054,12 @@ data:
       position=$(sed -n 's/.*redo in progress.* LSN: //p' "$side/server.log" | tail -n 1)
       [ "$position" = "$said" ] || echo "replayed up to $position"
       said=$position
-      sleep 1
+      sleep 0.3
     done
+    if [ "${STAGE:-}" = prepare ] && grep -q 'LOG: .*shutdown at recovery target' "$side/server.log"; then
+      [ -z "${UNTIL:-}" ] || sed -i '/^recovery_target_lsn /d' "$data/postgresql.auto.conf"
+      exit 0
+    fi
     fail "$side/server.log"
   backups.redis-copies.py: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
@@ -2657,15 +2683,16 @@ data:
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     """route.py TARGET [OPTION…]: tells recover.sh what to restore. Reads PGBACKREST_STANZA; OPTIONs are those of `pgbackrest restore`.
 
-    Prints BACKUP|TIMELINE|CORRUPT|END, each of which may be empty: the values for --set and --target-timeline; the label of the newest
-    fitting backup if it has corrupt pages; and `end` if the target is the end of that timeline.
+    Prints BACKUP|TIMELINE|CORRUPT|END|OLDER, each of which may be empty: the values for --set and --target-timeline; the label of the newest
+    fitting backup if it has corrupt pages; `end` if the target is the end of that timeline; and the labels of the other backups that reach it.
     """
 
     import argparse
     import os
     import sys
 
-    from history import History, Refusal, info, timeline_of
+    from history import History, timeline_of
+    from stanza import Refusal, info
 
 
     def route(stanza: str, target: str, options: list[str]) -> list[str]:
@@ -2675,7 +2702,7 @@ data:
         given = parser.parse_known_args(options)[0]
         if any(vars(given).values()):
             named = [backup for backup in info(stanza)["backup"] if given.set in (backup["label"], "latest", None)]
-            return ["", "", named[-1]["label"] if named and named[-1].get("error") else "", ""]
+            return ["", "", named[-1]["label"] if named and named[-1].get("error") else "", "", ""]
         found = History(stanza).route(target)
         backup, newest = found.backup, found.backups[-1]
         corrupt = newest["label"] if newest.get("error") else ""
@@ -2684,8 +2711,8 @@ data:
         elif corrupt:
             print(f"The backup {corrupt} has corrupt pages, and no clean backup has all the WAL up to it: restoring it as it is.", file=sys.stderr)
         # A number needs a history file, which the archive lacks if it began on that timeline.
-        timeline = "current" if timeline_of(backup) == found.timeline else str(found.timeline)
-        return [backup["label"], timeline, corrupt, "" if found.target else "end"]
+        timeline = "current" if all(timeline_of(it) == found.timeline for it in [backup, *found.older]) else str(found.timeline)
+        return [backup["label"], timeline, corrupt, "" if found.target else "end", " ".join(it["label"] for it in found.older)]
 
 
     if __name__ == "__main__":
@@ -2735,6 +2762,168 @@ data:
             done = subprocess.run(curl, input=f'user = "{key}"\n', capture_output=True, text=True)
         if done.returncode:
             raise Problem(f"{url(site, path)}: {done.stderr.strip()}")
+  backups.stanza.py: |
+    # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
+    """Reads a stanza of the repository: its backups, and which WAL segments it has.
+
+    An archive can have a million segments. So only their runs are kept in memory, and a folder of 256 is listed when one of them is needed.
+    """
+
+    import ctypes
+    import functools
+    import json
+    import os
+    import re
+    import subprocess
+    import tempfile
+    from collections.abc import Iterable, Iterator
+    from dataclasses import dataclass
+    from datetime import datetime
+    from typing import Any
+
+    # An object of `pgbackrest info`.
+    Info = dict[str, Any]
+    SEGMENT_BYTES = 16 << 20
+    SEGMENT = re.compile("(([0-9A-F]{8})([0-9A-F]{8})([0-9A-F]{8}))-[0-9a-f]{40}")
+
+
+    class Refusal(Exception):
+        """Why something cannot be done, and what to do instead."""
+
+
+    def position(lsn: str) -> int:
+        high, low = lsn.split("/")
+        return int(high, 16) << 32 | int(low, 16)
+
+
+    def number_of(segment: str) -> int:
+        """From the name of a segment. Its successor has the next number, on whichever timeline."""
+        return int(segment[8:16], 16) * 256 + int(segment[16:24], 16)
+
+
+    def command(stanza: str, *words: str) -> list[str]:
+        return ["pgbackrest", f"--stanza={stanza}", "--log-level-console=off", "--log-level-stderr=error", *words]
+
+
+    def unreadable(stanza: str, why: bytes) -> Refusal:
+        return Refusal(f"Cannot read the backups of {stanza}: {why.decode(errors='replace').strip()}")
+
+
+    def pgbackrest(stanza: str, *words: str) -> bytes:
+        done = subprocess.run(command(stanza, *words), capture_output=True)
+        if done.returncode:
+            raise unreadable(stanza, done.stderr or done.stdout[-500:])
+        return done.stdout
+
+
+    def paths(stanza: str, folder: str, *options: str) -> Iterator[str]:
+        """What a folder of the repository has, in the order of the names."""
+        with tempfile.TemporaryFile() as errors:
+            with subprocess.Popen(command(stanza, "repo-ls", *options, folder), stdout=subprocess.PIPE, stderr=errors, text=True) as listing:
+                yield from (line.rstrip("\n") for line in listing.stdout or [])
+            if listing.returncode:
+                errors.seek(0)
+                raise unreadable(stanza, errors.read())
+
+
+    def info(stanza: str, *options: str) -> Info:
+        # With a wrong passphrase, its message quotes random bytes.
+        found: Info = json.loads(pgbackrest(stanza, "info", "--output=json", *options).decode(errors="replace"), strict=False)[0]
+        # `info` exits with 0 even if it could read nothing.
+        for status in (repository["status"] for repository in found["repo"]):
+            if status["code"] == 99 and re.search("(Crypto|Format)Error", status["message"]) and "info file" in status["message"]:
+                raise Refusal(f"The backups of {stanza} were made with another passphrase, or are damaged: set its secret to the former value.")
+            if status["code"] == 99:
+                raise Refusal(f"Cannot read the backups of {stanza}. Check that the repository runs: {status['message']}")
+        return found
+
+
+    @dataclass
+    class Segment:
+        stanza: str
+        version: str
+        path: str
+        name: str
+        arrived: float
+        stored_bytes: int
+
+        def commits(self) -> list[tuple[int, float]]:
+            """The position and the time of each commit."""
+            waldump = f"/usr/lib/postgresql/{self.version}/bin/pg_waldump"
+            if not os.path.exists(waldump):
+                # Such WAL can be listed here, but not replayed.
+                return [(2**64, self.arrived)]
+            # `archive-get` needs a data directory of the same system. Images have this library for pgBackRest, but not always its program.
+            packed, plain = pgbackrest(self.stanza, "repo-get", self.path), ctypes.create_string_buffer(SEGMENT_BYTES)
+            if ctypes.CDLL("libzstd.so.1").ZSTD_decompress(plain, ctypes.c_size_t(len(plain)), packed, ctypes.c_size_t(len(packed))) != len(plain):
+                raise Refusal(f"The WAL file {self.name} is damaged.")
+            with tempfile.TemporaryDirectory() as folder:
+                with open(f"{folder}/{self.name}", "wb") as file:
+                    file.write(plain)
+                # It fails at the end of the file, where the last record is cut off.
+                with subprocess.Popen([waldump, "--rmgr=Transaction", file.name], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env={"TZ": "UTC"}) as dump:
+                    found = (re.search(rb"lsn: (\S+), prev \S+ desc: COMMIT (\S+ \S+)", line) for line in dump.stdout or [])
+                    commits = [(position(it[1].decode()), datetime.fromisoformat(f"{it[2].decode()}+00:00").timestamp()) for it in found if it]
+            if dump.returncode not in (0, 1):
+                raise Refusal(f"pg_waldump exited with {dump.returncode} on the WAL file {self.name}.")
+            return commits
+
+
+    @dataclass(frozen=True)
+    class Run:
+        """Segments of one timeline that follow each other."""
+
+        timeline: int
+        numbers: range
+
+        def within(self, begin: int, end: int) -> "Run":
+            return Run(self.timeline, range(max(begin, self.numbers.start), min(end, self.numbers.stop)))
+
+
+    def runs_of(files: Iterable[str]) -> list[Run]:
+        """`files` are sorted paths, of which any may be no segment."""
+        bounds: list[list[int]] = []
+        for path in files:
+            if it := SEGMENT.match(path.rpartition("/")[2]):
+                timeline, number = int(it[2], 16), number_of(it[1])
+                # A segment may be there twice, with two checksums.
+                if bounds and bounds[-1][0] == timeline and number <= bounds[-1][2]:
+                    bounds[-1][2] = number + 1
+                else:
+                    bounds.append([timeline, number, number + 1])
+        return [Run(timeline, range(begin, end)) for timeline, begin, end in bounds]
+
+
+    class Archive:
+        """The WAL of one database system. A major upgrade begins another archive."""
+
+        def __init__(self, stanza: str, name: str) -> None:
+            self.stanza, self.folder, self.version = stanza, f"archive/{stanza}/{name}", name.split("-")[0]
+            self.names = list(paths(stanza, self.folder))
+            self.listed = functools.lru_cache(maxsize=4)(self.list_folder)
+
+        def runs(self) -> list[Run]:
+            return runs_of(paths(self.stanza, self.folder, "--recurse"))
+
+        def runs_since(self, segment: str) -> list[Run]:
+            """Lists only the folder of this segment, and later ones. So it costs the same, however long backups are kept."""
+            folders = [name for name in self.names if len(name) == 16 and "." not in name and name >= segment[:16]]
+            return runs_of(path for folder in folders for path in paths(self.stanza, f"{self.folder}/{folder}"))
+
+        def history(self, timeline: int) -> str:
+            name = f"{timeline:08X}.history"
+            return pgbackrest(self.stanza, "repo-get", f"{self.folder}/{name}").decode() if name in self.names else ""
+
+        def list_folder(self, name: str) -> dict[int, Segment]:
+            folder = f"{self.folder}/{name}"
+            files = json.loads(pgbackrest(self.stanza, "repo-ls", "--output=json", folder))
+            found = ((it, about) for path, about in files.items() if (it := SEGMENT.match(path)))
+            return {number_of(it[1]): Segment(self.stanza, self.version, f"{folder}/{it.string}", it[1], about["time"], about["size"]) for it, about in found}
+
+        def segment(self, timeline: int, number: int) -> Segment:
+            if found := self.listed(f"{timeline:08X}{number >> 8:08X}").get(number):
+                return found
+            raise Refusal(f"WAL of {self.stanza} has expired meanwhile: run the command again.")
 ---
 apiVersion: v1
 kind: Service
@@ -2791,7 +2980,7 @@ spec:
         app.kubernetes.io/part-of: backups
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "3fae4554e0504249"
+        lurus/config: "c301e2c57df57c84"
         lurus/recipe: "ef82d5b8ad16eeff"
     spec:
       serviceAccountName: backups
@@ -2908,6 +3097,8 @@ spec:
                 path: former.py
               - key: backups.history.py
                 path: history.py
+              - key: backups.lifeline.py
+                path: lifeline.py
               - key: backups.link.sh
                 path: link.sh
               - key: backups.metrics.py
@@ -2932,6 +3123,8 @@ spec:
                 path: route.py
               - key: backups.s3.py
                 path: s3.py
+              - key: backups.stanza.py
+                path: stanza.py
         - name: scratch-0
           emptyDir:
             medium: Memory

@@ -55,7 +55,7 @@ pub(super) struct Server {
 const SITE: &str = "backups.json";
 
 /// The program, its modules, and the scripts that it calls.
-const PROGRAM: [(&str, &str); 16] = [
+const PROGRAM: [(&str, &str); 12] = [
     ("backups.py", include_str!("files/backups.py")),
     ("archive.py", include_str!("files/archive.py")),
     ("catalog.py", include_str!("files/catalog.py")),
@@ -68,10 +68,6 @@ const PROGRAM: [(&str, &str); 16] = [
     ("restic.py", include_str!("files/restic.py")),
     ("s3.py", include_str!("files/s3.py")),
     ("link.sh", archive::LINK),
-    ("recover.sh", archive::RECOVER),
-    ("history.py", archive::HISTORY),
-    ("route.py", archive::ROUTE),
-    ("corruption.py", archive::CORRUPTION),
 ];
 
 impl Common<'_> {
@@ -79,7 +75,8 @@ impl Common<'_> {
     pub(super) fn files(&self) -> Vec<ConfigFile> {
         let file = |name: String, body| ConfigFile::new(name, body, Cost::Restart);
         let lines = |name: String, text: &str| file(name, Body::Lines(text.into()));
-        let program = PROGRAM.map(|(name, text)| lines(name.to_owned(), text));
+        let program = PROGRAM.into_iter().chain(archive::RECOVERY);
+        let program = program.map(|(name, text)| lines(name.to_owned(), text));
         let site = file(SITE.to_owned(), Body::json(self.site()));
         let archive = self.archive();
         let archive = archive.map(|text| lines("pgbackrest.conf".to_owned(), &text));
@@ -89,7 +86,7 @@ impl Common<'_> {
             };
             Some(lines(program_of(store.name, copier), &copier.text))
         });
-        let files = program.into_iter().chain([site]);
+        let files = program.chain([site]);
         files.chain(archive).chain(copiers).collect()
     }
 

@@ -33,6 +33,14 @@ pub(super) fn automate(backups: &Backups, lowering: &Lowering<'_>, details: &mut
     if let Some(data) = data(backups, lowering) {
         details.automate(&backups.meta.name.value, ENGLISH, &data);
     }
+    for store in backups.stores(&lowering.site) {
+        // Several groups have a part of each table.
+        if let Means::Archive(groups) = &store.copied.means
+            && let [only] = groups.as_slice()
+        {
+            details.workload_mut(&only.group).past_server = Some(archive::past_server());
+        }
+    }
 }
 
 fn data(backups: &Backups, lowering: &Lowering<'_>) -> Option<Value> {
@@ -151,6 +159,7 @@ impl<'a> Around<'a> {
                 "name": archive.group,
                 "first": first.name,
                 "others": names(others),
+                "members": names(members),
                 "folder": archive.folder.as_str(),
                 "scripts": if elects { "/etc/patroni" } else { "/etc/postgresql" },
                 "elects": elects,

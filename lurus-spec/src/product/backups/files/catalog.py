@@ -36,9 +36,9 @@ def last_test(name: str) -> str:
 
 def can_restore(keepers: Any, name: str, store: dict[str, Any], moment: str, erases: bool) -> None:
     if "archives" in store:
-        # A member checks the target, after it has archived its newest WAL.
+        # A member that is about to be erased checks the target itself, after it has archived its newest WAL.
         for stanza in store["archives"]:
-            History(stanza).route("")
+            History(stanza).route("" if erases else moment)
         return
     at = programs.parsed(moment)
     if at and at > time.time():

@@ -7,6 +7,12 @@ const SUMMARY: &str = "SELECT 'primary' || coalesce('; lag: ' || (SELECT string_
     coalesce(pg_size_pretty(pg_current_wal_lsn() - replay_lsn), state), ', ' ORDER BY application_name) FROM pg_stat_replication), '; no standby') \
     WHERE NOT pg_is_in_recovery()";
 
+/// What restores keep beside the data of a member. Without a primary it says nothing, because `status` knows that case by the silence.
+const RECOVERED: &str = "SELECT about FROM (\
+    SELECT pg_read_file('../recovered/' || name || '/about', 0, 200, true) FROM unnest('{past,prepared}'::text[]) AS name \
+    UNION ALL SELECT 'the data that a restore has replaced' WHERE (pg_stat_file('../replaced', true)).isdir) AS kept (about) \
+    WHERE about <> '' AND (NOT pg_is_in_recovery() OR EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming'))";
+
 pub(in crate::product::postgres) fn describe(
     details: &mut WorkloadDetails,
     contents: &Contents<'_>,
@@ -18,6 +24,8 @@ pub(in crate::product::postgres) fn describe(
             "dbname=postgres connect_timeout=5",
             "-c",
             SUMMARY,
+            "-c",
+            RECOVERED,
         ]
         .map(Text::literal)
         .into(),

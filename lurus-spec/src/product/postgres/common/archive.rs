@@ -13,6 +13,7 @@ use crate::component::{
 };
 use crate::literal::{Duration, Name, Port, SecretName, Size};
 use crate::model::{Meta, Setting};
+use crate::plan::past_server::PastServer;
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, PortName, Symbol, Text, Volume, Workload, checked,
 };
@@ -27,33 +28,40 @@ pub(in crate::product) const ARCHIVE: &str = "archive";
 /// The script that makes a certificate for one side.
 pub(in crate::product) const LINK: &str = include_str!("archive/link.sh");
 
-/// The script that brings a server to a moment of the past, in a folder of its own.
-pub(in crate::product) const RECOVER: &str = include_str!("archive/recover.sh");
+macro_rules! scripts {
+    ($($name:literal),*) => {
+        [$(($name, include_str!(concat!("archive/", $name)))),*]
+    };
+}
 
-/// What the backups and the WAL can restore.
-pub(in crate::product) const HISTORY: &str = include_str!("archive/history.py");
+/// The scripts that recover a server into a folder of its own. The repository has them too, for its restore tests.
+pub(in crate::product) const RECOVERY: [(&str, &str); 6] = scripts![
+    "recover.sh",
+    "corruption.py",
+    "history.py",
+    "lifeline.py",
+    "route.py",
+    "stanza.py"
+];
 
-/// The program with which [`RECOVER`] chooses a backup and a timeline.
-pub(in crate::product) const ROUTE: &str = include_str!("archive/route.py");
-
-/// The program with which it names the tables that have corrupt pages.
-pub(in crate::product) const CORRUPTION: &str = include_str!("archive/corruption.py");
-
-/// The scripts that each run reads again, so that a change restarts nothing.
-const ON_DEMAND: [(&str, &str); 13] = [
-    ("push.sh", include_str!("archive/push.sh")),
-    ("recover.sh", RECOVER),
-    ("history.py", HISTORY),
-    ("route.py", ROUTE),
-    ("corruption.py", CORRUPTION),
-    ("dropped.sh", include_str!("archive/dropped.sh")),
-    ("one-table.sh", include_str!("archive/one-table.sh")),
-    ("one-database.sh", include_str!("archive/one-database.sh")),
-    ("databases.sh", include_str!("files/databases.sh")),
-    ("restore.sh", include_str!("archive/restore.sh")),
-    ("restore.py", include_str!("archive/restore.py")),
-    ("server.py", include_str!("archive/server.py")),
-    ("tables.py", include_str!("archive/tables.py")),
+/// The other scripts that each run reads again, so that a change restarts nothing.
+const ON_DEMAND: [(&str, &str); 16] = scripts![
+    "push.sh",
+    "dropped.sh",
+    "one-table.sh",
+    "one-database.sh",
+    "past-database.sh",
+    "restore.sh",
+    "restore.py",
+    "compare.py",
+    "databases.py",
+    "dropped.py",
+    "past.py",
+    "rows.py",
+    "scratch.py",
+    "server.py",
+    "tables.py",
+    "whole.py"
 ];
 
 /// The size of a member's volume.
@@ -249,8 +257,21 @@ fn files(group: &Name, keeper: &Name, lowering: &Lowering<'_>) -> Vec<ConfigFile
         file("start.sh", include_str!("archive/start.sh"), Cost::Restart),
         file("link.sh", LINK, Cost::Restart),
     ];
-    files.extend(ON_DEMAND.map(|(name, text)| file(name, text, Cost::Nothing)));
+    let loader = ("databases.sh", include_str!("files/databases.sh"));
+    let scripts = RECOVERY.into_iter().chain(ON_DEMAND).chain([loader]);
+    files.extend(scripts.map(|(name, text)| file(name, text, Cost::Nothing)));
     files
+}
+
+/// How commands find and enter the recovered server of a group.
+pub(in crate::product) fn past_server() -> PastServer {
+    let words = |words: &[&str]| words.iter().map(|word| Text::literal(word)).collect();
+    let program = format!("{MOUNT}/restore.py");
+    PastServer {
+        is_here: words(&["test", "-d", "/var/lib/postgresql/data/recovered/past"]),
+        fits_here: words(&["python3", &program, "fits"]),
+        enter: words(&["python3", &program, "enter"]),
+    }
 }
 
 /// The volume of a member.

@@ -146,6 +146,7 @@ pub(in crate::product) fn files(
     let copy = [
         ("copy.sh", include_str!("files/copy.sh")),
         ("databases.sh", include_str!("files/databases.sh")),
+        ("scrub.sh", include_str!("files/scrub.sh")),
     ];
     let copy = copy.into_iter().filter(|_| is_copied);
     let copy = copy.map(|(name, text)| sh(name, text, Cost::Nothing));

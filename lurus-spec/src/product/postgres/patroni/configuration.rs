@@ -373,11 +373,18 @@ fn access(servers: &Servers<'_>, lowering: &Lowering<'_>) -> Vec<String> {
     if state.is_used() {
         lines.push("local replication replicator scram-sha-256".to_owned());
     }
+    let is_backed_up = lowering.site.backed_up_by(&patroni.meta.name.value);
+    let is_restored_in_parts = is_backed_up.is_some() && servers.share.is_none();
     for source in lowering.peer_sources(group, SQL) {
         lines.push(format!(
             "{host} replication replicator {source} scram-sha-256"
         ));
         lines.push(format!("{host} postgres rewind {source} scram-sha-256"));
+        // A replica loads what it has recovered into the primary. A range of addresses would admit more than the members' hosts.
+        let is_one_host = source.to_string().ends_with("/32");
+        if is_one_host && is_restored_in_parts {
+            lines.push(format!("{host} all postgres {source} scram-sha-256"));
+        }
     }
     if let Some(share) = &servers.share {
         // A node that answers a query connects to the other nodes and to itself, as the administrator and as the

@@ -6,7 +6,7 @@ import re
 import subprocess
 import sys
 
-from history import Refusal, info
+from stanza import Refusal, info
 
 
 def output(*command: str, **env: str) -> str:

@@ -72,6 +72,8 @@ UNION ALL
 SELECT 4, false, format('database %s is not described', datname), format('DROP DATABASE %I', datname)
 FROM pg_database WHERE NOT datistemplate AND datname <> 'postgres' AND datname NOT IN (SELECT name FROM base)
   AND datdba NOT IN (SELECT oid FROM creator WHERE oid IS NOT NULL)
+  -- The next `copy` drops this one.
+  AND (datallowconn OR datname !~ '_before_copy$')
 UNION ALL
 -- Numbers below this one are those of the server's own roles.
 SELECT 5, false, format('role %s is not described', rolname),

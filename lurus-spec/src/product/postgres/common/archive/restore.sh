@@ -1,7 +1,8 @@
 # restore.sh [--yes] [MOMENT [OPTION…]]: brings the whole database of this member back, as it was at MOMENT: a time, a position from
 # dropped.sh, or the end of the archive. Run it in place of the member, while all members are stopped. OPTIONs are those of
-# `pgbackrest restore`.
+# `pgbackrest restore`. PREPARED is the word that `restore.py prepare` has printed: its data then takes the place of the member's.
 set -eu
+[ "${1:-}" != --yes ] || [ -n "${IS_ATTACHED:-}" ] || exec env IS_ATTACHED=yes python3 /etc/pgbackrest/lifeline.py sh "$0" "$@"
 PGPORT=$(sed -n 's/^pg1-port=//p' /etc/pgbackrest/pgbackrest.conf)
 export PGPORT
 data=$(sed -n 's/^pg1-path=//p' /etc/pgbackrest/pgbackrest.conf)
@@ -31,10 +32,30 @@ sh /etc/pgbackrest/link.sh /tmp/link
 # A run may outlive the command that started it, in a container of its own.
 exec 9>"${data%/*}/restore.lock"
 flock -n 9 || { echo "Waiting for another restore of this member."; flock 9; }
-[ $# != 0 ] || python3 /etc/pgbackrest/restore.py archive-leftovers "$moment"
-# A server that was killed leaves it, and nothing runs here now.
-rm -f "$data/postmaster.pid"
-sh /etc/pgbackrest/recover.sh "$data" /tmp/side "$moment" --delta "$@" 9>&-
+live=$data prepared=${data%/*}/recovered/prepared replaced=${data%/*}/replaced
+# The marks let a repeated run go on with the renames. The member keeps its own data until the new one has worked.
+switch() {
+  echo "$PREPARED" >"$prepared/finished"
+  sync "$prepared/finished"
+  if [ -e "$prepared/data" ]; then
+    [ ! -e "$live" ] || { rm -rf "$replaced" && mv "$live" "$replaced"; }
+    mv "$prepared/data" "$live"
+    sync "${live%/*}"
+  fi
+}
+if [ -n "${PREPARED:-}" ] && [ "$(cat "$prepared/finished" 2>/dev/null)" = "$PREPARED" ]; then
+  switch
+  exit
+fi
+[ $# != 0 ] || python3 /etc/pgbackrest/restore.py archive-leftovers "$moment" "${PREPARED:-}"
+if [ -n "${PREPARED:-}" ] && grep -qsF "\"$PREPARED\"" "$prepared/state"; then
+  data=$prepared/data
+  python3 /etc/pgbackrest/restore.py finish "$moment" /tmp/side 9>&-
+else
+  # A server that was killed leaves it, and nothing runs here now.
+  rm -f "$data/postmaster.pid"
+  USE_OLDER_BACKUP=yes sh /etc/pgbackrest/recover.sh "$data" /tmp/side "$moment" --delta "$@" 9>&-
+fi
 # A subscription asks for changes from where it was at that time, and its publisher gives only those from where it is now. Nobody is told
 # of the rows in between.
 psql -h /tmp/side -p 5432 -qAtXd postgres -c 'SELECT datname FROM pg_database WHERE datallowconn ORDER BY 1' >/tmp/databases
@@ -88,6 +109,15 @@ SELECT :'described'::jsonb -> 'settings'
 SQL
 fi
 PATH=/usr/lib/postgresql/$(cat "$data/PG_VERSION")/bin:$PATH
+waiting=$(psql -h /tmp/side -p 5432 -qAtXd postgres -c 'SELECT count(*) FROM pg_prepared_xacts')
 pg_ctl -D "$data" -s -m fast -t 3600 stop
+# Patroni starts with the limits in the control file if they are above today's, and then waits for a restart forever. So a start without
+# clients records the lowest ones.
+set -- max_connections=20 superuser_reserved_connections=0 max_wal_senders=0 max_worker_processes=0 max_locks_per_transaction=10 \
+  max_prepared_transactions="$waiting" shared_preload_libraries= shared_buffers=16MB
+# shellcheck disable=SC2046
+postgres --single -D "$data" $(printf ' -c %s' "$@") postgres </dev/null >/tmp/side/limits.log 2>&1 ||
+  echo "warning: if a limit such as max_connections has been lowered since that time, the member will need a restart: $(tail -n 1 /tmp/side/limits.log)"
 # A later replica would stop at this moment too.
 sed -i -E '/^(restore_command|recovery_target[a-z_]*) /d' "$data/postgresql.auto.conf"
+[ "$data" = "$live" ] || switch

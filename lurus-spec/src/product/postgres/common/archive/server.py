@@ -1,26 +1,28 @@
-"""The PostgreSQL servers of a member: the live one, and a scratch one that shows the past."""
+"""SQL on the live primary, and on the recovered server of this member."""
 
-import contextlib
-import fcntl
 import json
 import os
 import re
-import shutil
+import shlex
 import subprocess
-from collections.abc import Iterator
+import sys
+import time
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from history import Refusal
+from stanza import Refusal
 
 HERE = Path(__file__).parent
 CONFIG = dict(re.findall("^(pg1-.*?)=(.*)", (HERE / "pgbackrest.conf").read_text(), re.M))
 DATA = Path(CONFIG["pg1-path"])
-SIDE = DATA.parent / "side"
+# The folder of all recoveries beside the live data. own.sh and the summary of `status` know it too.
+RECOVERED = DATA.parent / "recovered"
+PAST = {"PGHOST": f"{RECOVERED}/past/run", "PGPORT": "5432"}
 # Whatever the database sets: values must survive their way as text, and no function of an application may stand in for a built-in one.
 SETTINGS = """search_path= statement_timeout=0 idle_in_transaction_session_timeout=0 client_min_messages=warning client_encoding=UTF8
-standard_conforming_strings=on datestyle=ISO intervalstyle=postgres extra_float_digits=3 xmloption=content""".split()
+standard_conforming_strings=on datestyle=ISO intervalstyle=postgres extra_float_digits=3 xmloption=content
+default_transaction_read_only=off client_connection_check_interval=1s""".split()
 
 
 def identifier(name: str) -> str:
@@ -36,13 +38,28 @@ class Database:
     name: str = "postgres"
     is_past: bool = False
 
+    @property
+    def past(self) -> "Database":
+        return Database(self.name, is_past=True)
+
+    @property
+    def env(self) -> dict[str, str]:
+        # As an argument, a name with `=` would be a connection string.
+        own = {"PGDATABASE": self.name, "PGOPTIONS": " ".join(f"-c {setting}" for setting in SETTINGS)}
+        return os.environ | own | (PAST if self.is_past else {})
+
+    def exists(self) -> bool:
+        return bool(Database(is_past=self.is_past).run(f"SELECT 1 FROM pg_database WHERE datname = {literal(self.name)}"))
+
+    def call(self, function: str) -> str:
+        """What a function of databases.sh prints about it."""
+        command = ["sh", "-ec", '. "$0"; "$1" "$PGDATABASE"', f"{HERE}/databases.sh", function]
+        return subprocess.check_output(command, env=self.env, encoding="utf-8").strip()
+
     def psql(self, *statements: str, **pipes: Any) -> "subprocess.Popen[str]":
         """Starts the statements, as one transaction."""
-        where = ["-h", f"{SIDE}/run", "-p", "5432"] if self.is_past else ["-p", CONFIG["pg1-port"]]
-        # As an argument, a name with `=` would be a connection string.
-        env = os.environ | {"PGDATABASE": self.name, "PGOPTIONS": " ".join(f"-c {setting}" for setting in SETTINGS)}
-        command = ["psql", "-qAtX1", "-v", "ON_ERROR_STOP=1", "-v", "SHOW_CONTEXT=never", *where, *(f"--command={it}" for it in statements)]
-        return subprocess.Popen(command, env=env, stdout=subprocess.PIPE, encoding="utf-8", **pipes)
+        command = ["psql", "-qAtX1", "-v", "ON_ERROR_STOP=1", "-v", "SHOW_CONTEXT=never", *(f"--command={it}" for it in statements)]
+        return subprocess.Popen(command, env=self.env, stdout=subprocess.PIPE, encoding="utf-8", **pipes)
 
     def run(self, *statements: str, stdin: Any = subprocess.DEVNULL) -> str:
         with self.psql(*statements, stdin=stdin, stderr=subprocess.PIPE) as psql:
@@ -58,8 +75,17 @@ class Database:
         return [value for row in self.rows(query) for value in row.values()]
 
 
-def databases() -> list[str]:
-    return Database().values("SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY 1")
+def refuse_if(condition: str, message: str) -> str:
+    return "DO " + literal(f"BEGIN IF {condition} THEN RAISE '%', {literal(message)}; END IF; END")
+
+
+def script(name: str, *words: str, **env: str) -> None:
+    sys.stdout.flush()
+    subprocess.run(["sh", f"{HERE}/{name}", *words], env=os.environ | env, check=True)
+
+
+def databases(is_past: bool = False) -> list[str]:
+    return Database(is_past=is_past).values("SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY 1")
 
 
 def is_primary() -> bool:
@@ -69,40 +95,34 @@ def is_primary() -> bool:
         return False
 
 
-def used(folder: Path) -> int:
-    # It fails for files that vanish meanwhile, and still prints the sum.
-    said = subprocess.run(["du", "-sk", folder], capture_output=True, text=True).stdout
-    return int(said.split()[0]) * 1024 if said else 0
-
-
-@contextlib.contextmanager
-def alone(path: str = "/tmp/one-table.lock") -> Iterator[None]:
-    """The default is the lock of the scratch server, which the shell scripts take too. A run may outlive the command that started it."""
-    with open(path, "w") as lock:
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            print("Waiting for another restore on this member.", flush=True)
-            fcntl.flock(lock, fcntl.LOCK_EX)
-        yield
-
-
-def remove_scratch() -> None:
-    with contextlib.suppress(OSError):
-        pid = (SIDE / "data/postmaster.pid").read_text().partition("\n")[0]
-        # After a restart of the container, that number may be the live server's.
-        if Path(f"/proc/{pid}/cwd").samefile(SIDE / "data"):
-            subprocess.run(["pg_ctl", "-D", SIDE / "data", "-s", "-m", "immediate", "stop"])
-    shutil.rmtree(SIDE, ignore_errors=True)
-
-
-@contextlib.contextmanager
-def past(database: str, target: str) -> Iterator[Database]:
-    remove_scratch()
+def find_primary() -> bool:
+    """Sends all later SQL to the primary, if this member is the primary or one whose superuser it admits."""
+    if is_primary():
+        return True
     try:
-        # Without archive-mode=off, it would write into the archive of the live server.
-        recover = ["sh", f"{HERE}/recover.sh", f"{SIDE}/data", f"{SIDE}/run", target, "--archive-mode=off"]
-        subprocess.run(recover, env=os.environ | {"SKIP_CORRUPT_PAGES": "yes"}, check=True)
-        yield Database(database, is_past=True)
-    finally:
-        remove_scratch()
+        words = shlex.split(Database().run("SHOW primary_conninfo"))
+    except Refusal:
+        return False
+    way = dict(word.partition("=")[::2] for word in words)
+    own = dict(os.environ)
+    os.environ |= {f"PG{name.upper()}": way[name] for name in ("host", "port", "sslmode", "sslrootcert", "sslcert", "sslkey") if name in way}
+    # keep.sh writes the current passwords there.
+    os.environ |= {"PGUSER": "postgres", "PGPASSFILE": "/tmp/members", "PGCONNECT_TIMEOUT": "10"}
+    if is_primary():
+        return True
+    os.environ.clear()
+    os.environ |= own
+    return False
+
+
+def archive_newest_wal() -> bool:
+    """Whether it has arrived within a minute."""
+    # A time is reached only if a commit follows it.
+    Database().run("SET LOCAL synchronous_commit = local", "SELECT pg_current_xact_id()")
+    segment = Database().run("SELECT pg_walfile_name(pg_switch_wal() - 1)")
+    deadline = time.monotonic() + 60
+    while Database().run(f"SELECT 1 FROM pg_ls_archive_statusdir() WHERE name = '{segment}.ready'"):
+        if time.monotonic() > deadline:
+            return False
+        time.sleep(0.2)
+    return True

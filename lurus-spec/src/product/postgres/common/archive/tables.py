@@ -1,13 +1,15 @@
-"""The past rows of a table beside the live ones, and the swap.
+"""Finds tables, and loads the past rows of one into a table beside it."""
 
-The swap replaces rows, not the table. Views, foreign keys, publications and prepared statements would follow a renamed table.
-"""
-
-import itertools
+import difflib
+import json
+import re
+import subprocess
 from dataclasses import dataclass
 
-from history import Refusal
-from server import Database, identifier, literal, past
+import compare
+import server
+from server import Database, identifier, literal, refuse_if
+from stanza import Refusal
 
 
 @dataclass
@@ -21,6 +23,15 @@ class Table:
     @property
     def oid(self) -> str:
         return f"{literal(self.sql)}::regclass"
+
+    @property
+    def past(self) -> "Table":
+        return Table(self.database.past, self.schema, self.name, self.sql)
+
+    @property
+    def family(self) -> str:
+        """A query for it, its partitions, and the tables that inherit from it."""
+        return f"WITH RECURSIVE family (id) AS (SELECT {self.oid}::oid UNION SELECT inhrelid FROM pg_inherits JOIN family ON inhparent = id) TABLE family"
 
     def is_called(self, text: str) -> bool:
         return text in (self.name, f"{self.schema}.{self.name}", self.sql)
@@ -47,6 +58,9 @@ class Table:
     def count(self) -> int:
         return int(self.database.run(f"SELECT count(*) FROM {self.sql}"))
 
+    def weight(self) -> int:
+        return int(self.database.run(f"SELECT sum(pg_total_relation_size(id)) FROM ({self.family}) AS it"))
+
 
 def tables_of(database: Database) -> list[Table]:
     query = """SELECT nspname AS schema, relname AS name, format('%I.%I', nspname, relname) AS sql
@@ -55,7 +69,55 @@ def tables_of(database: Database) -> list[Table]:
     return [Table(database, **row) for row in database.rows(query)]
 
 
+def unknown_database(name: str) -> Refusal:
+    return Refusal(f"There is no database {name}. Give --database one of these: {', '.join(server.databases())}.")
+
+
+def only(candidates: list[Table], name: str) -> Table | None:
+    found = [table for table in candidates if table.is_called(name)]
+    if len(found) > 1:
+        choices = (f"--database {it.database.name} --table {it.schema}.{it.name}" for it in found)
+        raise Refusal("\n  ".join([f"Several tables are called {name}. Choose one:", *choices]))
+    return found[0] if found else None
+
+
+def nearest(candidates: list[Table], name: str) -> str:
+    spellings = {table.name.lower(): table.name for table in candidates}
+    return "".join(f" Did you mean {spellings[it]}?" for it in difflib.get_close_matches(name.lower(), spellings, 1))
+
+
+def find(database: str, name: str) -> tuple[Table, str]:
+    """The live table; or else the one that may have been dropped, and a sentence that says so."""
+    known = server.databases()
+    if database and database not in known:
+        raise unknown_database(database)
+    searched = [database] if database else [it for it in known if not re.search("_restored$|^_restore_incoming$", it)]
+    live = [table for it in searched for table in tables_of(Database(it))]
+    if found := only(live, name):
+        return found, ""
+    missing = f"There is no table {name} now.{nearest(live, name)}"
+    home, *others = [it for it in searched if it != "postgres"] or searched
+    if others:
+        raise Refusal(f"{missing} If it was dropped, add --database with one of these: {', '.join(searched)}.")
+    schema, own = name.split(".", 1) if "." in name else ("public", name)
+    return Table(Database(home), schema, own, f"{identifier(schema)}.{identifier(own)}"), missing
+
+
+def in_past(database: Database, name: str, when: str) -> Table:
+    """The table of that name in the recovered server."""
+    candidates = tables_of(database.past) if database.past.exists() else []
+    if found := only(candidates, name):
+        return found
+    raise Refusal(f"{database.name} had no table {name} at {when}.{nearest(candidates, name)} Nothing was changed.")
+
+
+def check_logged(table: Table) -> None:
+    if names := compare.unlogged(table.database, f"oid IN ({table.family})"):
+        raise Refusal(f"{names[0]} is unlogged, so no backup has its rows. Nothing was changed.")
+
+
 def mark(table: Table) -> str:
+    """copy.sh knows it too."""
     return f"Restored rows of {table.sql}:"
 
 
@@ -80,139 +142,59 @@ def create(copy: Table, table: Table, columns: list[str]) -> list[str]:
     return statements
 
 
-def refuse_if(condition: str, message: str) -> str:
-    return "DO " + literal(f"BEGIN IF {condition} THEN RAISE '%', {literal(message)}; END IF; END")
+def shares_catalog(live: Database) -> bool:
+    """Whether an OID means the same object in the past. It does not in a database that has been restored since."""
+    query = "SELECT oid FROM pg_database WHERE datname = current_database()"
+    return live.run(query) == live.past.run(query)
 
 
-def restore(table: Table, target: str) -> None:
-    copy, when = restored(table), target or "the end of the archive"
-    with past(table.database.name, target) as database:
-        old = Table(database, table.schema, table.name, table.sql)
-        if not old.exists():
-            raise Refusal(f"{database.name} had no table {table.sql} at {when}. Nothing was changed.")
-        count = old.count()
+def past_columns(table: Table, keeps_own_types: bool) -> list[str]:
+    """With today's names of their types. A type that is gone becomes text."""
+    columns = table.past.columns("json_build_object('name', attname, 'id', atttypid, 'modifier', atttypmod, 'type', format_type(atttypid, atttypmod))")
+    return table.database.values(f"""SELECT format('%I %s', name, CASE
+        WHEN id >= 16384 AND NOT {keeps_own_types} THEN 'text'
+        WHEN {shares_catalog(table.database)} AND id IN (SELECT oid FROM pg_type) THEN format_type(id, modifier)
+        WHEN to_regtype(type) IS NOT NULL THEN type ELSE 'text' END)
+      FROM json_to_recordset({literal(json.dumps(columns))}) AS it (name text, id oid, modifier int, type text)""")
+
+
+def relabel(live: Database) -> list[str]:
+    """Statements after which the recovered server prints today's enum labels, also inside arrays and composite values."""
+    past, now = ({row["oid"]: row["enumlabel"] for row in it.rows("SELECT oid, enumlabel FROM pg_enum")} for it in (live.past, live))
+    renamed = {oid: now[oid] for oid, label in past.items() if now.get(oid, label) != label and shares_catalog(live)}
+    # In two passes, because two labels may have changed places.
+    passes = [(oid, f"renamed {oid}") for oid in renamed] + list(renamed.items())
+    return [f"UPDATE pg_enum SET enumlabel = {literal(label)} WHERE oid = {oid}" for oid, label in passes]
+
+
+def load(table: Table, when: str) -> None:
+    copy, count = restored(table), table.past.count()
+
+    def stream(keeps_own_types: bool) -> None:
         statements = [
             f"DROP TABLE IF EXISTS {copy.sql}",
-            *create(copy, table, old.definition()),
+            *create(copy, table, past_columns(table, keeps_own_types)),
+            # The functions of a domain's checks may rely on the application's search path.
+            f"SET LOCAL search_path = {table.database.call('application_path')}",
             f"COPY {copy.sql} FROM STDIN (FREEZE)",
+            "SET LOCAL search_path = ''",
             # COPY cannot tell a sender that has died from one that has finished.
             refuse_if(f"(SELECT count(*) FROM {copy.sql}) <> {count}", "Not all rows arrived. Nothing was changed."),
             f"COMMENT ON TABLE {copy.sql} IS {literal(f'{mark(table)} {count} at {when}')}",
             f"ANALYZE {copy.sql}",
         ]
-        with database.psql(f"COPY (TABLE {table.sql}) TO STDOUT") as rows:
+        sending = ["SAVEPOINT labels", *relabel(table.database), f"COPY (TABLE {table.sql}) TO STDOUT", "ROLLBACK TO labels"]
+        with table.database.past.psql(*sending, stdin=subprocess.DEVNULL) as rows:
             table.database.run(*statements, stdin=rows.stdout)
-    print(f"{copy.sql} in {table.database.name} has the {count} rows of {when}. The live table has {table.count()}.")
 
-
-def insert(table: Table, copy: Table) -> str:
-    columns = ", ".join(table.columns("quote_ident(attname)", "attgenerated = ''"))
-    return f"INSERT INTO {table.sql} ({columns}) OVERRIDING SYSTEM VALUE SELECT {columns} FROM {copy.sql}"
-
-
-def advise(table: Table) -> None:
-    print("With --swap in place of --to, they replace all live rows: no trigger fires, and the replaced rows are kept in another table.")
-    print("If you copy single rows back yourself, the table's triggers fire and its sequences do not move: check both first.")
-    print(f"With --discard, {restored(table).sql} is dropped.")
-
-
-def family(table: Table) -> str:
-    """A query for the table, its partitions, and the tables of which it is a partition."""
-    return f"SELECT {table.oid} UNION SELECT relid FROM pg_partition_tree({table.oid}) UNION SELECT relid FROM pg_partition_ancestors({table.oid})"
-
-
-def foreign_key_checks(table: Table) -> tuple[list[str], list[str]]:
-    """The tables that it refers to, and statements that fail if a key from or to it is violated."""
-    keys = table.database.rows(f"""
-    SELECT conname, conrelid::regclass AS child, confrelid::regclass AS parent,
-      (SELECT CASE relkind WHEN 'p' THEN '' ELSE 'ONLY' END FROM pg_class WHERE oid = conrelid) AS only,
-      string_agg(format('child.%I IS NOT NULL', own.attname), ' AND ') AS refers,
-      string_agg(format('parent.%I OPERATOR(%s.%s) child.%I', other.attname, oprnamespace::regnamespace, oprname, own.attname), ' AND ') AS matches
-    FROM pg_constraint CROSS JOIN unnest(conkey, confkey, conpfeqop) AS pair (own_number, other_number, equals)
-      JOIN pg_attribute AS own ON (own.attrelid, own.attnum) = (conrelid, own_number)
-      JOIN pg_attribute AS other ON (other.attrelid, other.attnum) = (confrelid, other_number)
-      JOIN pg_operator ON pg_operator.oid = equals
-    WHERE contype = 'f' AND convalidated AND conparentid = 0 AND (conrelid IN ({family(table)}) OR confrelid IN ({family(table)}))
-    GROUP BY conname, conrelid, confrelid ORDER BY 1""")
-    checks = [
-        refuse_if(
-            "EXISTS (SELECT FROM {only} {child} AS child WHERE {refers} AND NOT EXISTS (SELECT FROM {parent} AS parent WHERE {matches}))".format(**key),
-            "Rows of {child} would refer to missing rows of {parent} (foreign key {conname}). Nothing was swapped. "
-            "Restore the referenced table first, merge the rows in psql, or restore the whole database.".format(**key),
-        )
-        for key in keys
-    ]
-    return [key["parent"] for key in keys], checks
-
-
-def sequence_updates(table: Table) -> list[str]:
-    """`TRUNCATE … RESTART IDENTITY` has set sequences back. They only move forward here, so that no number is used twice."""
-    owned = table.database.rows(f"""SELECT attname, seqrelid::regclass AS name
-    FROM pg_attribute JOIN pg_sequence ON seqrelid = CASE WHEN attrelid = {table.oid} AND attnum > 0 AND NOT attisdropped
-      THEN pg_get_serial_sequence({literal(table.sql)}, attname)::regclass END
-    WHERE attrelid = {table.oid} AND seqincrement > 0 AND atttypid IN ('int2'::regtype, 'int4'::regtype, 'int8'::regtype)""")
-    return [
-        f"SELECT setval({literal(it['name'])}, top) FROM (SELECT max({identifier(it['attname'])}) AS top FROM {table.sql}) AS it, {it['name']}"
-        " WHERE top >= last_value"
-        for it in owned
-    ]
-
-
-def check_swappable(table: Table) -> None:
-    instead = "Merge the restored rows in psql, or restore the whole database."
-    if table.database.values(f"SELECT 1 FROM pg_inherits JOIN pg_class ON oid = inhrelid WHERE inhparent = {table.oid} AND NOT relispartition"):
-        raise Refusal(f"Other tables inherit from {table.sql}, so it cannot be swapped. {instead}")
-    if names := table.database.values(f"SELECT tgname FROM pg_trigger WHERE tgrelid IN ({family(table)}) AND tgenabled IN ('A', 'R')"):
-        raise Refusal(f"A swap would fire the trigger {names[0]} for every row of {table.sql}. {instead}")
-
-
-def check_swap(table: Table) -> Table:
-    check_swappable(table)
-    copy = restored(table)
-    if not copy.exists():
-        raise Refusal(f"There is no {copy.sql} to swap in: add --to TIME.")
-    if changed := set(table.definition()) ^ set(copy.definition()):
-        raise Refusal(
-            f"{table.sql} and {copy.sql} differ in these columns: {', '.join(sorted(changed))}. Nothing was swapped. "
-            "Make them alike with ALTER TABLE, or restore the whole database."
-        )
-    # A failover empties an unlogged table.
-    if not copy.comment().startswith(f"{mark(table)} 0 ") and not table.database.values(f"SELECT 1 FROM {copy.sql} LIMIT 1"):
-        raise Refusal(f"{copy.sql} has lost its rows: restore it again, with --to TIME.")
-    return copy
-
-
-def next_before(table: Table) -> Table:
-    names = (table.beside("_before" if number == 1 else f"_before_{number}") for number in itertools.count(1))
-    return next(it for it in names if not it.exists())
-
-
-def swap(table: Table) -> None:
-    copy, before = check_swap(table), next_before(table)
-    parents, checks = foreign_key_checks(table)
-    statements = [
-        "SET LOCAL lock_timeout = '10s'",
-        # Readers go on, and see the old rows until the commit. Writers wait, also those who add a reference to a row.
-        f"LOCK {table.sql}, {copy.sql} IN EXCLUSIVE MODE",
-        *(f"LOCK {parent} IN SHARE MODE" for parent in parents),
-        # No trigger fires and no delete cascades. That also turns off foreign keys, hence the checks.
-        "SET LOCAL session_replication_role = replica",
-        *create(before, table, table.definition()),
-        f"INSERT INTO {before.sql} TABLE {table.sql}",
-        f"DELETE FROM {table.sql}",
-        insert(table, copy),
-        f"ANALYZE {table.sql}",
-        *checks,
-        *sequence_updates(table),
-        f"DROP TABLE {copy.sql}",
-    ]
     try:
-        table.database.run(*statements)
+        stream(keeps_own_types=True)
     except Refusal as refusal:
-        if "lock timeout" in str(refusal) or "deadlock detected" in str(refusal):
-            raise Refusal(f"Another transaction holds {table.sql} or a table that it refers to. Nothing was swapped: try --swap again.")
-        raise
-    print(f"{table.sql} has the restored rows. The {before.count()} that it had are in {before.sql}: drop that when nobody needs them.")
+        if not re.match("invalid input value for enum|value for domain|malformed record|domain .* does not allow", str(refusal)):
+            raise
+        print(f"warning: the columns with types of the application become text, because a past value no longer fits: {refusal}")
+        stream(keeps_own_types=False)
+    print(f"{copy.sql} in {table.database.name} has the {count} rows of {when}.")
 
 
 def discard(table: Table) -> None:

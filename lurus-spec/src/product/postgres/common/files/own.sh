@@ -8,6 +8,8 @@ if [ -n "$(find /tmp/kept -mmin +10)" ]; then
   # The command begins the loop without a restart of the server. What it says goes to the log of the member.
   printf 'keep.sh, which ends such differences, has stopped on %s\tsh %s/start.sh true >/proc/1/fd/1 2>&1\n' "$member" "$here"
 fi
+# keep.sh passes this name every minute. A restart of the container ends the process that lets recovered data expire.
+[ "$member" != "this member" ] || [ ! -d "${data%/*}/recovered" ] || python3 /etc/pgbackrest/scratch.py
 [ ! -e "$data/full" ] || echo "the disk of $member is nearly full, so it refuses writes until 512 MiB are free"
 # move.py removes this file whenever a database that is moving in has made progress. An alert matches the text.
 find /tmp/ -maxdepth 1 -name 'move-*.stalled' -mmin +2 | sed 's|.*/move-\(.*\)\.stalled$|the move of \1 has stalled|'

@@ -11,6 +11,7 @@ import time
 
 import s3
 from repository import HERE, PASS, VOLUME, Problem, write_whole
+from stanza import Archive, number_of
 
 CONFIG = f"{HERE}/pgbackrest.conf"
 
@@ -34,62 +35,54 @@ def backups(archive):
     return [backup for known in info(archive) for backup in known["backup"]]
 
 
-def segments(archive, database=None):
-    """The timeline of each WAL segment and when it arrived, by its number. A database that was re-created counts from the
-    beginning again, and has a number of its own; the default is the newest."""
-    files = json.loads(pgbackrest(archive, "repo-ls", f"archive/{archive}", "--recurse", "--output=json"))
-    found = [(match, files[path]["time"]) for path in files if (match := SEGMENT.match(path))]
-    database = database or max((int(match[1]) for match, _ in found), default=0)
-    timelines = {}
-    for match, arrived in found:
-        if int(match[1]) == database:
-            timelines.setdefault(match[2], {})[number_of(match[0])] = match[2], arrived
-    known = {}
-    for _, own in sorted(timelines.items(), reverse=True):
-        # What an older timeline has beyond the beginning of a newer one was given up.
-        beginning = min(known, default=None)
-        known.update({number: segment for number, segment in own.items() if beginning is None or number < beginning})
-    return known
-
-
-SEGMENT = re.compile(r"[0-9]+-([0-9]+)/[0-9A-F]{16}/([0-9A-F]{8})[0-9A-F]{16}(?=-[0-9a-f]{40})")
-
-
-def number_of(segment):
-    """The last 16 digits of its name without the timeline. A number is followed by the next one."""
-    return int(segment[-16:-8], 16) * 256 + int(segment[-8:], 16)
+def current(runs):
+    """Without what an older timeline has beyond the beginning of a newer one, which was given up. In the order of the numbers."""
+    kept, end = [], 2**64
+    for timeline in sorted({run.timeline for run in runs}, reverse=True):
+        own = [run.within(0, end) for run in runs if run.timeline == timeline]
+        kept = [run for run in own if run.numbers] + kept
+        end = kept[0].numbers.start
+    return kept
 
 
 def state(archive):
     """How many segments are missing since the newest backup began, which pgBackRest itself does not notice; when the newest one
     arrived; and whether a backup is needed at once."""
-    known, found = backups(archive), segments(archive)
-    newest = max((arrived for _, arrived in found.values()), default=0)
-    if not known:
-        return 0, newest, True
-    start, stop = (known[-1]["archive"][end] for end in ["start", "stop"])
-    later = [number for number in found if number >= number_of(start)]
-    lost = max(later) - number_of(start) + 1 - len(later) if later else 0
+    known = backups(archive)
+    # A database that was re-created counts from the beginning again, and has an archive of its own.
+    filled = [about for stanza in info(archive) for about in stanza["archive"] if about["max"]]
+    if not filled:
+        return 0, 0, True
+    about = max(filled, key=lambda about: about["database"]["id"])
+    is_backed_up = bool(known) and known[-1]["database"] == about["database"]
+    start, stop = (known[-1]["archive"][end] if is_backed_up else about["max"] for end in ["start", "stop"])
+    wal = Archive(archive, about["id"])
+    runs = current(wal.runs_since(min(start, about["max"])))
+    newest = wal.segment(runs[-1].timeline, runs[-1].numbers[-1]).arrived
+    later = [run.within(number_of(start), 2**64).numbers for run in runs]
+    lost = max(0, runs[-1].numbers.stop - number_of(start) - sum(map(len, later)))
     # After a point-in-time recovery, the newest backup may be on an abandoned timeline.
-    given_up = found.get(number_of(stop), [None])[0] != stop[:8]
-    return lost, newest, lost > 0 or given_up
+    given_up = not any(run.timeline == int(stop[:8], 16) and number_of(stop) in run.numbers for run in runs)
+    return lost, newest, lost > 0 or given_up or not is_backed_up
 
 
 def moments(archive):
     """The time ranges that point-in-time recovery covers."""
-    arrived, spans = {}, []
-    for backup in backups(archive):
-        database, number = backup["database"]["id"], number_of(backup["archive"]["start"])
-        if database not in arrived:
-            arrived[database] = segments(archive, database)
-        while number + 1 in arrived[database]:
-            number += 1
-        start = backup["timestamp"]["stop"]
-        end = max(start, arrived[database].get(number, (None, 0))[1])
-        if spans and start <= spans[-1][1]:
-            spans[-1][1] = max(end, spans[-1][1])
-        else:
-            spans.append([start, end])
+    spans = []
+    for about in (about for stanza in info(archive) for about in stanza["archive"]):
+        wal = Archive(archive, about["id"])
+        runs = current(wal.runs())
+        for backup in (backup for backup in backups(archive) if backup["database"] == about["database"]):
+            following, last = number_of(backup["archive"]["start"]) + 1, None
+            for run in runs:
+                if run.numbers.start <= following <= run.numbers.stop:
+                    following, last = run.numbers.stop, run
+            start = backup["timestamp"]["stop"]
+            end = max(start, wal.segment(last.timeline, following - 1).arrived if last else 0)
+            if spans and start <= spans[-1][1]:
+                spans[-1][1] = max(end, spans[-1][1])
+            else:
+                spans.append([start, end])
     return spans
 
 

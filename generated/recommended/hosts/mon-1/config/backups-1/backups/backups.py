@@ -33,13 +33,15 @@ sys.dont_write_bytecode = True
 import archive
 import catalog
 import changes
+import lifeline
 import metrics
 import owner
 import programs
 from former import Former
-from history import Refusal, shown
+from history import shown
 from repository import HERE, VOLUME, Problem, alone, write_whole
 from restic import Restic
+from stanza import Refusal
 
 # Less than this is no room for anything.
 LEAST = 64 << 20
@@ -52,6 +54,8 @@ def main(words):
     former = Former(site)
     keepers = Restic(site, former), former
     sure = "--yes" in words
+    if sure:
+        lifeline.attach()
     match [word for word in words if word != "--yes"]:
         case ["serve"]:
             serve(site, keepers)

@@ -1,0 +1,86 @@
+#!/usr/bin/env bash
+# Merges, swaps and dropped tables with the tables of schema.sql, all from one recovery.
+# shellcheck source=tests/servers/restore/server.sh
+. /tmp/server.sh
+app() { PGUSER=app "$@"; }
+sql "ALTER ROLE app IN DATABASE shop SET search_path = public, \"It's\"" 'REVOKE TEMPORARY ON DATABASE shop FROM PUBLIC'
+app psql -qX -v ON_ERROR_STOP=1 -f /tmp/schema.sql
+sql 'VACUUM FREEZE cold'
+backups copy pg
+sleep 1
+created=$(sql 'SELECT md5(array_agg(entry ORDER BY id)::text) FROM entry')
+sql 'DROP TABLE orders CASCADE'
+position=$(sh /etc/pgbackrest/dropped.sh 1 2>/dev/null | awk '!seen++ { print $3 }')
+says 0 'The recovered server has' restore recover "$position"
+recovery=$(head -n 1 "$volume/recovered/past/data/postmaster.pid")
+back() { restore table '' "$1" '' "$2" && restore "$2-table" '' "$1"; }
+
+echo "--- a dropped table comes back without the keys that do not fit, and what stays lost is named"
+sql 'DELETE FROM customers WHERE id = 7'
+says 0 'public.orders is back with 1000 rows.' sh /etc/pgbackrest/one-table.sh shop orders "$position"
+grep 'is not present in table "customers"' said
+grep 'view public.sales is missing' said
+grep 'view public.total is missing' said
+keys=$(grep -o 'ALTER TABLE .*' said)
+gives 499 'SELECT count(*) FROM "Old"."Orders 1"'
+sql 'INSERT INTO customers VALUES (7)' "$keys"
+gives 2 "SELECT count(*) FROM pg_constraint WHERE contype = 'f' AND conparentid = 0 AND 'orders'::regclass IN (conrelid, confrelid)"
+says 1 'ALTER TABLE "Old"."Orders 1" SET SCHEMA before;' sh /etc/pgbackrest/one-table.sh shop orders 0/1
+sql 'DROP TABLE orders_2, names CASCADE'
+says 0 'public.names is back with 1 rows.' restore table '' $'orders_2\nnames' ''
+gives '1000|Zoe' 'SELECT count(*), (SELECT plain FROM names) FROM orders'
+gives '' "SELECT proconfig FROM pg_proc WHERE proname = 'folded'"
+
+echo "--- a merge fires no trigger, and takes the tables of a cascaded delete together"
+sql 'DELETE FROM entry WHERE id <= 10' 'DELETE FROM account WHERE id = 2'
+says 1 'missing rows of public.account' back entry merge
+says 0 'public.entry: 15 rows added, 90 identical, 0 conflicting.' back $'entry\naccount' merge
+gives "1050|0|$created" 'SELECT sum(balance), (SELECT count(*) FROM outbox), (SELECT md5(array_agg(entry ORDER BY id)::text) FROM entry) FROM account'
+gives '' "SELECT to_regclass('entry_restored')"
+
+echo "--- keys that were used again conflict, and the sequence moves on"
+app sql 'TRUNCATE ticket RESTART IDENTITY' "INSERT INTO ticket (note) SELECT 'new' FROM generate_series(1, 5)"
+says 0 '95 rows added, 0 identical, 5 conflicting.' back ticket merge
+app gives '101|5' "INSERT INTO ticket DEFAULT VALUES RETURNING id, (SELECT count(*) FROM ticket WHERE note = 'new')"
+says 0 '0 rows added, 95 identical, 5 conflicting.' restore merge-table '' ticket
+sql 'DELETE FROM keyless WHERE ctid = (SELECT min(ctid) FROM keyless)'
+says 0 '1 rows added, 2 identical' back keyless merge
+
+echo "--- renamed labels, a function that needs the search path, and a database that was made read-only"
+sql "ALTER TYPE mood RENAME VALUE 'new' TO 'x'" "ALTER TYPE mood RENAME VALUE 'paid' TO 'new'" 'ALTER TYPE mood RENAME TO stage' \
+    'DELETE FROM moody' 'DELETE FROM names' 'ALTER DATABASE shop SET default_transaction_read_only = on'
+back $'moody\nnames' swap
+gives 'sent|{x,new}|Zoe' 'SELECT state, earlier, plain FROM moody, names WHERE moody.id = 2'
+PGDATABASE=postgres sql 'ALTER DATABASE shop RESET default_transaction_read_only'
+
+echo "--- a key that is NOT VALID keeps its old violation, and gets no new one"
+sql 'INSERT INTO owner VALUES (2)' 'INSERT INTO pet VALUES (2, 2)'
+says 1 'foreign key pet_owner_fkey' back owner swap
+sql 'DELETE FROM pet WHERE id = 2'
+says 0 'has the restored rows' restore swap-table '' owner
+
+echo "--- unlogged rows are in no backup"
+says 1 'public.carts is unlogged' restore check-table '' carts '' swap
+sql 'ALTER TABLE carts SET LOGGED'
+says 1 'public.carts is unlogged' restore table '' carts '' swap
+gives 100 'SELECT count(*) FROM carts'
+
+echo "--- a writer that holds the table for a while"
+sql 'BEGIN' 'DELETE FROM keyless' 'SELECT pg_sleep(4)' 'COMMIT' &
+says 0 '3 rows added' back keyless merge
+
+echo "--- a database keeps its owners and settings, and names its empty tables"
+says 0 'table public.carts is empty: it is unlogged' restore database shop ''
+[[ $(grep -c '^  ' said) == 1 ]]
+PGDATABASE=shop_restored gives 'app|Zoe|' "SELECT extowner::regrole, plain, proconfig FROM pg_extension, names, pg_proc WHERE extname = 'unaccent' AND proname = 'folded'"
+PGDATABASE=shop_restored app gives "public, \"It's\"|f" "SELECT current_setting('search_path'), has_database_privilege('monitor', 'shop_restored', 'TEMPORARY')"
+says 0 'these are empty after a swap: public.carts' restore check-swap-database shop
+[[ $(head -n 1 "$volume/recovered/past/data/postmaster.pid") == "$recovery" ]]
+
+echo "--- the live table has a corrupt page"
+file=$(sql "SELECT pg_relation_filepath('cold')")
+stop
+printf 'bit rot!' | dd of="$PGDATA/$file" bs=1 seek=$((5 * 8192 + 4000)) conv=notrunc status=none
+start
+says 0 'rewritten without its corrupt pages' back cold swap
+gives 5000 'SELECT count(*) FROM cold'

@@ -1,0 +1,50 @@
+-- Tables that are hard to restore. Run as the application's role.
+CREATE EXTENSION unaccent;
+CREATE TYPE mood AS ENUM ('new', 'paid', 'sent');
+CREATE TABLE moody (id int PRIMARY KEY, state mood, earlier mood[]);
+INSERT INTO moody VALUES (1, 'new', '{}'), (2, 'sent', '{new,paid}');
+
+-- Triggers keep a balance, set a time and fill an outbox.
+CREATE TABLE account (id int PRIMARY KEY, balance int NOT NULL DEFAULT 0);
+CREATE TABLE outbox (what text);
+CREATE TABLE entry (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, account int REFERENCES account ON DELETE CASCADE, amount int, created timestamptz,
+  twice int GENERATED ALWAYS AS (amount * 2) STORED);
+CREATE FUNCTION post() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+  NEW.created := now();
+  UPDATE account SET balance = balance + NEW.amount WHERE id = NEW.account;
+  INSERT INTO outbox VALUES ('receipt');
+  RETURN NEW;
+END $$;
+CREATE TRIGGER post BEFORE INSERT ON entry FOR EACH ROW EXECUTE FUNCTION post();
+INSERT INTO account VALUES (1), (2);
+INSERT INTO entry (account, amount) SELECT 1 + id / 101, 10 FROM generate_series(1, 105) AS id;
+TRUNCATE outbox;
+
+CREATE TABLE ticket (id serial PRIMARY KEY DEFERRABLE, note text);
+INSERT INTO ticket (note) SELECT 'old' FROM generate_series(1, 100);
+CREATE TABLE keyless (body json);
+INSERT INTO keyless VALUES ('{"a": 1,  "a": 2}'), ('{"a": 1,  "a": 2}'), (NULL);
+CREATE UNLOGGED TABLE carts AS SELECT generate_series(1, 100) AS id;
+CREATE TABLE cold AS SELECT generate_series(1, 5000) AS id;
+
+-- The function finds `unaccent` only on the application's search path.
+CREATE FUNCTION folded(text) RETURNS text IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN unaccent($1); END';
+CREATE TABLE names (id int PRIMARY KEY, name text, plain text GENERATED ALWAYS AS (folded(name)) STORED);
+INSERT INTO names VALUES (1, 'Zoë');
+
+CREATE TABLE owner (id int PRIMARY KEY);
+CREATE TABLE pet (id int PRIMARY KEY, owner int);
+INSERT INTO owner VALUES (1);
+INSERT INTO pet VALUES (1, 99);
+ALTER TABLE pet ADD FOREIGN KEY (owner) REFERENCES owner NOT VALID;
+
+CREATE TABLE customers (id int PRIMARY KEY);
+INSERT INTO customers SELECT generate_series(1, 100);
+CREATE TABLE orders (id int PRIMARY KEY, customer int REFERENCES customers) PARTITION BY RANGE (id);
+CREATE SCHEMA "Old";
+CREATE TABLE "Old"."Orders 1" PARTITION OF orders FOR VALUES FROM (0) TO (500);
+CREATE TABLE orders_2 PARTITION OF orders FOR VALUES FROM (500) TO (2000);
+INSERT INTO orders SELECT id, 1 + id % 100 FROM generate_series(1, 1000) AS id;
+CREATE TABLE items (id int, "order" int REFERENCES orders);
+CREATE VIEW sales AS TABLE orders;
+CREATE VIEW total AS SELECT count(*) FROM sales;
