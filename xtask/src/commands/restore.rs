@@ -67,7 +67,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "FOLDER", requires = "site")]
     images: Option<Utf8PathBuf>,
     /// Overwrite a whole store although its current data cannot be backed up first. With `--abandon`, accept the data that stopped members have
-    #[arg(long, conflicts_with_all = ["site", "table", "database", "only"])]
+    #[arg(long)]
     anyway: bool,
     /// Restore a store without the members on this host, which is down. They follow the restored one when it is back. May be repeated
     #[arg(long, value_name = "HOST", conflicts_with = "site")]
@@ -77,6 +77,13 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
+    let is_part = arguments.database.is_some() || arguments.only.is_some();
+    let is_whole_store = !(is_part || arguments.site) && arguments.table.is_empty();
+    if arguments.anyway && !is_whole_store && !arguments.approval.abandon {
+        return Err(Failure::Usage(
+            "`--anyway` is only for a whole store, or for `--abandon`: leave it out".to_owned(),
+        ));
+    }
     let cluster = Running::open(workspace, &arguments.place)?;
     if arguments.site && cluster.on != On::Hosts {
         return Err(Failure::Usage(format!(
