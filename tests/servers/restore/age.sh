@@ -20,6 +20,7 @@ END
 )
 pg_resetwal -l "$next" "$PGDATA"
 start
+sql 'INSERT INTO orders VALUES (2); DELETE FROM orders WHERE id = 2'
 measure() {
     python3 -c 'import resource, subprocess, sys, time
 began = time.time()
