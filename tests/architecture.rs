@@ -75,7 +75,7 @@ const LAYERS: &[&str] = &[
 const SECRETS: [(&str, &str); 2] = [
     (
         "secrets",
-        "advice file scope form declared store copies filled distribute earlier logins value certificate provided backup tls served canary separate hosts \
+        "advice file scope form declared store lines copies filled distribute earlier logins value certificate provided backup tls served canary separate hosts \
          guard sealed scratch keep fetch set rotate",
     ),
     (

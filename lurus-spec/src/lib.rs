@@ -92,7 +92,7 @@ pub mod __private {
     pub use std::string::{String, ToString};
     pub use std::vec::Vec;
 
-    pub use crate::plan::details::{member_list, past_server, temporary_login};
+    pub use crate::plan::details::{Derived, derived, member_list, past_server, temporary_login};
     pub use crate::plan::member_list::{Entry, Listed, MemberList};
     pub use crate::plan::past_server::PastServer;
     pub use crate::plan::temporary_login::TemporaryLogin;

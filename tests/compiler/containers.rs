@@ -60,6 +60,10 @@ fn a_secret_arrives_in_its_file_byte_for_byte() {
     for (line, value) in [
         ("plain", "plain"),
         (
+            "'@lines:-----A-----%0D%0A100%25 %250A &%0A'",
+            "-----A-----\r\n100% %0A &\n",
+        ),
+        (
             r"'& \1 $HOME `id` %s 密码 @secret:TOKEN@'",
             r"& \1 $HOME `id` %s 密码 @secret:TOKEN@",
         ),

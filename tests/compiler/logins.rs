@@ -61,17 +61,7 @@ fn a_login_that_no_image_needs_is_a_warning() {
 
 #[test]
 fn a_user_is_only_a_name() {
-    for user in [
-        "",
-        "-p",
-        "bot:token",
-        "a b",
-        "a'b",
-        "a/b",
-        "a&b",
-        "$(id)",
-        "a\n",
-    ] {
+    for user in ["", "-p", "bot:token", "a b", "a'b", "a&b", "$(id)", "a\n"] {
         let mut cluster = empty();
         cluster.registry_login("ghcr.io", user, "token");
         assert_eq!(cluster.refused.len(), 1, "{user:?}");

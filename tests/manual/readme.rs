@@ -81,7 +81,7 @@ fn the_places_that_it_shows_are_still_there() {
     // `40 |             .on(on().take(1))` and `67 |     cluster.survives(…)`, the first with the mistake.
     let shown: Vec<(&str, &str)> = readme
         .lines()
-        .filter_map(|shown| shown.split_once(" | "))
+        .filter_map(|shown| shown.trim_start().split_once(" | "))
         .filter(|(number, _)| number.parse::<usize>().is_ok())
         .collect();
     let [(mistaken, mistake), (claimed, claim)] = shown[..] else {

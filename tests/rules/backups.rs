@@ -76,3 +76,12 @@ pub(crate) fn l1307() -> Cluster {
 pub(crate) fn l1308() -> Cluster {
     of(sound().schedule("every 1m"))
 }
+
+/// More data than a member is planned with.
+pub(crate) fn l1309() -> Cluster {
+    let mut cluster = super::site::sized(4, size!("16GiB"), size!("1TiB"));
+    let etcd = cluster.add(Etcd::new("etcd").on(NODES));
+    let pg = cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd));
+    cluster.add(sound().of(&pg).data("40GiB").disk("300GiB"));
+    cluster
+}

@@ -43,7 +43,7 @@ fn with(web: Service) -> Cluster {
 
 /// The cluster has exactly one finding, which has these words and does not repeat the secret `hunter2`.
 #[track_caller]
-fn finds(cluster: Cluster, expected: &str, words: &str) {
+pub(super) fn finds(cluster: Cluster, expected: &str, words: &str) {
     let report = described(&cluster);
     let found = report
         .iter()
@@ -57,7 +57,7 @@ fn finds(cluster: Cluster, expected: &str, words: &str) {
 }
 
 #[track_caller]
-fn is_fine(cluster: Cluster) {
+pub(super) fn is_fine(cluster: Cluster) {
     let report = described(&cluster);
     assert!(report.is_empty(), "{}", super::drawn(&report));
 }

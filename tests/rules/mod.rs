@@ -52,6 +52,7 @@ mod nats;
 mod neighbours;
 mod network;
 mod nginx;
+mod paths;
 mod patroni;
 mod pgbouncer;
 mod placement;
@@ -163,6 +164,7 @@ const CASES: &[(&str, Case)] = &[
     ("L0505", Case::Described(nats::l0505)),
     ("L0506", Case::Described(pgbouncer::l0506)),
     ("L0507", Case::Described(postgres::l0507)),
+    ("L0508", Case::Described(postgres::l0508)),
     ("L0510", Case::Planned(plan_disk::l0510)),
     ("L0511", Case::Described(capacity::l0511)),
     ("L0512", Case::Described(redis::l0512)),
@@ -187,6 +189,7 @@ const CASES: &[(&str, Case)] = &[
     ("L0704", Case::Described(encryption::l0704)),
     ("L0705", Case::Described(encryption::l0705)),
     ("L0706", Case::Described(encryption::l0706)),
+    ("L0707", Case::Described(nginx::l0707)),
     ("L0710", Case::Described(etcd::l0710)),
     ("L0801", Case::Described(patroni::l0801)),
     ("L0802", Case::Described(redis_cluster::l0802)),
@@ -232,6 +235,7 @@ const CASES: &[(&str, Case)] = &[
     ("L1109", Case::Described(prometheus::l1109)),
     ("L1110", Case::Described(prometheus::l1110)),
     ("L1111", Case::Described(prometheus::l1111)),
+    ("L1112", Case::Described(prometheus::l1112)),
     ("L1121", Case::Described(grafana::l1121)),
     ("L1122", Case::Described(grafana::l1122)),
     ("L1131", Case::Described(alertmanager::l1131)),
@@ -251,6 +255,8 @@ const CASES: &[(&str, Case)] = &[
     ("L1220", Case::Described(service::l1220)),
     ("L1221", Case::Described(service::l1221)),
     ("L1222", Case::Described(service::l1222)),
+    ("L1223", Case::Described(paths::l1223)),
+    ("L1224", Case::Described(paths::l1224)),
     ("L1229", Case::Described(service::l1229)),
     ("L1230", Case::Described(nginx::l1230)),
     ("L1231", Case::Described(nginx::l1231)),
@@ -279,6 +285,7 @@ const CASES: &[(&str, Case)] = &[
     ("L1254", Case::Described(text::l1254)),
     ("L1255", Case::Described(text::l1255)),
     ("L1256", Case::Described(nginx::l1256)),
+    ("L1257", Case::Described(nginx::l1257)),
     ("L1270", Case::Described(container::l1270)),
     ("L1271", Case::Described(container::l1271)),
     ("L1301", Case::Described(backups::l1301)),
@@ -289,6 +296,7 @@ const CASES: &[(&str, Case)] = &[
     ("L1306", Case::Described(backups::l1306)),
     ("L1307", Case::Described(backups::l1307)),
     ("L1308", Case::Described(backups::l1308)),
+    ("L1309", Case::Described(backups::l1309)),
     ("L1401", Case::Described(postgres::l1401)),
     ("L1402", Case::Described(postgres::l1402)),
     ("L1403", Case::Described(postgres::l1403)),

@@ -178,3 +178,35 @@ pub(crate) fn l1256() -> Cluster {
     );
     cluster
 }
+
+/// Alertmanager for everybody. With a password it is fine.
+pub(crate) fn l0707() -> Cluster {
+    let mut cluster = super::site::empty();
+    let alerts = Alertmanager::new("alerts").receiver(Receiver::slack("oncall"));
+    let alerts = cluster.add(alerts.on(NODES));
+    let host = |name| VirtualHost::new(name).route("/", alerts.members());
+    cluster.add(
+        Nginx::new("nginx")
+            .on(NODES)
+            .certificate(edge::certificate())
+            .serves(VirtualHost::new("alerts.lurus.cn").route("/", alerts.members()))
+            .serves(host("team.lurus.cn").basic_auth("team")),
+    );
+    cluster
+}
+
+/// A directive that has an option, and one that the `http` block has. A virtual host may override that one.
+pub(crate) fn l1257() -> Cluster {
+    let mut cluster = edge::cluster();
+    let host = VirtualHost::new("api.lurus.cn").route("/", edge::api());
+    cluster.add(
+        Nginx::new("nginx")
+            .on(NODES)
+            .certificate(edge::certificate())
+            .directive("gzip on;")
+            .directive("worker_processes 8;")
+            .directive("proxy_buffers 16 8k;")
+            .serves(host.directive("proxy_buffers 16 8k;")),
+    );
+    cluster
+}

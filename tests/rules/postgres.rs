@@ -172,3 +172,11 @@ pub(crate) fn l1418() -> Cluster {
     cluster.add(Streaming::new("pg").on(NODES).database(orders));
     cluster
 }
+
+/// The default size on large hosts.
+pub(crate) fn l0508() -> Cluster {
+    let mut cluster = super::site::sized(32, size!("128GiB"), size!("2TiB"));
+    let etcd = cluster.add(Etcd::new("etcd").on(NODES));
+    cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd));
+    cluster
+}

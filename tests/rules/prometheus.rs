@@ -49,3 +49,20 @@ pub(crate) fn l1111() -> Cluster {
     );
     cluster
 }
+
+/// 200 instances with metrics, and the default memory.
+pub(crate) fn l1112() -> Cluster {
+    let mut cluster = super::site::sized(32, size!("128GiB"), size!("2TiB"));
+    let alerts = Alertmanager::new("alerts").receiver(Receiver::slack("oncall"));
+    let alerts = cluster.add(alerts.on(NODES));
+    cluster.add(
+        Prometheus::new("prometheus")
+            .on(NODES)
+            .alertmanager(&alerts),
+    );
+    for (name, port) in [("api", 10_000), ("web", 11_000), ("admin", 12_000)] {
+        let service = super::edge::service(name, port).replicas(22);
+        cluster.add(service.env("PORT", Own::port("http")).metrics("/metrics"));
+    }
+    cluster
+}

@@ -74,3 +74,18 @@ pub(crate) fn ready_for_backups(more: impl IntoIterator<Item = ImagePin>) -> Clu
     let inventory = Inventory::new(vec![data()], hosts(), images);
     Cluster::new("test", inventory).network(DATA).trusts(DATA)
 }
+
+/// [`ready_for_backups`] on hosts of another size.
+#[track_caller]
+pub(crate) fn sized(cores: u32, memory: Size, disk: Size) -> Cluster {
+    let hosts = hosts().into_iter().map(|host| Host {
+        cores,
+        memory,
+        disk,
+        ..host
+    });
+    let mut cluster = ready_for_backups([]);
+    let images = cluster.inventory.images().to_vec();
+    cluster.inventory = Inventory::new(vec![data()], hosts.collect(), images);
+    cluster
+}

@@ -9,6 +9,7 @@ mod postgres_server;
 mod program_copies;
 mod promtool;
 mod redis_access;
+mod redis_directives;
 mod registry;
 mod release;
 mod restore;

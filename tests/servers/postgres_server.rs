@@ -259,6 +259,43 @@ fn a_user_that_replicates_can_make_backups_until_it_is_dropped() {
     assert_eq!(differences(left), "");
 }
 
+#[test]
+#[ignore = "needs PostgreSQL; .ci/run has it"]
+fn a_slot_that_is_created_after_its_publications_has_their_rows() {
+    let mut cluster = empty();
+    let orders = SqlDatabase::new("orders")
+        .publication("everything")
+        .empty_publication("chosen");
+    cluster.add(Streaming::new("pg").on(NODES).database(orders));
+    let (compiled, server) = (compiled(&cluster), Server::start());
+    for name in ["contents.json", "cluster.sql", "database.sql"] {
+        let text = read(
+            &compiled,
+            &format!("test/hosts/node-1/config/pg-1/postgresql/{name}"),
+        );
+        fs::write(server.path().join(name), text).expect("a file");
+    }
+    server.says(
+        "pg_ctl --pgdata=volume/data --log=log --wait restart --options='-c wal_level=logical'",
+    );
+    let create = |file| {
+        format!(
+            "\\set described `cat contents.json`\n\\set differences `cat {file}`\nSELECT statement FROM (:differences) AS it WHERE kept ORDER BY turn \\gexec\n"
+        )
+    };
+    let (in_cluster, in_database) = (create("cluster.sql"), create("database.sql"));
+    let inserts = server.ask(&format!(
+        "{in_cluster}\\connect orders\n{in_database}{in_database}
+        SELECT FROM pg_create_logical_replication_slot('debezium', 'pgoutput');
+        SET ROLE app; CREATE TABLE a (id int); CREATE TABLE b (id int); ALTER PUBLICATION chosen ADD TABLE a;
+        INSERT INTO a VALUES (1); INSERT INTO b VALUES (1); RESET ROLE;
+        SELECT name, count(*) FROM unnest('{{chosen,everything}}'::text[]) AS name,
+            pg_logical_slot_peek_binary_changes('debezium', NULL, NULL, 'proto_version', '1', 'publication_names', name)
+        WHERE get_byte(data, 0) = ascii('I') GROUP BY name ORDER BY name"
+    ));
+    assert_eq!(inserts.trim(), "chosen|1\neverything|2");
+}
+
 /// What Patroni answers, and the member that it is asked to let lead.
 const PATRONI: &str = r#"#!/bin/sh
 case $* in

@@ -53,7 +53,12 @@ fn the_recovered_server_answers_gives_way_and_ends_with_its_command() {
 #[test]
 #[ignore = "needs Docker and the images; .ci/run has them"]
 fn a_whole_store_is_recovered_before_it_is_switched() {
-    passes("switch");
+    // As on a large host, which archives in the background.
+    succeeds(
+        Command::new("bash")
+            .args(["servers/restore/run.sh", "switch"])
+            .env("PROCESSES", "4"),
+    );
 }
 
 #[test]

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `acme` | its CA is the test's, whose root certificate is in `ACME_ROOT` |
 //! | `provided` | its certificate is provided |
+//! | `load` | its certificate is provided, its hosts have `CORES`, and its application is fast |
 //! | `pooled` | only PostgreSQL and its proxies, with PgBouncer |
 //! | `stores` | it is the staging cluster, with only PostgreSQL, etcd and Redis |
 //! | `full` | it also has PgBouncer, Redis Cluster, NATS and a virtual IP |
@@ -15,6 +16,13 @@ use lurus::prelude::*;
 use shop::inventory::production::hosts::ALL;
 
 use crate::variable;
+
+const WEB: &str = "daemon off; pid /tmp/pid; error_log stderr; events {}
+http {
+    client_body_temp_path /tmp; proxy_temp_path /tmp; fastcgi_temp_path /tmp; uwsgi_temp_path /tmp; scgi_temp_path /tmp;
+    server { listen 8000; access_log off; return 200 page; }
+}
+";
 
 pub(crate) fn cluster(variant: &str) -> Cluster {
     let mut shop = shop::clusters().remove(0);
@@ -37,25 +45,45 @@ pub(crate) fn cluster(variant: &str) -> Cluster {
         .cloned()
         .chain(pins.map(|(name, image)| ImagePin::new(name, image)));
     let mut hosts = before.hosts().to_vec();
-    hosts
-        .iter_mut()
-        .for_each(|host| host.memory = size!("16GiB"));
+    for host in &mut hosts {
+        host.memory = size!("16GiB");
+        host.cores = variable("CORES").unwrap_or(host.cores);
+    }
     shop.inventory = Inventory::new(before.networks().to_vec(), hosts, images.collect());
     let pool = PgBouncer::new("pool")
         .on(ALL)
         .postgres(&Patroni::new("pg").reference());
     match variant {
-        "acme" => edit_edge(&mut shop, |edge| {
+        "acme" => edit(&mut shop, |edge: Nginx| {
             edge.acme_directory("https://ca.test:14000/dir")
                 .acme_root(variable::<String>("ACME_ROOT").expect("the test sets it"))
         }),
-        "provided" => edit_edge(&mut shop, |_| {
+        "provided" => edit(&mut shop, |_: Nginx| {
             let web = Service::new("web", ImageRef::new("web")).reference();
             let edge = Nginx::new("edge")
                 .on(ALL)
                 .certificate(Certificate::new("web").covers("shop.example.com"));
             edge.serves(VirtualHost::new("shop.example.com").route("/", web.http()))
         }),
+        "load" => {
+            let web = Service::new("web", ImageRef::new("nginx"))
+                .user(101)
+                .on(ALL)
+                .port("http", 8000);
+            let web = web
+                .file("/etc/web.conf", WEB)
+                .command(["nginx", "-c", "/etc/web.conf"]);
+            edit(&mut shop, |_: Service| web.clone());
+            edit(&mut shop, |_: Nginx| {
+                let certificate = Certificate::new("web").covers("shop.example.com");
+                let edge = Nginx::new("edge")
+                    .on(ALL)
+                    .compress()
+                    .buffer_on_disk()
+                    .certificate(certificate);
+                edge.serves(VirtualHost::new("shop.example.com").route("/", web.reference().http()))
+            });
+        }
         "pooled" => {
             shop.components
                 .retain(|own| ["etcd", "patroni", "haproxy"].contains(&own.kind()));
@@ -97,11 +125,11 @@ pub(crate) fn cluster(variant: &str) -> Cluster {
     shop
 }
 
-fn edit_edge(shop: &mut Cluster, edit: impl Fn(Nginx) -> Nginx) {
+fn edit<T: Any + Clone>(shop: &mut Cluster, change: impl Fn(T) -> T) {
     for component in &mut shop.components {
         let component: &mut dyn Any = component.as_mut();
-        if let Some(edge) = component.downcast_mut::<Nginx>() {
-            *edge = edit(edge.clone());
+        if let Some(component) = component.downcast_mut::<T>() {
+            *component = change(component.clone());
         }
     }
 }

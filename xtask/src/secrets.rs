@@ -22,6 +22,7 @@ mod form;
 pub(crate) mod guard;
 mod hosts;
 mod keep;
+mod lines;
 pub(crate) mod logins;
 pub(crate) mod provided;
 mod rotate;

@@ -568,7 +568,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-1
-      lurus.config: "120ff8b5fd2e4d4d"
+      lurus.config: "498779bd1e9eee03"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     command:
@@ -623,7 +623,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-2
-      lurus.config: "7bc68248da76c16a"
+      lurus.config: "291216a242403c2d"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

@@ -219,7 +219,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-1
-      lurus.config: "622203ef839411d2"
+      lurus.config: "dcf6080ab0909132"
   haproxy-2:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -276,7 +276,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-2
-      lurus.config: "622203ef839411d2"
+      lurus.config: "dcf6080ab0909132"
   haproxy-3:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -333,7 +333,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-3
-      lurus.config: "622203ef839411d2"
+      lurus.config: "dcf6080ab0909132"
   pg-1:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:
@@ -403,7 +403,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "e1f350eeb24498df"
+      lurus.config: "71941f7249191824"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -471,7 +471,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "1b4504e40f9379df"
+      lurus.config: "3eb0abfeae4990d7"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -539,7 +539,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "e563a7e646057067"
+      lurus.config: "3b9ccb93b6a1a21c"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:

@@ -1155,7 +1155,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-1
-      lurus.config: "f2ed4bb822320da5"
+      lurus.config: "ce4c7323776ac4ad"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     command:
@@ -1210,7 +1210,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-2
-      lurus.config: "52e4c0f36facf59f"
+      lurus.config: "379c1d1ca6c97530"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

@@ -219,7 +219,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: app-1
-      lurus.config: "e582a188db1653d2"
+      lurus.config: "e314abb5465ec480"
   haproxy-2:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -276,7 +276,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: app-2
-      lurus.config: "e582a188db1653d2"
+      lurus.config: "e314abb5465ec480"
   haproxy-3:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -333,7 +333,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: app-3
-      lurus.config: "e582a188db1653d2"
+      lurus.config: "e314abb5465ec480"
   pg-1:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:
@@ -403,7 +403,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-1
-      lurus.config: "606a1464ed87b7d4"
+      lurus.config: "a83d07d165828aab"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -471,7 +471,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-2
-      lurus.config: "f5554df6715ebe21"
+      lurus.config: "9b53102648bce0ee"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -539,7 +539,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-3
-      lurus.config: "a3afc1774c634588"
+      lurus.config: "60c66aec05df93bb"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use crate::check::plain::{Kind, Plain, plain};
-use crate::check::{SHOWN, range_with};
-use crate::component::{Check, Rule, View, at_each, name_of, ticked};
+use crate::check::{SHOWN, endpoint_in, range_with};
+use crate::component::{Check, Rule, Transport, View, at_each, name_of, ticked};
 use crate::literal::{Cidr, Ip, Name};
 use crate::model::{Network, NetworkRef};
 use crate::plan::Outside;
@@ -25,7 +25,9 @@ and between services, most metrics, alerts, Alertmanager's gossip, and that of c
 
 If only the hosts of this cluster and the people who run them are on the network, and the links between its parts are
 encrypted or your own, declare it on the cluster: `.trusts(networks::LAN)`. Otherwise put the members on a private network
-(`.network(…)`), such as a VPC of their own or WireGuard between the hosts, or place the two sides on one host.",
+(`.network(…)`), such as a VPC of their own or WireGuard between the hosts, or place the two sides on one host.
+
+The same holds for a store that `.open_to(…)` opens to public addresses.",
     source: "PostgreSQL 16, libpq: sslmode; Redis, security: network; NIST SP 800-52r2, section 1",
     check: Check::Described(in_clear),
 };
@@ -50,6 +52,7 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
     if view.site.platform.is_some() {
         return;
     }
+    opened_in_clear(view, report);
     let declared = view.by_name();
     let has_begun = declared
         .keys()
@@ -103,6 +106,49 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
             true => format!("encrypt the stores with `.encryption(Encryption::Required)`, which `cargo xtask rollout` turns on while clients write; or {trusts}"),
             false => trusts,
         }));
+    }
+}
+
+/// Finds stores without TLS that are opened to public addresses. A private range is taken for a VPN.
+fn opened_in_clear(view: &View<'_>, report: &mut Report) {
+    let declared = view.by_name();
+    let trusted = view.cluster.trusted.iter();
+    let trusted = trusted.filter_map(|set| view.site.inventory.network(set.value));
+    let mut private: Vec<Cidr> = trusted.flat_map(Network::ranges).collect();
+    private.extend(NOT_PUBLIC);
+    private.push(Cidr::containing(Ip::new(127, 0, 0, 0), 8));
+    for (component, declaration) in &view.declared {
+        let own = declaration
+            .endpoints
+            .first()
+            .filter(|_| declaration.edge.is_none());
+        let fronted = declaration.fronts.iter().map(|front| &front.endpoint);
+        let passed = own
+            .filter(|own| own.protocol == "tcp")
+            .and_then(|own| own.behind.as_ref());
+        let further = fronted
+            .chain(passed)
+            .filter_map(|to| endpoint_in(&declared, to));
+        let mut reached = own
+            .into_iter()
+            .filter(|own| own.protocol != "tcp")
+            .chain(further);
+        let is_plain = reached.any(|endpoint| {
+            let has_login = endpoint.login.is_some() || endpoint.behind.is_some();
+            has_login && endpoint.transport == Transport::Plain
+        });
+        // `L0114` reports a store that is open to everybody.
+        let networks = component.meta().open_to.iter();
+        let networks = networks.filter(|set| is_plain && set.value.prefix() > 0);
+        for set in networks.filter(|set| range_with(&private, &set.value).is_none()) {
+            let name = name_of(*component);
+            report.push(
+                IN_CLEAR
+                    .warning(format!("clients in {} reach `{name}` without encryption", set.value))
+                    .primary(set.origin.clone(), "a public address range")
+                    .help("encrypt the stores with `.encryption(Encryption::Required)`, or let these clients connect through a VPN"),
+            );
+        }
     }
 }
 

@@ -24,6 +24,10 @@ pub(crate) struct HttpSite {
     pub(crate) routes: Vec<HttpRoute>,
     /// The beginnings of the paths that it refuses.
     pub(crate) denied: Vec<String>,
+    /// Whether it asks for a password.
+    pub(crate) has_login: bool,
+    /// The settings that only the proxy itself can honour, by their options.
+    pub(crate) own_settings: Vec<(&'static str, Origin)>,
 }
 
 #[derive(Clone, Debug)]

@@ -6,6 +6,9 @@
 use crate::literal::{Duration, Size};
 use crate::model::{HostRef, Setting};
 
+/// How much a restore is assumed to copy.
+const IN_A_MINUTE: Size = Size::mib(60 * 50);
+
 /// The RPO and RTO that a backup component achieves for another component.
 #[derive(Clone, Debug)]
 pub struct Promise {
@@ -45,7 +48,11 @@ impl Promise {
     /// assert_eq!(Promise::time_for(size!("100GiB")), duration!("36m"));
     /// ```
     pub fn time_for(data: Size) -> Duration {
-        const A_MINUTE: u64 = 60 * Size::mib(50).bytes();
-        Duration::minutes(1 + data.bytes().div_ceil(A_MINUTE))
+        Duration::minutes(1 + data.bytes().div_ceil(IN_A_MINUTE.bytes()))
+    }
+
+    /// The most data that can be restored in this time.
+    pub(crate) fn data_for(time: Duration) -> Size {
+        IN_A_MINUTE.saturating_mul((time.as_secs() / 60).saturating_sub(1))
     }
 }

@@ -30,6 +30,8 @@ pub struct Value {
     refused: Vec<Refused>,
     optional: bool,
     omits_ca_file: bool,
+    /// Whether another value of its variable replaces it, as with the lines of an env file.
+    pub(crate) is_default: bool,
 }
 
 /// A part of a value.
@@ -173,6 +175,7 @@ impl Value {
             refused: Vec::new(),
             optional: false,
             omits_ca_file: false,
+            is_default: false,
         }
     }
 
@@ -383,49 +386,14 @@ impl Value {
                 }
                 Part::Host(endpoint) => Text::from(server(endpoint).0).pieces().to_vec(),
                 Part::Port(endpoint) => Text::from(server(endpoint).1).pieces().to_vec(),
-                Part::IfTls {
-                    endpoint,
-                    with,
-                    without,
-                } => {
-                    let is_plain = lowering.transport(consumer, endpoint) == Transport::Plain;
-                    let text = if is_plain { without } else { with };
-                    vec![Piece::Literal(text.clone())]
+                Part::IfTls { .. }
+                | Part::Transport { .. }
+                | Part::WithTls { .. }
+                | Part::Authority(_) => {
+                    let text =
+                        self.text_of(part, &|endpoint| lowering.transport(consumer, endpoint));
+                    Vec::from_iter(text.map(Piece::Literal))
                 }
-                Part::Transport {
-                    endpoint,
-                    plain,
-                    encrypted,
-                    verified,
-                    authorities,
-                } => {
-                    vec![Piece::Literal(
-                        match lowering.transport(consumer, endpoint) {
-                            Transport::Plain => (*plain).to_owned(),
-                            Transport::Encrypted => (*encrypted).to_owned(),
-                            Transport::Verified {
-                                authorities: Some(file),
-                            } if !self.omits_ca_file && !authorities.is_empty() => {
-                                format!("{verified}{authorities}{file}")
-                            }
-                            Transport::Verified { .. } => (*verified).to_owned(),
-                        },
-                    )]
-                }
-                Part::WithTls { endpoint, text } => match lowering.transport(consumer, endpoint) {
-                    Transport::Plain => Vec::new(),
-                    Transport::Encrypted | Transport::Verified { .. } => {
-                        vec![Piece::Literal((*text).to_owned())]
-                    }
-                },
-                Part::Authority(endpoint) => match lowering.transport(consumer, endpoint) {
-                    Transport::Verified {
-                        authorities: Some(file),
-                    } => vec![Piece::Literal(file.to_string())],
-                    Transport::Plain | Transport::Encrypted | Transport::Verified { .. } => {
-                        Vec::new()
-                    }
-                },
                 Part::User(endpoint) => login(endpoint).map_or_else(Vec::new, |it| named(&it.user)),
                 Part::Password(endpoint) => login(endpoint)
                     .map(|login| Piece::Hole(Symbol::Secret(login.password.clone())))
@@ -441,10 +409,7 @@ impl Value {
                         let password = Symbol::Secret(login.password.clone());
                         format!("{}:{password}@", login.user)
                     });
-                    let scheme = match lowering.transport(consumer, endpoint).is_of_cluster() {
-                        true => with_tls(scheme),
-                        false => (*scheme).to_owned(),
-                    };
+                    let scheme = Part::scheme(scheme, &lowering.transport(consumer, endpoint));
                     let urls: Vec<String> = addresses(endpoint)
                         .iter()
                         .map(|address| format!("{scheme}://{login}{address}"))
@@ -458,13 +423,71 @@ impl Value {
         let text: Text = self.parts.iter().flat_map(pieces).collect();
         text.in_urls(|secret| lowering.is_given(secret))
     }
+
+    /// The text of one of its parts, if it is the same on all targets.
+    pub(crate) fn text_of(
+        &self,
+        part: &Part,
+        transport: &dyn Fn(&EndpointRef) -> Transport,
+    ) -> Option<String> {
+        let is_plain = |endpoint| transport(endpoint) == Transport::Plain;
+        Some(match part {
+            Part::Text(text) => text.clone(),
+            Part::IfTls {
+                endpoint,
+                with,
+                without,
+            } => if is_plain(endpoint) { without } else { with }.clone(),
+            Part::WithTls { endpoint, text } => {
+                if is_plain(endpoint) { "" } else { text }.to_owned()
+            }
+            Part::Transport {
+                endpoint,
+                plain,
+                encrypted,
+                verified,
+                authorities,
+            } => match transport(endpoint) {
+                Transport::Plain => (*plain).to_owned(),
+                Transport::Encrypted => (*encrypted).to_owned(),
+                Transport::Verified {
+                    authorities: Some(file),
+                } if !self.omits_ca_file && !authorities.is_empty() => {
+                    format!("{verified}{authorities}{file}")
+                }
+                Transport::Verified { .. } => (*verified).to_owned(),
+            },
+            Part::Authority(endpoint) => match transport(endpoint) {
+                Transport::Verified {
+                    authorities: Some(file),
+                } => file.to_string(),
+                Transport::Plain | Transport::Encrypted | Transport::Verified { .. } => {
+                    String::new()
+                }
+            },
+            Part::Addresses(_)
+            | Part::Host(_)
+            | Part::Port(_)
+            | Part::User(_)
+            | Part::Password(_)
+            | Part::UserNamed { .. }
+            | Part::PasswordOf { .. }
+            | Part::Urls { .. }
+            | Part::Secret(_)
+            | Part::Own(_)
+            | Part::Inside { .. } => return None,
+        })
+    }
 }
 
-/// The scheme of a URL with TLS.
-fn with_tls(scheme: &str) -> String {
-    match scheme {
-        "nats" => "tls".to_owned(),
-        scheme => format!("{scheme}s"),
+impl Part {
+    /// The scheme of [`Part::Urls`].
+    pub(crate) fn scheme(plain: &str, transport: &Transport) -> String {
+        match plain {
+            _ if !transport.is_of_cluster() => plain.to_owned(),
+            "nats" => "tls".to_owned(),
+            _ => format!("{plain}s"),
+        }
     }
 }
 

@@ -7,16 +7,16 @@ use crate::literal::{Image, LiteralError, Registry, SecretName, literal};
 literal! {
     /// The account with which hosts log in to a registry.
     ///
-    /// Good: `deploy-bot`, `AWS`, `_json_key`, `robot$shop+pull`, `ci@example.com`. Bad: `-p`, `bot:token`, `two words`.
+    /// Good: `deploy-bot`, `AWS`, `_json_key`, `robot$shop+pull`, `tenant/ci@example.com`. Bad: `-p`, `bot:token`, `two words`.
     ///
     /// Exists because it is passed to commands, and because HTTP authentication ends it at the first colon.
     pub struct RegistryUser(check_user);
 }
 
 fn check_user(text: &str) -> Result<(), LiteralError> {
-    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._@+$|-".contains(c);
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._@+$|/-".contains(c);
     if text.is_empty() || text.starts_with('-') || !text.chars().all(is_allowed) {
-        let why = "write only the account's name, with letters, digits and . _ @ + $ | - (not first); its password belongs in the secret";
+        let why = "write only the account's name, with letters, digits and . _ @ + $ | / - (not first); its password belongs in the secret";
         return Err(LiteralError::not_a("a registry user", text, why));
     }
     Ok(())

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hmac_sha256::Hash;
+
 use super::{ConfigDir, ConfigFile, Workload};
 use crate::literal::{AbsPath, Size};
 
@@ -32,6 +34,8 @@ pub struct Container {
     pub(crate) read_only_shares: BTreeSet<AbsPath>,
     /// The `VOLUME`s of the image that are left to the container runtime.
     pub(crate) anonymous_volumes: BTreeSet<AbsPath>,
+    /// A directory for temporary files that are too large for memory. It has to exist in the image, writable for its user.
+    pub(crate) disk_scratch: Option<AbsPath>,
     /// Generated files that are mounted one by one, in place of their directories.
     pub(crate) files: Vec<FileMount>,
 }
@@ -62,6 +66,18 @@ impl FileMount {
     /// The workload has each such secret in a variable with this prefix too. So it is delivered and rotated like any other, and a new
     /// value recreates the container, whose mount would otherwise keep the replaced file.
     pub(crate) const VARIABLE: &'static str = "FILE_SECRET_";
+
+    /// The name of the generated file or folder for this path. Those, and the keys of a ConfigMap, allow less than a container's paths.
+    pub(crate) fn stored_name(path: &AbsPath) -> String {
+        let name = path.file_name();
+        if name.len() <= 100 && !name.contains(['@', '+']) && !name.starts_with("..") {
+            return name.to_owned();
+        }
+        let plain = name.replace(['@', '+'], "_");
+        let end = &plain[plain.len().saturating_sub(32)..];
+        let [a, b, c, d, ..] = Hash::hash(name.as_bytes());
+        format!("{:08x}-{end}", u32::from_be_bytes([a, b, c, d]))
+    }
 }
 
 impl Container {
@@ -75,7 +91,7 @@ impl Container {
             let mut files = dir.files.iter();
             Some((
                 mount,
-                files.find(|file| file.name == mount.path.file_name())?,
+                files.find(|file| file.name == FileMount::stored_name(&mount.path))?,
             ))
         });
         found.collect()

@@ -46,6 +46,41 @@ pub fn past_server<'d>(details: &'d Details, workload: &Name) -> Option<&'d Past
     details.workload(workload).past_server.as_ref()
 }
 
+/// The values of a workload that follow from the inventory.
+pub fn derived<'d>(details: &'d Details, workload: &Name) -> &'d [Derived] {
+    &details.workload(workload).derived
+}
+
+/// A value that the compiler has worked out, for `explain`.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Derived {
+    /// Its name in the generated file.
+    pub key: &'static str,
+    /// As the file has it.
+    pub value: String,
+    /// How it comes about.
+    pub why: String,
+    /// The keys of the derived values from which it follows.
+    pub from: &'static [&'static str],
+}
+
+impl Derived {
+    pub(crate) fn new(
+        key: &'static str,
+        value: impl ToString,
+        why: impl Into<String>,
+        from: &'static [&'static str],
+    ) -> Self {
+        Self {
+            key,
+            value: value.to_string(),
+            why: why.into(),
+            from,
+        }
+    }
+}
+
 impl Details {
     /// Lets `cargo xtask` run procedures of a component. `english` and `data` are those of its [`runbook`](super::runbook()).
     ///
@@ -130,6 +165,7 @@ pub struct WorkloadDetails {
     pub secret_files: Vec<&'static str>,
     pub(crate) member_list: Option<MemberList>,
     pub(crate) past_server: Option<PastServer>,
+    pub(crate) derived: Vec<Derived>,
     /// A command that prints the active alerts as JSON: `data.alerts`, each with `state`, `labels` and `annotations`.
     #[doc(hidden)]
     pub firing: Option<Vec<Text>>,

@@ -8,6 +8,8 @@ pub(crate) struct ServedDetails {
     pub(crate) denied: Vec<DeniedPath>,
     /// Where its routes for assets were described.
     pub(crate) assets: Vec<Origin>,
+    /// The settings that an edge of the platform would ignore, by their options.
+    pub(crate) own_settings: Vec<(&'static str, Origin)>,
 }
 
 /// A path that an edge does not forward.
@@ -30,5 +32,17 @@ impl DeniedPath {
             Self::Prefix(path) => format!("^{}", escaped(path)),
         });
         each.collect::<Vec<_>>().join("|")
+    }
+
+    /// The same in several expressions, each short enough for one word of Nginx.
+    pub(crate) fn patterns(all: &[Self]) -> Vec<String> {
+        let mut patterns: Vec<String> = Vec::new();
+        for one in all.chunks(1).map(Self::pattern) {
+            match patterns.last_mut() {
+                Some(last) if last.len() + one.len() < 4000 => last.extend(["|", &one]),
+                Some(_) | None => patterns.push(one),
+            }
+        }
+        patterns
     }
 }

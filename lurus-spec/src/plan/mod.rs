@@ -118,6 +118,7 @@ pub use comparison::Comparison;
 pub use console::Console;
 pub use container::*;
 pub use cost::{Cost, KeyCost, Steps};
+pub(crate) use details::Derived;
 pub use details::{Details, Issuer, WorkloadDetails};
 pub use draining::Draining;
 pub use edge::{Access, Destination, Edge, Route, ServedName};

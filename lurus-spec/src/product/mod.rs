@@ -24,12 +24,16 @@ pub mod vip;
 
 mod balancer;
 mod edge;
+mod exposed;
+mod http_text;
 mod probes;
 mod route;
+mod share;
 mod text;
 mod values;
 
 pub use crate::former::product::*;
+pub use share::HostShare;
 
 use std::any::Any;
 
@@ -160,7 +164,9 @@ pub const BUILT_IN: &[BuiltIn] = &[
 /// The rules of every built-in component, and those that several products share.
 pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
     let own = BUILT_IN.iter().flat_map(|built_in| built_in.rules);
-    own.chain(values::RULES).chain(text::RULES)
+    own.chain(values::RULES)
+        .chain(text::RULES)
+        .chain(exposed::RULES)
 }
 
 /// A network check: `GET` of this path at this port.

@@ -9,10 +9,11 @@ use crate::component::{Endpoint, EndpointRef, HandedOn, HttpRoute, HttpSite};
 use crate::literal::{DomainName, Duration, Input, LiteralError, literal};
 use crate::model::{CertificateName, Refused, Setting, accept, accept_meant};
 use crate::plan::{self, checked};
+use crate::product::http_text::{HeaderName, HeaderValue, LoginName, NginxDirective, Page};
 use crate::report::Origin;
 
 literal! {
-    /// The beginning of the paths that a route matches: `/`, or segments of letters, digits and `.`, `_`, `~`, `-` after
+    /// The beginning of the paths that a route matches: `/`, or segments of letters, digits and `.`, `_`, `~`, `-`, `@` after
     /// slashes, up to 255 characters.
     ///
     /// Good: `/`, `/v1/`, `/api/realtime`. Bad: `v1`, `/v1//x`, `/../x`, `/v1/*`, `/a b`, `/%2e`, `/v1;`.
@@ -28,7 +29,7 @@ fn check_route_path(text: &str) -> Result<(), LiteralError> {
         return refuse("it does not begin with `/`; write one such as `/v1/`");
     };
     let is_allowed =
-        |c: char| c.is_ascii_alphanumeric() || matches!(c, '/' | '.' | '_' | '~' | '-');
+        |c: char| c.is_ascii_alphanumeric() || matches!(c, '/' | '.' | '_' | '~' | '-' | '@');
     if text.ends_with('*') {
         let beginning = text.trim_end_matches(['*', '/']).trim_start_matches('/');
         return refuse(&format!(
@@ -38,7 +39,7 @@ fn check_route_path(text: &str) -> Result<(), LiteralError> {
     }
     if let Some(bad) = text.chars().find(|&c| !is_allowed(c)) {
         return refuse(&format!(
-            "`{}` is not allowed; write letters, digits and `.`, `_`, `~`, `-` between slashes",
+            "`{}` is not allowed; write letters, digits and `.`, `_`, `~`, `-`, `@` between slashes",
             bad.escape_debug()
         ));
     }
@@ -78,6 +79,10 @@ pub struct VirtualHost {
     pub(super) routes: Vec<Route>,
     pub(super) denied: Vec<RoutePath>,
     pub(super) redirect: Option<Setting<DomainName>>,
+    pub(super) login: Option<Setting<LoginName>>,
+    pub(super) headers: Vec<Setting<(HeaderName, HeaderValue)>>,
+    pub(super) maintenance: Option<Setting<Page>>,
+    pub(super) directives: Vec<Setting<NginxDirective>>,
     pub(super) refused: Vec<Refused>,
 }
 
@@ -88,6 +93,7 @@ pub struct Route {
     pub(in crate::product) path: RoutePath,
     pub(in crate::product) to: EndpointRef,
     pub(in crate::product) streaming: bool,
+    pub(in crate::product) unbuffered: bool,
     pub(in crate::product) sticky: bool,
     pub(in crate::product) assets: bool,
     pub(in crate::product) timeout: Option<Setting<Duration>>,
@@ -121,6 +127,10 @@ impl VirtualHost {
             routes: Vec::new(),
             denied: Vec::new(),
             redirect: None,
+            login: None,
+            headers: Vec::new(),
+            maintenance: None,
+            directives: Vec::new(),
             refused,
         }
     }
@@ -166,6 +176,64 @@ impl VirtualHost {
         self
     }
 
+    /// Asks for this user and a password on every route. The password is generated, as the secret `<edge>-<user>-password`. Adding a user
+    /// recreates the edge.
+    #[track_caller]
+    #[must_use]
+    pub fn basic_auth(mut self, user: impl Into<Input<LoginName>>) -> Self {
+        let origin = Origin::caller();
+        let user = accept_meant(&mut self.refused, "basic_auth", user.into(), origin.clone());
+        self.login = user.map(|user| Setting::new(user, origin));
+        self
+    }
+
+    /// Sets a header on every response, in place of the service's own: `.header("X-Frame-Options", "DENY")`. Each call adds one.
+    #[track_caller]
+    #[must_use]
+    pub fn header(
+        mut self,
+        name: impl Into<Input<HeaderName>>,
+        value: impl Into<Input<HeaderValue>>,
+    ) -> Self {
+        let origin = Origin::caller();
+        let name = accept(&mut self.refused, "header", name.into(), origin.clone());
+        let value = accept(&mut self.refused, "header", value.into(), origin.clone());
+        self.headers
+            .extend(name.zip(value).map(|both| Setting::new(both, origin)));
+        self
+    }
+
+    /// Answers every route with this page and the status 503, and leaves the services running: `.maintenance("<h1>Back at 14:00</h1>")`.
+    #[track_caller]
+    #[must_use]
+    pub fn maintenance(mut self, page: impl Into<Input<Page>>) -> Self {
+        let origin = Origin::caller();
+        let page = accept(
+            &mut self.refused,
+            "maintenance",
+            page.into(),
+            origin.clone(),
+        );
+        self.maintenance = page.map(|page| Setting::new(page, origin));
+        self
+    }
+
+    /// A directive of your own in its `server` block: `.directive("limit_rate 1m;")`. Nginx validates it before a rollout changes anything.
+    #[track_caller]
+    #[must_use]
+    pub fn directive(mut self, directive: impl Into<Input<NginxDirective>>) -> Self {
+        let origin = Origin::caller();
+        let directive = accept(
+            &mut self.refused,
+            "directive",
+            directive.into(),
+            origin.clone(),
+        );
+        self.directives
+            .extend(directive.map(|directive| Setting::new(directive, origin)));
+        self
+    }
+
     /// Adds a route with further settings, such as a timeout.
     #[must_use]
     pub fn with(mut self, mut route: Route) -> Self {
@@ -187,6 +255,7 @@ impl Route {
             path: path.unwrap_or_else(|| checked("/")),
             to: to.into(),
             streaming: false,
+            unbuffered: false,
             sticky: false,
             assets: false,
             timeout: None,
@@ -200,6 +269,14 @@ impl Route {
     #[must_use]
     pub fn streaming(mut self) -> Self {
         self.streaming = true;
+        self
+    }
+
+    /// Passes uploads on as they arrive, and reads a download only as fast as its client does. A slow client then holds a worker of the
+    /// service. Caddy always does this.
+    #[must_use]
+    pub fn unbuffered(mut self) -> Self {
+        self.unbuffered = true;
         self
     }
 
@@ -235,6 +312,17 @@ impl VirtualHost {
             name: Some(self.name.clone()),
             routes: self.routes.iter().map(Route::http_route).collect(),
             denied: self.denied.iter().map(ToString::to_string).collect(),
+            has_login: self.login.is_some(),
+            own_settings: (self.login.iter().map(|set| ("basic_auth", &set.origin)))
+                .chain(self.headers.iter().map(|set| ("header", &set.origin)))
+                .chain(
+                    self.maintenance
+                        .iter()
+                        .map(|set| ("maintenance", &set.origin)),
+                )
+                .chain(self.directives.iter().map(|set| ("directive", &set.origin)))
+                .map(|(option, origin)| (option, origin.clone()))
+                .collect(),
         }
     }
 
@@ -316,7 +404,16 @@ impl fmt::Display for VirtualHost {
         let redirect = redirect.map(|to| format!("redirects to {}", to.value));
         let routes = self.routes.iter().map(ToString::to_string);
         let denied = self.denied.iter().map(|path| format!("denies {path}"));
-        let routes: Vec<String> = routes.chain(denied).chain(redirect).collect();
+        let mut routes: Vec<String> = routes.chain(denied).chain(redirect).collect();
+        routes.extend(
+            self.login
+                .iter()
+                .map(|set| format!("basic auth for {}", set.value)),
+        );
+        let headers = self.headers.iter().map(|set| &set.value);
+        routes.extend(headers.map(|(name, value)| format!("{name}: {value}")));
+        routes.extend(self.maintenance.iter().map(|_| "in maintenance".to_owned()));
+        routes.extend(self.directives.iter().map(|set| set.value.to_string()));
         let below = if self.below { " and below" } else { "" };
         write!(f, "{}{below} ({})", self.name, routes.join(", "))
     }
@@ -331,6 +428,9 @@ impl fmt::Display for Route {
         )?;
         if self.streaming {
             write!(f, ", streaming")?;
+        }
+        if self.unbuffered {
+            write!(f, ", unbuffered")?;
         }
         if self.sticky {
             write!(f, ", sticky")?;

@@ -2,6 +2,8 @@
 
 mod framework;
 mod network;
+mod options;
+mod under_load;
 
 use std::collections::BTreeSet;
 use std::process::Stdio;

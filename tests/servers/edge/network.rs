@@ -1,7 +1,7 @@
 //! Containers in one network namespace without a route outside, in which every address of the test is local.
 
 use std::fs;
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
@@ -18,6 +18,7 @@ pub(super) const NGINX: &str = "nginx -c /etc/test.conf -g daemon\toff;";
 pub(super) struct Network {
     folder: TempDir,
     containers: Vec<String>,
+    programs: Vec<Child>,
     process: String,
 }
 
@@ -28,7 +29,7 @@ pub(super) fn pinned(name: &str) -> String {
 }
 
 #[track_caller]
-fn output(command: &mut Command) -> String {
+pub(super) fn output(command: &mut Command) -> String {
     let output = command.output().expect("the program");
     assert!(output.status.success(), "{command:?}: {output:?}");
     String::from_utf8_lossy(&output.stdout).trim().to_owned()
@@ -39,6 +40,7 @@ impl Network {
         let mut network = Self {
             folder: TempDir::new().expect("a folder"),
             containers: Vec::new(),
+            programs: Vec::new(),
             process: String::new(),
         };
         let certificate = "mkdir -p tls/shop && cd tls/shop && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 \
@@ -89,6 +91,54 @@ impl Network {
     pub(super) fn nginx(&mut self, image: &str, compiled: &Compiled) {
         let config = read(compiled, "test/hosts/node-1/config/edge-1/nginx/nginx.conf");
         self.start(image, config, NGINX);
+    }
+
+    /// Starts a member of the first host by its Compose file, so with its own user, limits and scripts. Returns its container.
+    pub(super) fn member(&mut self, compiled: &Compiled, name: &str, secrets: &str) -> String {
+        let folder = self
+            .folder
+            .path()
+            .join(format!("host-{}", self.containers.len()));
+        let shared = format!("network_mode: \"container:{}\"", self.containers[0]);
+        for (path, file) in compiled.tree.iter() {
+            if let Some(path) = path.as_str().strip_prefix("test/hosts/node-1/") {
+                let path = folder.join(path);
+                fs::create_dir_all(path.parent().expect("a folder")).expect("a folder");
+                fs::write(path, file.text.replace("network_mode: host", &shared)).expect("a file");
+            }
+        }
+        fs::write(folder.join(".env"), secrets).expect("a file");
+        std::os::unix::fs::symlink("../tls", folder.join("provided")).expect("a link");
+        let project = format!(
+            "lurus-test-{:.12}-{}",
+            self.containers[0],
+            self.containers.len()
+        );
+        let compose = |words: &[&str]| {
+            let mut docker = Command::new("docker");
+            docker
+                .args(["compose", "--project-name", &project])
+                .args(words);
+            output(docker.arg(name).current_dir(&folder))
+        };
+        compose(&["up", "--detach", "--no-deps"]);
+        let container = compose(&["ps", "--all", "--quiet"]);
+        self.containers.push(container.clone());
+        container
+    }
+
+    /// Starts a program of this machine in the namespace. It is killed with the test.
+    pub(super) fn spawn(&mut self, words: &[&str]) {
+        let mut command = self.inside(words[0]);
+        command
+            .args(&words[1..])
+            .env("PYTHONDONTWRITEBYTECODE", "1");
+        self.programs.push(
+            command
+                .current_dir("servers/edge")
+                .spawn()
+                .expect("the program"),
+        );
     }
 
     /// Starts the generated Caddy of a host.
@@ -175,6 +225,13 @@ impl Network {
 
 impl Drop for Network {
     fn drop(&mut self) {
+        for program in &mut self.programs {
+            // Gunicorn ends its workers only at this signal.
+            let _ = Command::new("kill")
+                .args(["-INT", &program.id().to_string()])
+                .status();
+            let _ = program.wait();
+        }
         let mut docker = Command::new("docker");
         let _ = docker
             .args(["rm", "--force", "--volumes"])

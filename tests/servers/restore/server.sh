@@ -13,7 +13,8 @@ for name in cluster database; do
 done
 echo '{"roles": [{"name": "app", "login": true}, {"name": "monitor", "login": true}],
     "databases": [{"name": "shop", "owner": "app", "reads": ["monitor"]}]}' >contents.json
-sed "s/{{\(repository\|bind\)}}/127.0.0.1/; s/{{.*port}}/8432/; s/{{queue}}/1GiB/; s/{{stanza}}/pg/; s|{{folder}}|$PGDATA|; s/{{sql}}/5432/" \
+[ -z "${PROCESSES:-}" ] || sed -i "/^{{/d; s/{{processes}}/$PROCESSES/" /tmp/product/postgres/common/archive/member.conf.hbs
+sed "/{{#/,/{{\//d; s/{{\(repository\|bind\)}}/127.0.0.1/; s/{{.*port}}/8432/; s/{{queue}}/1GiB/; s/{{stanza}}/pg/; s|{{folder}}|$PGDATA|; s/{{sql}}/5432/" \
     /tmp/product/postgres/common/archive/member.conf.hbs >/etc/pgbackrest/pgbackrest.conf
 # Every backup is a full one, and only one is kept: retention by time begins at a day.
 echo '{"cluster": "test", "target": "hosts", "s3": null, "s3_uri_style": null, "stores": {"pg": {"archives": ["pg"], "full_seconds": 0}}}' >backups.json

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use camino::Utf8Path;
 use clap::Args;
+use lurus_spec::__private::{Derived, derived};
 use lurus_spec::component::Cluster;
 use lurus_spec::file_tree::{File, TextImpact, TreePath};
 use lurus_spec::ir::Plan;
@@ -195,6 +196,10 @@ fn readers(
             member.name, member.host, workload.summary
         );
     }
+    let workloads: BTreeSet<_> = members.iter().map(|(workload, _)| &workload.name).collect();
+    for name in workloads {
+        out += &derivation(derived(&plan.details, name), line.unwrap_or(&file.text));
+    }
     let components = members.iter().map(|(workload, _)| &workload.component);
     for name in components.collect::<BTreeSet<_>>() {
         let mut described = cluster.components.iter();
@@ -208,6 +213,28 @@ fn readers(
         out += &settings(plan.settings.get(name).map_or(&[], Vec::as_slice), line);
     }
     out
+}
+
+/// How the derived values in a text come about, and those from which they follow.
+fn derivation(all: &[Derived], text: &str) -> String {
+    let is_set = |key: &str| {
+        let mut rests = text
+            .lines()
+            .filter_map(|line| line.trim_start().strip_prefix(key));
+        rests.any(|rest| rest.starts_with([' ', ':', '=']))
+    };
+    let set: Vec<&Derived> = all.iter().filter(|own| is_set(own.key)).collect();
+    let is_source = |other: &&Derived| {
+        !is_set(other.key) && set.iter().any(|own| own.from.contains(&other.key))
+    };
+    let shown = set.iter().copied().chain(all.iter().filter(is_source));
+    let lines: String = shown
+        .map(|own| format!("  {} = {}: {}\n", own.key, own.value, own.why))
+        .collect();
+    match lines.is_empty() {
+        true => lines,
+        false => format!("derived:\n{lines}"),
+    }
 }
 
 /// The settings whose option or value appears in the line; all settings if none does.
@@ -308,6 +335,18 @@ mod tests {
         let keys = (1..=8).map(|line| key_at(text, line));
         let keys: Vec<String> = keys.map(Option::unwrap_or_default).collect();
         assert_eq!(keys, ["", "a", "a.b", "a.b.c", "a.d", "a.d", "a.d", "e"]);
+    }
+
+    #[test]
+    fn a_derived_value_is_traced_to_its_host() {
+        let plan = &crate::fixture::template::TEMPLATE.compiled[0].plans["hosts"];
+        let all = derived(&plan.details, &"pg".parse().unwrap());
+        assert_eq!(
+            derivation(all, "    max_wal_size: \"8192MB\""),
+            "derived:\n  max_wal_size = 8192MB: 1/5 of the disk, from 256MiB to 32GiB\n  \
+             disk = 40GiB: 50% above 20GiB of the 100GiB of node-1, the host with the smallest disk\n"
+        );
+        assert_eq!(derivation(all, "    max_wal_senders: 10"), "");
     }
 
     const COMPOSE: &str = "# header\nname: x\nservices:\n  a-1:\n    image: y\n    labels:\n      k: v\n  b-1:\n    image: z\nvolumes:\n  a-1-data: {}\n";

@@ -145,6 +145,7 @@ pub(super) fn update(
     found.retain(|name, _| secrets.contains_key(name) || !all.contains(name));
     if problems.is_empty() {
         problems = judge(&found, &secrets, &in_urls(compiled));
+        problems.extend(super::lines::judge(&found, compiled));
     }
     if !problems.is_empty() {
         let problems = problems.join("\n  ");

@@ -15,7 +15,7 @@ use super::file::put;
 use super::scope::{Scope, target_of};
 use super::store::{self, Found};
 use super::value::{judge, variable};
-use super::{earlier, sealed};
+use super::{earlier, lines, sealed};
 use crate::outcome::Failure;
 use crate::sync::Lock;
 use crate::terminal::{GOOD, print};
@@ -35,7 +35,9 @@ pub(crate) fn set(workspace: &Workspace, compiled: &Compiled, name: &str) -> Res
     let name = &variable(cluster, &Vec::from_iter(secrets.keys().cloned()), name)?;
     let value = &input()?;
     let found = Found::from([(name.clone(), (value.clone(), 1))]);
-    if let Some(why) = judge(&found, &secrets, &in_urls(compiled)).first() {
+    let mut problems = lines::judge(&found, compiled);
+    problems.extend(judge(&found, &secrets, &in_urls(compiled)));
+    if let Some(why) = problems.first() {
         return Err(Failure::Machine(format!("standard input, {why}")));
     }
     let mut said = format!("{GOOD}set:{GOOD:#} {name} of {cluster}\n");
@@ -63,7 +65,11 @@ fn input() -> Result<String, Failure> {
         _ if bytes.len() > LONGEST => "is longer than 64 KiB",
         Err(_) => "is not UTF-8: pipe it through `base64 -w 0`, or convert it",
         Ok("") => "is empty: check the command that prints it",
-        Ok(text) if text.contains('\n') => "has several lines: pipe it through `base64 -w 0`",
+        // Its file gets every byte, also the last line break.
+        Ok(text) if text.contains('\n') => match lines::escaped(&String::from_utf8_lossy(&bytes)) {
+            value if value.len() > LONGEST => "is longer than 64 KiB",
+            value => return Ok(value),
+        },
         Ok(text) => return Ok(text.to_owned()),
     };
     Err(Failure::Machine(format!(

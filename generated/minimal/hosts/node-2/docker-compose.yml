@@ -103,7 +103,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: node-2
-      lurus.config: "2dc7d82498e6c51e"
+      lurus.config: "685505c503c5d143"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     pull_policy: never

@@ -179,7 +179,7 @@ data:
 
     def copy(store, doubtful, adopted=None):
         """A backup of each archive: what has changed, or all of it if the last full one is too old or may be damaged."""
-        began, size, oldest = time.time(), 0, []
+        began, size, data, oldest = time.time(), 0, 0, []
         for archive in store["archives"]:
             # Only when it is needed: meanwhile, the archive takes no WAL.
             if not any(known["db"] for known in info(archive)):
@@ -196,6 +196,7 @@ data:
                 pgbackrest(archive, "expire")
                 known = backups(archive)
             size += known[-1]["info"]["repository"].get("size") or known[-1]["info"]["size"]
+            data += known[-1]["info"]["size"]
             oldest.append(known[0]["timestamp"]["stop"])
             if not is_corrupt(known):
                 print(f"{archive}: {known[-1]['label']} is complete", flush=True)
@@ -203,6 +204,7 @@ data:
             "last_success_timestamp_seconds": time.time(),
             "duration_seconds": time.time() - began,
             "size_bytes": size,
+            "data_bytes": data,
             "oldest_moment_timestamp_seconds": max(oldest),
         }
 
@@ -1234,7 +1236,7 @@ data:
 
     from repository import VOLUME, write_whole
 
-    OF_STORES = """last_success_timestamp_seconds last_failure_timestamp_seconds duration_seconds size_bytes things corrupt
+    OF_STORES = """last_success_timestamp_seconds last_failure_timestamp_seconds duration_seconds size_bytes data_bytes things corrupt
     oldest_moment_timestamp_seconds archive_missing_segments archive_newest_timestamp_seconds
     last_proven_restore_timestamp_seconds last_failed_restore_timestamp_seconds restore_duration_seconds restore_lost_seconds""".split()
 
@@ -1861,6 +1863,7 @@ data:
             "last_success_timestamp_seconds": time.time(),
             "duration_seconds": time.time() - began,
             "size_bytes": size,
+            "data_bytes": size,
             "things": things,
             "oldest_moment_timestamp_seconds": tidy(keepers, name, keep),
         }
@@ -2036,7 +2039,7 @@ data:
     # one that has got higher limits since the backup; any other waits for them forever.
     set -- "$@" port=5432 listen_addresses= ssl=off unix_socket_directories="$side" hba_file="$side/hba" ident_file="$side/ident" \
       shared_buffers=128MB synchronous_standby_names= logging_collector=off shared_preload_libraries="$libraries" \
-      hot_standby=off log_startup_progress_interval=1s
+      max_wal_size=1GB min_wal_size=80MB autovacuum_work_mem=64MB hot_standby=off log_startup_progress_interval=1s
     [ "${STAGE:-}" != prepare ] || set -- "$@" recovery_target_action=shutdown
     # Not as an option: PostgreSQL would refuse the empty targets that Patroni writes into the files which it reads afterwards.
     [ -z "${UNTIL:-}" ] || echo "recovery_target_lsn = '$UNTIL'" >>"$data/postgresql.auto.conf"
@@ -2980,7 +2983,7 @@ spec:
         app.kubernetes.io/part-of: backups
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "c301e2c57df57c84"
+        lurus/config: "4ae4745721a1a832"
         lurus/recipe: "ef82d5b8ad16eeff"
     spec:
       serviceAccountName: backups

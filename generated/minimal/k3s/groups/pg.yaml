@@ -391,7 +391,8 @@ data:
         # The copy, and its WAL until a checkpoint. The scratch server has each row before and after the scrubbing.
         size=$(($3 / 1048576)) passes=1
         [ -z "${4:-}" ] || passes=3
-        need=$((size * passes + (size < 1024 ? size : 1024) + 256)) free=$(df -Pk "$volume" | awk 'NR == 2 { print int($4 / 1024) }')
+        wal=$(within postgres -c "SELECT setting FROM pg_settings WHERE name = 'max_wal_size'")
+        need=$((size * passes + (size < wal ? size : wal) + 256)) free=$(df -Pk "$volume" | awk 'NR == 2 { print int($4 / 1024) }')
         [ "$free" -ge "$need" ] || refuse "The copy needs $need MiB on the destination's disk, which has $free MiB: free some space, or enlarge it."
         echo "A copy of $size MiB replaces $database, in about $((10 + size * passes / 20)) seconds on a fast network. The current data is kept as $before."
         ! has_database "$before" || echo "The $before of the previous copy is dropped."
@@ -417,9 +418,9 @@ data:
     -- passwords.
     WITH own AS (
       SELECT name, owner, coalesce(extensions, '{}') AS extensions, coalesce(reads, '{}') AS reads, coalesce(writes, '{}') AS writes,
-        coalesce(schemas, '[]') AS schemas, pooler
+        coalesce(schemas, '[]') AS schemas, publications, pooler
       FROM jsonb_to_recordset(:'described'::jsonb -> 'databases')
-        AS it (name text, owner text, extensions text[], reads text[], writes text[], schemas jsonb, pooler text)
+        AS it (name text, owner text, extensions text[], reads text[], writes text[], schemas jsonb, publications jsonb, pooler text)
       WHERE name = current_database()
     ), may (kind, word, does, writing) AS (
       VALUES ('n', 'SCHEMAS', 'USAGE', false), ('r', 'TABLES', 'SELECT', false), ('r', 'TABLES', 'INSERT', true), ('r', 'TABLES', 'UPDATE', true),
@@ -463,6 +464,11 @@ data:
     FROM own, pg_extension AS made
     WHERE extowner = 10 AND extname NOT IN ('plpgsql', 'citus', 'citus_columnar') AND extname <> ALL (extensions)
       AND NOT EXISTS (SELECT FROM pg_depend WHERE refclassid = 'pg_extension'::regclass AND refobjid = made.oid AND classid = 'pg_extension'::regclass)
+    UNION ALL
+    SELECT 1, true, format('database %s has no publication %s', own.name, it.name),
+      CASE WHEN has_all_tables THEN format('CREATE PUBLICATION %I FOR ALL TABLES', it.name)
+        ELSE format('CREATE PUBLICATION %1$I; ALTER PUBLICATION %1$I OWNER TO %2$I', it.name, own.owner) END
+    FROM own, jsonb_to_recordset(publications) AS it (name text, has_all_tables boolean) WHERE it.name NOT IN (SELECT pubname FROM pg_publication)
     UNION ALL
     SELECT DISTINCT 2, true, format('role %s may not connect to database %s', role, own.name), format('GRANT CONNECT ON DATABASE %I TO %I', own.name, role)
     FROM own, wanted WHERE NOT has_database_privilege(wanted.id, own.name, 'CONNECT')
@@ -3097,7 +3103,7 @@ data:
     # one that has got higher limits since the backup; any other waits for them forever.
     set -- "$@" port=5432 listen_addresses= ssl=off unix_socket_directories="$side" hba_file="$side/hba" ident_file="$side/ident" \
       shared_buffers=128MB synchronous_standby_names= logging_collector=off shared_preload_libraries="$libraries" \
-      hot_standby=off log_startup_progress_interval=1s
+      max_wal_size=1GB min_wal_size=80MB autovacuum_work_mem=64MB hot_standby=off log_startup_progress_interval=1s
     [ "${STAGE:-}" != prepare ] || set -- "$@" recovery_target_action=shutdown
     # Not as an option: PostgreSQL would refuse the empty targets that Patroni writes into the files which it reads afterwards.
     [ -z "${UNTIL:-}" ] || echo "recovery_target_lsn = '$UNTIL'" >>"$data/postgresql.auto.conf"
@@ -3410,7 +3416,7 @@ data:
                 discard()
             case ["check-room", member, need]:
                 # WAL stays until the next checkpoint.
-                if lack := scratch.lack_of_room(int(need) + min(int(need), 1 << 30)):
+                if lack := scratch.lack_of_room(int(need) + min(int(need), server.max_wal_size())):
                     raise Refusal(f"{member}: {lack}: free some space, or enlarge it.")
             case ["check-all", target]:
                 whole.check(target)
@@ -4123,6 +4129,14 @@ data:
         return Database(is_past=is_past).values("SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY 1")
 
 
+    def max_wal_size() -> int:
+        """PostgreSQL's default, if the server does not answer."""
+        try:
+            return int(Database().run("SELECT pg_size_bytes(current_setting('max_wal_size'))"))
+        except Refusal:
+            return 1 << 30
+
+
     def is_primary() -> bool:
         try:
             return Database().run("SELECT pg_is_in_recovery()") == "f"
@@ -4686,7 +4700,7 @@ data:
             # A recycled file has its future name, but still its old address.
             if [int.from_bytes(header[at : at + 8], sys.byteorder) for at in (8, 24)] != [number * SEGMENT_BYTES, system]:
                 break
-            if subprocess.run(["pgbackrest", "archive-push", "--archive-push-queue-max=1PiB", path]).returncode:
+            if subprocess.run(["pgbackrest", "archive-push", "--no-archive-async", "--archive-push-queue-max=1PiB", path]).returncode:
                 # It needs the control file, whose loss may be the reason for this restore.
                 print(f"warning: a WAL file cannot be archived, and is not restored. It is kept as {shutil.copy(path, DATA.parent)}.")
             number += 1
@@ -4831,7 +4845,7 @@ spec:
         app.kubernetes.io/managed-by: lurus
         lurus/scope: minimal-pg
       annotations:
-        lurus/config: "1dee189edd38e41d"
+        lurus/config: "1bfa391cf9813dd2"
         lurus/recipe: "f3d208a94dc64a7c"
     spec:
       serviceAccountName: pg

@@ -57,6 +57,7 @@ impl Lowering<'_> {
             let details = ServedDetails {
                 denied: self.denied_paths(site),
                 assets: assets.map(|route| route.origin.clone()).collect(),
+                own_settings: site.own_settings.clone(),
             };
             (name.clone(), details)
         });

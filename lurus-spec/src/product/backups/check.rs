@@ -15,7 +15,17 @@ use crate::product::postgres::{
 use crate::report::{Diagnostic, Origin, Report};
 
 /// The rules of this product, by code.
-pub const RULES: &[Rule] = &[STORES, ONE_HOST, PASS, ROOM, ARCHIVES, PROGRAM, KEPT, PACE];
+pub const RULES: &[Rule] = &[
+    STORES,
+    ONE_HOST,
+    PASS,
+    ROOM,
+    ARCHIVES,
+    PROGRAM,
+    KEPT,
+    PACE,
+    super::claims::FITS,
+];
 
 const STORES: Rule = Rule {
     code: "L1301",

@@ -10,6 +10,7 @@ use crate::plan::{Body, ConfigFile, Cost, KeyCost, Symbol};
 use crate::product::backups::lower::Common;
 use crate::product::backups::{METRICS, Store};
 use crate::product::postgres::archive::{self, ARCHIVE};
+use crate::product::postgres::sizes_of;
 use crate::template;
 use crate::words::Words;
 use crate::yaml::{Node, map, seq};
@@ -20,6 +21,7 @@ pub(super) struct Configuration {
     pub(super) bind: String,
     pub(super) port: u16,
     pub(super) keep_days: u64,
+    pub(super) processes: u32,
     pub(super) s3: Option<S3>,
     pub(super) stanzas: Vec<Stanza>,
 }
@@ -162,6 +164,7 @@ impl Common<'_> {
             bind: Symbol::OwnBind.token(),
             port: own.first().map_or(0, |own| own.port),
             keep_days: days(backups.keep_or_default().value),
+            processes: self.processes(),
             s3: bucket,
             stanzas,
         };
@@ -171,6 +174,18 @@ impl Common<'_> {
             template,
             &configuration,
         ))
+    }
+
+    /// How many files a backup copies at a time: as many as the servers restore, if the repository has the cores.
+    fn processes(&self) -> u32 {
+        let site = &self.lowering.site;
+        let sizes = self
+            .stores
+            .iter()
+            .filter_map(|store| sizes_of(site, store.name));
+        let wanted = sizes.map(|sizes| sizes.processes).max().unwrap_or_default();
+        let host = self.backups.host().and_then(|host| site.host(host));
+        wanted.min(host.map_or(0, |host| host.cores)).max(2)
     }
 
     fn stanza(&self, archived: &Archived) -> Stanza {

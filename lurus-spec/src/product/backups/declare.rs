@@ -83,7 +83,7 @@ pub(super) fn declare(backups: &Backups, site: &Site<'_>) -> Declaration {
         ..Declaration::default()
     };
     let names: Vec<Name> = stores.iter().map(|store| store.name.clone()).collect();
-    observe::declare(backups, &mut declaration, &names);
+    observe::declare(backups, site, &mut declaration, &names);
     volumes::declare(backups, site, &stores, &mut declaration);
     declaration
 }

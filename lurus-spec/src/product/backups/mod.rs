@@ -10,6 +10,7 @@
 mod bucket;
 mod changes;
 mod check;
+mod claims;
 mod configuration;
 mod dashboard;
 mod declare;

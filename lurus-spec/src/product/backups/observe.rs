@@ -3,14 +3,19 @@
 //! In: the schedules, and the stores. Out: alerts that name the procedure of the runbook to follow. A time that is told as 0
 //! means never, so its age is beyond every limit.
 
-use crate::component::Declaration;
 use crate::component::observe::{Alert, Metrics, RuleGroup, Severity};
+use crate::component::{Declaration, Site};
 use crate::literal::{Duration, Name};
 use crate::product::backups::dashboard::dashboard;
-use crate::product::backups::{Backups, METRICS};
+use crate::product::backups::{Backups, METRICS, claims};
 
 /// Adds what is observed of the repository. The needs of the component have to be declared already.
-pub(super) fn declare(backups: &Backups, declaration: &mut Declaration, stores: &[Name]) {
+pub(super) fn declare(
+    backups: &Backups,
+    site: &Site<'_>,
+    declaration: &mut Declaration,
+    stores: &[Name],
+) {
     let name = &backups.meta.name.value;
     // The repository itself connects only to servers that send it their log.
     let sends = |store: &&Name| {
@@ -28,6 +33,8 @@ pub(super) fn declare(backups: &Backups, declaration: &mut Declaration, stores: 
         ("RestoreFailed", "not-proven"),
         ("RestoreLosesCopies", "not-proven"),
         ("RestoreLosesLog", "not-proven"),
+        ("RestoreTooSlow", "not-proven"),
+        ("DataOutgrewRto", "not-proven"),
         ("ArchiveStands", "cannot-send"),
         ("ArchiveHole", "not-made"),
         ("BackupsCannotArchive", "cannot-send"),
@@ -47,6 +54,7 @@ pub(super) fn declare(backups: &Backups, declaration: &mut Declaration, stores: 
         rules = lost(rules, "RestoreLosesLog", &sending, longest);
         rules = log(rules, &sending, longest);
     }
+    rules = claims::alerts(rules, name, site, stores);
     let series = include_str!("metrics.tsv");
     let metrics = Metrics::new(name, name, METRICS, "backups.py", series);
     declaration.metrics.push(metrics);
@@ -55,7 +63,7 @@ pub(super) fn declare(backups: &Backups, declaration: &mut Declaration, stores: 
 }
 
 /// A series of the repository, or of a store in it, in the tests of alerts.
-fn one(metric: &str, store: Option<&Name>) -> String {
+pub(super) fn one(metric: &str, store: Option<&Name>) -> String {
     let store = store.map(|store| format!(",store=\"{store}\""));
     format!(
         "{metric}{{$job,instance=\"a\"{}}}",
@@ -288,7 +296,7 @@ fn corrupt(store: &Name) -> Alert {
 }
 
 /// A condition for the series of these stores.
-fn any(stores: &[&Name]) -> String {
+pub(super) fn any(stores: &[&Name]) -> String {
     let names: Vec<&str> = stores.iter().map(|store| store.as_str()).collect();
     format!("store=~\"{}\"", names.join("|"))
 }

@@ -8,12 +8,12 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use crate::component::{Archived, Endpoint, EndpointRef, Lowering, Means, Promise};
-use crate::literal::{HostName, Name, Size};
+use crate::literal::{HostName, Name};
 use crate::markdown::Markdown;
 use crate::plan::{Details, Member, Procedure, RoleHolder, runbook};
 use crate::product::backups::lower::PROGRAM_OF_TASKS;
 use crate::product::backups::{Backups, Store, volumes};
-use crate::product::postgres::{PRIMARY, REST, archive};
+use crate::product::postgres::{PRIMARY, REST, archive, sizes_of};
 use crate::words::Language;
 
 const ENGLISH: &str = include_str!("runbook.md.hbs");
@@ -76,7 +76,7 @@ fn data(backups: &Backups, lowering: &Lowering<'_>) -> Option<Value> {
         "copies": backups.schedule_or_default().value.to_string(),
         "tries": backups.restore_tests_or_default().value.to_string(),
         "keep": backups.keep_or_default().value.to_string(),
-        "queue": Size::of_bytes(archive::VOLUME.bytes() / 4).to_string(),
+        "queue": stores.iter().filter_map(|store| sizes_of(&lowering.site, store.name)).map(|sizes| sizes.wal_queue).min().map(|size| size.to_string()),
         "data": data.to_string(),
         "time": Promise::time_for(data).to_string(),
         "folder": lowering.site.folder,

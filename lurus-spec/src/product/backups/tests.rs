@@ -115,7 +115,9 @@ fn figures_that_cannot_hold_are_refused() {
         ("warning L1304", |backups| backups.disk("25GiB")),
         ("", |backups| backups.disk("26GiB")),
         ("warning L1304", |backups| backups.full("60d")),
-        ("error L1304", |backups| backups.data("100GiB")),
+        ("error L1304, warning L1309", |backups| {
+            backups.data("100GiB")
+        }),
         ("error L1304", |backups| {
             let bucket = Bucket::new("https://s3.example.com", "lurus-backups");
             backups.s3(bucket).disk("1GiB")

@@ -184,6 +184,8 @@ impl Caddy {
                 .iter()
                 .map(|set| set.value.to_string())
                 .collect(),
+            has_login: false,
+            own_settings: Vec::new(),
         }
     }
 }

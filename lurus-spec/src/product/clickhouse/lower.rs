@@ -12,8 +12,8 @@ use crate::plan::{
     Symbol, Text, Tls, Volume, Workload, checked, sorted,
 };
 use crate::product::clickhouse::{
-    CLIENT_MEMORY, ClickHouse, DATABASE, HTTP, HTTPS, MEMORY, METRICS, NATIVE, NATIVE_TLS, READER,
-    WRITER, used,
+    CLIENT_MEMORY, ClickHouse, DATABASE, HTTP, HTTPS, METRICS, NATIVE, NATIVE_TLS, READER, WRITER,
+    used,
 };
 use crate::product::probe;
 use crate::template;
@@ -130,12 +130,12 @@ fn server(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
     let config = template::render(
         "config.xml",
         include_str!("config.xml.hbs"),
-        &configuration(clickhouse, state),
+        &configuration(clickhouse.memory_limit(&lowering.site), state),
     );
     let users = template::render(
         "users.xml",
         include_str!("users.xml.hbs"),
-        &users(clickhouse, &networks),
+        &users(clickhouse.memory_limit(&lowering.site), &networks),
     );
     let (address, port) = (Symbol::OwnAddress, Symbol::OwnPort(http.into()));
     let ping = format!("{http}://{address}:{port}/ping");
@@ -199,18 +199,18 @@ fn server(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
             Resources {
                 // Each part of a table is several files.
                 open_files: 16_384,
-                ..Resources::of(meta, MEMORY)
+                ..Resources::of(meta, clickhouse.memory_limit(&lowering.site))
             },
         )
     }
 }
 
 /// A share of the memory limit.
-fn share(clickhouse: &ClickHouse, percent: u64) -> u64 {
-    clickhouse.meta.memory_or(MEMORY).bytes() / 100 * percent
+fn share(memory: Size, percent: u64) -> u64 {
+    memory.bytes() / 100 * percent
 }
 
-pub(super) fn configuration(clickhouse: &ClickHouse, state: Encryption) -> Configuration {
+pub(super) fn configuration(memory: Size, state: Encryption) -> Configuration {
     let ports = |http: &'static str, native: &'static str| Ports {
         http: Symbol::OwnPort(http.into()).token(),
         native: Symbol::OwnPort(native.into()).token(),
@@ -223,12 +223,12 @@ pub(super) fn configuration(clickhouse: &ClickHouse, state: Encryption) -> Confi
         key: Tls::KEY,
         metrics_port: Symbol::OwnPort(METRICS.into()).token(),
         path: format!("{VOLUME}/clickhouse"),
-        server_memory: share(clickhouse, 80),
-        mark_cache: share(clickhouse, 10),
+        server_memory: share(memory, 80),
+        mark_cache: share(memory, 10),
     }
 }
 
-pub(super) fn users(clickhouse: &ClickHouse, networks: &[String]) -> Users {
+pub(super) fn users(memory: Size, networks: &[String]) -> Users {
     let user = |name, variable, profile, rights: Option<&str>| User {
         name,
         variable,
@@ -237,8 +237,8 @@ pub(super) fn users(clickhouse: &ClickHouse, networks: &[String]) -> Users {
         rights: rights.map(|rights| format!("{rights} ON {DATABASE}.*")),
     };
     Users {
-        query_memory: share(clickhouse, 40),
-        spill: share(clickhouse, 20),
+        query_memory: share(memory, 40),
+        spill: share(memory, 20),
         users: vec![
             user("admin", "CLICKHOUSE_ADMIN_DIGEST", "default", None),
             user(

@@ -21,6 +21,7 @@ use crate::component::{
 use crate::literal::{Duration, Name, Port, Size};
 use crate::model::{Described, Encryption, Meta, Setting, Upgrade};
 use crate::plan::{ClientAccess, Encrypted, Procedure, Rotation, Workload};
+use crate::product::share::{HostShare, Smallest};
 use crate::product::{connected_to, never_back, probe};
 use crate::words::Words;
 
@@ -31,6 +32,13 @@ pub use check::RULES;
 #[component(kind = "clickhouse")]
 pub struct ClickHouse {
     meta: Meta,
+    /// The memory of the server, as a share of its host, and at least 1GiB. Its caches and the limits of queries follow. A written `.memory(…)` wins.
+    #[option(
+        default = "4GiB on any host",
+        cost = "recreate",
+        call = r#".memory_share("25%")"#
+    )]
+    memory_share: Option<Setting<HostShare>>,
     /// How long log lines are kept, in days.
     #[option(default_value = "30d", cost = "data-danger")]
     retention: Option<Setting<Duration>>,
@@ -136,7 +144,27 @@ impl ClickHouse {
     }
 }
 
+impl ClickHouse {
+    /// A share takes no more of a developer's machine than the default does.
+    fn memory_limit(&self, site: &Site<'_>) -> Size {
+        let share = self
+            .memory_share
+            .as_ref()
+            .zip(Smallest::of(&self.meta, site));
+        let share = share.map(|(set, hosts)| hosts.memory(&set.value).0.max(Size::gib(1)));
+        self.meta.memory_or(match share {
+            Some(share) if site.is_production() => share,
+            Some(share) => share.min(MEMORY),
+            None => MEMORY,
+        })
+    }
+}
+
 impl Component for ClickHouse {
+    fn differs_in_development(&self) -> bool {
+        self.memory_share.is_some()
+    }
+
     fn comes_back_alone(&self) -> Option<Words> {
         Some(Words::new("tables", "表"))
     }
@@ -173,7 +201,10 @@ impl Component for ClickHouse {
                 false => Vec::new(),
             },
             more: More::Never,
-            ..Group::new(name.clone(), place(meta, site, MEMORY, &ports))
+            ..Group::new(
+                name.clone(),
+                place(meta, site, self.memory_limit(site), &ports),
+            )
         };
         let survival = Survival::any(
             Words::new("the ClickHouse server", "ClickHouse 服务器"),

@@ -25,8 +25,8 @@ fn logs() -> ClickHouse {
 #[test]
 fn the_templates_read_what_they_are_given() {
     let (config, users) = (
-        configuration(&logs(), Encryption::Accepted),
-        users(&logs(), &[String::new()]),
+        configuration(super::MEMORY, Encryption::Accepted),
+        users(super::MEMORY, &[String::new()]),
     );
     let mut mistakes = check_against(include_str!("config.xml.hbs"), &config);
     mistakes.extend(check_against(include_str!("users.xml.hbs"), &users));

@@ -8,8 +8,8 @@ use crate::component::{Endpoint, Lowering};
 use crate::literal::{Duration, Name};
 use crate::model::{ComponentRef as _, Encryption};
 use crate::plan::{
-    Body, ConfigDir, ConfigFile, Cost, Health, PortName, Resources, Stop, Symbol, Text, Tls,
-    Workload, checked,
+    Body, ConfigDir, ConfigFile, Cost, Derived, Health, PortName, Resources, Stop, Symbol, Text,
+    Tls, Workload, checked,
 };
 use crate::product::haproxy::balanced::{Backend, backends};
 use crate::product::haproxy::{HaProxy, MEMORY, READ, STATS, WRITE, redis};
@@ -248,4 +248,17 @@ pub(super) fn serving(haproxy: &HaProxy, lowering: &Lowering<'_>) -> BTreeMap<Na
             )
         });
     checks.collect()
+}
+
+pub(super) fn derived(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Derived> {
+    let is_written = haproxy.write_connections.is_some() || haproxy.read_connections.is_some();
+    let postgres = haproxy.postgres.as_ref().filter(|_| !is_written);
+    let derived = postgres.and_then(|set| {
+        let free = lowering.endpoint(&set.value.members())?.connections?;
+        let (shares, instances) = (haproxy.shares(free), haproxy.meta.hosts().len());
+        let value = format!("{} for writes and {} for reads", shares.write, shares.read);
+        let why = format!("two thirds and one third of the {free} connections that `{}` has for clients, divided among {instances} instances", set.value);
+        Some(Derived::new("default-server maxconn", value, why, &[]))
+    });
+    Vec::from_iter(derived)
 }

@@ -22,6 +22,7 @@
 
 mod balanced;
 mod check;
+mod limits;
 mod lower;
 mod observe;
 mod operations;
@@ -45,6 +46,7 @@ use crate::words::Words;
 
 pub use balanced::Balanced;
 pub use check::RULES;
+pub(super) use limits::limits;
 pub use redis::Led;
 
 /// HAProxy in front of PostgreSQL, with one port for the primary and one for the replicas, or in front of any endpoint whose
@@ -343,6 +345,7 @@ impl Component for HaProxy {
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
         details.workload_mut(&self.meta.name.value).serving = lower::serving(self, lowering);
+        details.workload_mut(&self.meta.name.value).derived = lower::derived(self, lowering);
         let servers = self
             .postgres
             .as_ref()

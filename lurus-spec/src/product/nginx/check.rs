@@ -23,6 +23,7 @@ pub const RULES: &[Rule] = &[
     PROXIES,
     REDIRECTS,
     STICKY,
+    super::directives::GENERATED,
     super::acme::ISSUABLE,
 ];
 
@@ -108,12 +109,12 @@ Add the domain names and their routes, with the references that `add` returned:
 const ROOM: Rule = Rule {
     code: "L1236",
     ensures: "Warn if Nginx has too little memory for the largest request body that it allows.",
-    explain: r#"On a streaming route, Nginx buffers a request body in memory until it has received all of it. This memory
-is limited, so that a few large bodies cannot get the whole instance OOM-killed. A body that is larger than the limit is
-always refused with 500, even if `.max_body(…)` allows it.
+    explain: r#"Nginx receives a whole request body before it passes it on, so that a slow upload holds no worker of the service. Without
+`.buffer_on_disk()` it keeps bodies in a part of its memory. If four of the largest do not fit there, ordinary routes pass uploads on as they
+arrive: Gunicorn then kills a worker after 30 s, and Django reads a body without `Content-Length` as empty. Streaming routes always buffer, and
+refuse a body that does not fit with 500.
 
-Remove `.memory(…)`: the memory then follows from the largest body, with room for four of them. Or lower
-`.max_body(…)`."#,
+Add `.buffer_on_disk()`, or lower `.max_body(…)`. A route with `.unbuffered()` needs no space."#,
     source: "ngx_http_core_module: client_body_temp_path; Linux, cgroup v2: pages of a tmpfs count for the process that writes them",
     check: Check::Described(room),
 };
@@ -366,7 +367,27 @@ fn room(view: &View<'_>, report: &mut Report) {
         let (largest, allowed) = nginx.largest_body();
         let room = nginx.room_for_bodies();
         let name = &nginx.meta.name.value;
-        if !nginx.buffers_bodies() {
+        if !nginx.has_streaming_bodies() {
+            let is_wanted = nginx
+                .routes()
+                .any(|route| !route.unbuffered && !route.is_grpc());
+            if is_wanted && !nginx.buffers_requests() {
+                let small = nginx
+                    .meta
+                    .memory
+                    .as_ref()
+                    .filter(|_| nginx.max_body.is_none());
+                report.push(
+                    ROOM.warning(format!(
+                        "`{name}` does not buffer uploads, so slow ones hold the services"
+                    ))
+                    .primary(
+                        small.map_or(allowed, |set| set.origin.clone()),
+                        format!("four of the largest bodies do not fit into {room}"),
+                    )
+                    .help("add `.buffer_on_disk()`, or lower `.max_body(…)`"),
+                );
+            }
             continue;
         }
         if largest.bytes() == 0 {

@@ -12,7 +12,9 @@ use crate::plan::{
     Provided, Resources, Stop, Symbol, Text, Workload, checked,
 };
 use crate::product::balancer::{HEALTHY, destinations, low_ports, time};
+use crate::product::http_text::escaped;
 use crate::product::nginx::access::Proxies;
+use crate::product::nginx::sizes::ON_DISK;
 use crate::product::nginx::{
     EXPORTER_MEMORY, HTTP, HTTPS, METRICS, Nginx, Route, STATUS, VirtualHost, acme,
 };
@@ -42,6 +44,15 @@ pub(super) struct Configuration {
     pub(super) redirect_port: String,
     pub(super) status_port: String,
     pub(super) connections: u32,
+    pub(super) workers: u32,
+    /// The folder for buffered bodies.
+    pub(super) buffers: &'static str,
+    pub(super) buffers_requests: bool,
+    pub(super) response_buffer: String,
+    pub(super) compresses: bool,
+    /// Whether a text of the author needs the variable that stands for `$`.
+    pub(super) has_texts: bool,
+    pub(super) directives: Vec<String>,
     pub(super) drain: String,
     /// Whether the program can keep idle client connections open for a moment after a reload.
     pub(super) keeps_connections: bool,
@@ -111,10 +122,27 @@ pub(super) struct Host {
     pub(super) certificate: String,
     pub(super) key: String,
     pub(super) routes: Vec<Location>,
-    /// A regular expression for the paths that it refuses. Empty if there are none.
-    pub(super) denied: String,
+    /// Regular expressions for the paths that it refuses.
+    pub(super) denied: Vec<String>,
+    /// The user of basic authentication. Empty if it asks for none.
+    pub(super) login: String,
+    pub(super) headers: Vec<Header>,
+    /// The parts of its maintenance page. Empty while it serves.
+    pub(super) maintenance: Vec<String>,
+    pub(super) directives: Vec<String>,
+    /// Whether it sets a header for the services, which would drop all others.
+    pub(super) sets_request_headers: bool,
+    /// The same for `limit_conn`.
+    pub(super) limits_clients: bool,
     /// The host and port to which every request is redirected. Empty if it has routes.
     pub(super) redirect: String,
+}
+
+/// A response header, escaped.
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Header {
+    pub(super) name: String,
+    pub(super) value: String,
 }
 
 /// A route of a domain name.
@@ -124,6 +152,7 @@ pub(super) struct Location {
     pub(super) upstream: String,
     pub(super) timeout: String,
     pub(super) streaming: bool,
+    pub(super) unbuffered: bool,
     pub(super) grpc: bool,
     pub(super) assets: bool,
 }
@@ -150,6 +179,7 @@ pub(super) fn lower(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Workload> {
     let mut files = vec![
         ("nginx.conf", config),
         ("nginx.sh", include_str!("nginx.sh").to_owned()),
+        ("watch.sh", include_str!("watch.sh").to_owned()),
     ];
     let checks = super::draining::checks(nginx, lowering);
     if !checks.is_empty() {
@@ -168,6 +198,10 @@ pub(super) fn lower(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Workload> {
     let provided = nginx
         .all_certificates()
         .map(|set| provided(set, Cost::Reload(RELOAD.to_owned())));
+    let logins = nginx.logins().into_iter().map(|(user, secret)| {
+        let variable = format!("BASIC_AUTH_{}", user.as_str().to_ascii_uppercase());
+        (checked(&variable), Symbol::Secret(secret.name).into())
+    });
     let drain = nginx.drain_or_default().value;
     let mut workloads = vec![Workload {
         user: Some(USER.to_owned()),
@@ -178,6 +212,7 @@ pub(super) fn lower(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Workload> {
             mount: checked("/etc/nginx"),
             files: files.collect(),
         }],
+        env: logins.collect(),
         provided: provided.collect(),
         tries: Some(["nginx", "-t"].map(str::to_owned).to_vec()),
         draining: super::draining::draining(nginx, lowering),
@@ -253,6 +288,7 @@ fn exporter(nginx: &Nginx, lowering: &Lowering<'_>) -> Workload {
 /// includes the readiness path of its service.
 pub(super) fn client_access(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<ClientAccess> {
     let hosts = nginx.virtual_hosts.iter().map(|host| &host.value);
+    let hosts = hosts.filter(|host| host.login.is_none() && host.maintenance.is_none());
     let routes = hosts.flat_map(|host| {
         let routes = host.routes.iter().filter(|route| !route.is_grpc());
         routes.filter_map(|route| {
@@ -359,6 +395,19 @@ fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
         },
         status_port: port(STATUS),
         connections: nginx.connections_or_default().value,
+        workers: nginx.worker_count(&lowering.site),
+        buffers: nginx.buffer_on_disk.as_ref().map_or("/tmp", |_| ON_DISK),
+        buffers_requests: nginx.buffers_requests(),
+        response_buffer: size(nginx.response_buffer()),
+        compresses: nginx.compress.is_some(),
+        has_texts: hosts
+            .iter()
+            .any(|host| !host.headers.is_empty() || !host.maintenance.is_empty()),
+        directives: nginx
+            .directives
+            .iter()
+            .map(|set| set.value.to_string())
+            .collect(),
         client_requests: nginx.most_client_requests(),
         choices: choices.collect(),
         keeps_connections: is_since(&lowering.image(&nginx.meta), &KEEPS_CONNECTIONS),
@@ -510,6 +559,7 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, lowering: &Lowering<'_>) -> H
         },
         timeout: time(nginx.patience(route).value),
         streaming: route.streaming,
+        unbuffered: route.unbuffered,
         grpc: route.is_grpc(),
         assets: route.assets,
     };
@@ -521,8 +571,30 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, lowering: &Lowering<'_>) -> H
             Some(_) => format!("{}$host_port", to.value),
             None => to.value.to_string(),
         });
+    let headers = host.headers.iter().map(
+        |Setting {
+             value: (name, value),
+             ..
+         }| Header {
+            name: name.to_string(),
+            value: escaped(value.as_str()),
+        },
+    );
+    let has_directive = |name: &str| host.directives.iter().any(|set| set.value.name() == name);
     Host {
-        denied: DeniedPath::pattern(&lowering.denied_paths(&host.site())),
+        denied: DeniedPath::patterns(&lowering.denied_paths(&host.site())),
+        login: host
+            .login
+            .as_ref()
+            .map_or_else(String::new, |set| set.value.to_string()),
+        headers: headers.collect(),
+        maintenance: host
+            .maintenance
+            .as_ref()
+            .map_or_else(Vec::new, |set| set.value.parts()),
+        directives: super::directives::of_server(nginx, host),
+        sets_request_headers: host.login.is_some() || has_directive("proxy_set_header"),
+        limits_clients: has_directive("limit_conn"),
         redirect: redirect.unwrap_or_default(),
         name: host
             .names()

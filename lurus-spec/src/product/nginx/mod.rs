@@ -7,18 +7,22 @@
 mod access;
 mod acme;
 mod check;
+mod directives;
 mod draining;
 mod lower;
 mod observe;
 mod operations;
 mod serving;
+mod sizes;
 
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
+
 use crate::component::{
     self, Component, Declaration, Edge, EdgeOptions, Endpoint, EndpointRef, Group, Http, Lowering,
-    Need, Reach, ServedName, Survival, place, place_beside,
+    Need, Reach, SecretDeclaration, ServedName, Survival, place, place_beside,
 };
 use crate::literal::{Cidr, DomainName, Duration, Port, Size, Url};
 use crate::model::{Certificate, Described, Meta, Refused, Setting};
@@ -31,6 +35,7 @@ use crate::product::probe;
 use crate::report::Origin;
 use crate::words::Words;
 
+pub use crate::product::http_text::{HeaderName, HeaderValue, LoginName, NginxDirective, Page};
 pub use crate::product::route::{Route, RoutePath, VirtualHost};
 pub use acme::RootCertificate;
 pub use check::RULES;
@@ -166,18 +171,38 @@ pub struct Nginx {
         call = ".underscores_in_headers()"
     )]
     underscores_in_headers: Option<Setting<bool>>,
+    /// Whether it compresses text, such as HTML, scripts and JSON, with gzip. Streaming routes are left as they are.
+    #[option(default = "no", cost = "reload", manual, call = ".compress()")]
+    compress: Option<Setting<bool>>,
+    /// Whether it buffers slow uploads and downloads on the host's disk, so that their size does not matter.
+    #[option(
+        default = "in 256MiB of its memory",
+        cost = "recreate",
+        manual,
+        call = ".buffer_on_disk()"
+    )]
+    buffer_on_disk: Option<Setting<bool>>,
+    /// Number of worker processes. The memory limit follows from it.
+    #[option(
+        default = "the cores of its smallest host, at most 4",
+        cost = "recreate",
+        plain,
+        call = ".workers(8)"
+    )]
+    workers: Option<Setting<u32>>,
+    /// A directive of your own in the `http` block. Nginx validates it before a rollout changes anything.
+    #[option(
+        each = "directive",
+        cost = "reload",
+        call = r#".directive("limit_req_zone $binary_remote_addr zone=logins:10m rate=5r/s;")"#
+    )]
+    directives: Vec<Setting<NginxDirective>>,
 }
 
 pub(in crate::product) const HTTP: &str = "http";
 pub(in crate::product) const HTTPS: &str = "https";
 const STATUS: &str = "status";
 const METRICS: &str = "metrics";
-
-/// Memory for the buffers of a few thousand requests at a time, and for TLS sessions.
-const BUFFERS: Size = Size::mib(256);
-
-/// How many request bodies of the largest size an instance can hold at a time, unless its memory is set.
-const BODIES: u64 = 4;
 
 /// The highest limit for one address that Nginx accepts.
 const MOST_CLIENT_REQUESTS: u32 = 65_535;
@@ -210,6 +235,22 @@ impl Nginx {
         self
     }
 
+    /// Compresses text with gzip.
+    #[track_caller]
+    #[must_use = "a setter returns the component that it changed"]
+    pub fn compress(mut self) -> Self {
+        self.compress = Some(Setting::new(true, Origin::caller()));
+        self
+    }
+
+    /// Buffers slow uploads and downloads on the host's disk.
+    #[track_caller]
+    #[must_use = "a setter returns the component that it changed"]
+    pub fn buffer_on_disk(mut self) -> Self {
+        self.buffer_on_disk = Some(Setting::new(true, Origin::caller()));
+        self
+    }
+
     /// Where it was told to pass on headers with underscores.
     pub(in crate::product) fn passes_underscores(&self) -> Option<&Origin> {
         self.underscores_in_headers.as_ref().map(|set| &set.origin)
@@ -234,10 +275,23 @@ impl Nginx {
         }
     }
 
-    /// Whether a route collects whole request bodies in memory.
-    fn buffers_bodies(&self) -> bool {
-        self.routes()
-            .any(|route| route.streaming && !route.is_grpc())
+    /// The users of basic authentication, each with its password.
+    fn logins(&self) -> BTreeMap<&LoginName, SecretDeclaration> {
+        let users = self
+            .virtual_hosts
+            .iter()
+            .filter_map(|host| host.value.login.as_ref());
+        let logins = users.map(|Setting { value: user, .. }| {
+            let purpose = Words::new(
+                format!("basic authentication, for the user {user}"),
+                format!("基本认证，用户名 {user}"),
+            );
+            (
+                user,
+                SecretDeclaration::new(&self.meta, &format!("{user}-password"), purpose),
+            )
+        });
+        logins.collect()
     }
 
     /// Routes of all virtual hosts, in the order of the description.
@@ -329,22 +383,6 @@ impl Nginx {
         let share = (self.connections_or_default().value / 8).clamp(1, MOST_CLIENT_REQUESTS);
         self.client_requests.as_ref().map_or(share, |set| set.value)
     }
-
-    /// The memory limit of an instance: buffers, and room for request bodies.
-    fn instance_memory(&self) -> Size {
-        let largest = self.max_body_or_default().value;
-        let held = if self.buffers_bodies() { BODIES } else { 0 };
-        let bodies = largest.saturating_mul(held).max(BUFFERS);
-        self.meta.memory_or(BUFFERS.saturating_add(bodies))
-    }
-
-    /// How much memory request bodies may use until they are received completely. It is part of the memory limit. Without
-    /// this separate bound, a few large bodies could get the instance killed.
-    fn room_for_bodies(&self) -> Size {
-        let memory = self.instance_memory();
-        let half = Size::of_bytes(memory.bytes() / 2);
-        memory.saturating_sub(BUFFERS).max(half)
-    }
 }
 
 impl Component for Nginx {
@@ -407,6 +445,7 @@ impl Component for Nginx {
             groups: vec![instances],
             ingress: ingress.collect(),
             edge_options,
+            secrets: self.logins().into_values().collect(),
             survival: vec![survival],
             ..Declaration::default()
         };

@@ -1,13 +1,18 @@
 //! The sites of an edge, and how to tell that the servers behind them answer.
 
 use crate::component::Lowering;
-use crate::plan::{Body, ClientProbe, ConfigFile, Cost, Text, WorkloadDetails};
+use crate::plan::{Body, ClientProbe, ConfigFile, Cost, Text, WorkloadDetails, checked};
 use crate::product::balancer::destinations;
 use crate::product::nginx::access::Proxies;
+use crate::product::nginx::sizes::ON_DISK;
 use crate::product::nginx::{HTTPS, Nginx, draining};
 
 pub(super) fn describe(nginx: &Nginx, lowering: &Lowering<'_>, details: &mut WorkloadDetails) {
     details.summary = Some(draining::summary());
+    details.derived = nginx.derived(&lowering.site);
+    if nginx.buffer_on_disk.is_some() {
+        details.container.disk_scratch = Some(checked(ON_DISK));
+    }
     // Behind round-robin DNS, a new container refuses requests.
     let former = Body::Lines(include_str!("nginx-0.3.0.sh").into());
     details.former_files = vec![ConfigFile::new("nginx.sh", former, Cost::Restart)];
@@ -41,7 +46,8 @@ pub(super) fn probes(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<ClientProbe>
     // The firewall would keep the other hosts from the virtual IP.
     let floating = Some(lowering.floating(name)).filter(|_| nginx.meta.open_to.is_empty());
     let mut probes = Vec::new();
-    for host in nginx.virtual_hosts.iter().map(|set| &set.value) {
+    let hosts = nginx.virtual_hosts.iter().map(|set| &set.value);
+    for host in hosts.filter(|host| host.maintenance.is_none()) {
         let routes = host.routes.iter().filter(|route| !route.is_grpc());
         let Some(route) = routes.min_by_key(|route| route.path.as_str().len()) else {
             continue;

@@ -22,6 +22,10 @@ fn the_template_reads_what_it_is_given() {
     };
     let host = Host {
         routes: vec![Location::default()],
+        denied: vec![String::new()],
+        headers: vec![super::lower::Header::default()],
+        maintenance: vec![String::new()],
+        directives: vec![String::new()],
         ..Host::default()
     };
     let example = Configuration {
@@ -36,6 +40,7 @@ fn the_template_reads_what_it_is_given() {
         upstreams: vec![upstream],
         choices: vec![choice],
         hosts: vec![host],
+        directives: vec![String::new()],
         ..Configuration::default()
     };
     let mistakes = check_against(include_str!("nginx.conf.hbs"), &example);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::component::{Check, Endpoint, Rule, View, at_each};
+use crate::component::{Check, Endpoint, EndpointRef, Rule, View, at_each};
 use crate::literal::{Duration, Name};
 use crate::model::{ComponentRef as _, HostRef, Setting};
 use crate::product::haproxy::{HaProxy, Shares};
@@ -195,6 +195,26 @@ fn allowed(haproxy: &HaProxy, pgbouncer: &PgBouncer, connections: u32) -> Shares
         write: each(write),
         read: each(read),
     }
+}
+
+/// The connections that the instance on a host may open to this primary.
+pub(in crate::product) fn writes_at(view: &View<'_>, primary: &EndpointRef, host: HostRef) -> u32 {
+    let mut all = pooled(view).into_iter();
+    let here = all.find(|(pgbouncer, set, _)| {
+        set.value.primary() == *primary && pgbouncer.meta.hosts().contains(&host)
+    });
+    here.map_or(0, |(pgbouncer, set, endpoint)| {
+        let proxies = in_front(view, &set.value)
+            .first()
+            .map_or(0, |haproxy| haproxy.meta.hosts().len());
+        let shares = pgbouncer.meta.hosts().len().max(proxies);
+        let pools = pgbouncer.pools(Server::new(
+            endpoint,
+            endpoint.connections.unwrap_or_default(),
+            shares,
+        ));
+        pools.writes() - pools.direct
+    })
 }
 
 /// Reports sizes of 0: PgBouncer would take them for no limit, or let nobody in.

@@ -28,6 +28,7 @@ use crate::report::Origin;
 use crate::words::Words;
 
 pub use check::RULES;
+pub(super) use check::writes_at;
 
 /// PgBouncer: a PostgreSQL connection pooler on each application's host.
 ///

@@ -2,11 +2,13 @@
 
 mod databases;
 mod elected;
+mod libraries;
 pub(super) mod memory;
 mod options;
 mod parameters;
 #[cfg(test)]
 mod tests;
+mod unused;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -38,6 +40,7 @@ pub(in crate::product) const RULES: &[Rule] = &[
     parameters::RISKY,
     parameters::FATAL,
     memory::MEMORY,
+    unused::UNUSED,
     elected::MEMBERS,
     elected::STORE,
     elected::TIMING,
@@ -121,7 +124,8 @@ a failover the new one does.
 Not every extension has a package for every PostgreSQL version: TimescaleDB needs 16 or later. Its package has the edition under the
 Apache License, without compression, continuous aggregates or policies.
 
-Libraries in `shared_preload_libraries` need their package, too: a server that lacks one of them does not start.
+Libraries need their package, too. A server that lacks one of `shared_preload_libraries` does not start. One that lacks a library of
+`session_preload_libraries` runs, and refuses every connection. A parameter such as `pgaudit.log` does nothing unless its library is loaded.
 
 For any other extension, build an image of your own, and name it with `.image(…)`. This rule does not check components
 with such an image."#,
@@ -414,6 +418,9 @@ fn in_one_database(contents: &Contents<'_>, report: &mut Report) {
 fn library(view: &View<'_>, report: &mut Report) {
     for server in servers(view) {
         in_one_database(&server.contents, report);
+        if server.image.is_some() {
+            libraries::unloaded(&LIBRARY, &server, report);
+        }
         let meta = server.contents.meta;
         let component = &meta.name.value;
         let Some((base, image)) = server.image.filter(|_| meta.image.is_none()) else {

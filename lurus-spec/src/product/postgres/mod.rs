@@ -13,14 +13,17 @@ mod managed;
 mod patroni;
 mod streaming;
 
-use crate::component::Lowering;
+use std::any::Any;
+
+use crate::component::{Lowering, Site};
+use crate::literal::Name;
 
 pub use citus::{Citus, CitusRef};
 pub(in crate::product) use common::REFERENCE;
 pub use common::{
     Day, Encoding, ExtensionName, Locale, ParameterName, ParameterValue, Postgres, PostgresRef,
-    SchemaName, Scheme, ServerParameter, SourceCa, SourceUrl, SqlDatabase, SqlEndpoint, SqlName,
-    SqlUser,
+    PublicationName, SchemaName, Scheme, ServerParameter, SourceCa, SourceUrl, SqlDatabase,
+    SqlEndpoint, SqlName, SqlUser,
 };
 pub use managed::{ManagedPostgres, ManagedPostgresRef};
 pub use patroni::{EtcdAddress, Patroni, PatroniRef};
@@ -38,6 +41,16 @@ pub(super) use common::{
     Limits, PRIMARY, REPLICA, REST, SQL, archive, observe, rotation, variables_of,
 };
 pub(super) use patroni::proxies;
+
+/// The sizes of the members of a component; `None` if it runs no PostgreSQL.
+pub(super) fn sizes_of(site: &Site<'_>, name: &Name) -> Option<common::Sizes> {
+    let mut all = site.described.components.iter();
+    let component: &dyn Any = all.find(|own| own.meta().name.value == *name)?.as_ref();
+    let options = (component.downcast_ref().map(Patroni::sizes))
+        .or_else(|| component.downcast_ref().map(Citus::sizes))
+        .or_else(|| component.downcast_ref().map(Streaming::sizes))?;
+    Some(options.on(site))
+}
 
 /// The servers of a component, for the password of somebody else who logs in there; `None` if they run outside of the cluster.
 pub(super) fn rotated(pg: &PostgresRef, lowering: &Lowering<'_>) -> Option<rotation::Servers> {

@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use crate::component::observe::WrittenKind;
 use crate::component::{Check, Rule, View, name_of, ticked};
-use crate::literal::Duration;
+use crate::literal::{Duration, Size};
 use crate::model::Settings;
 use crate::product::alertmanager::Alertmanager;
 use crate::product::prometheus::Prometheus;
 use crate::report::{Diagnostic, Report};
 
 /// The rules of this product, by code.
-pub const RULES: &[Rule] = &[TIMEOUT, HOLD, SENDS, FILES];
+pub const RULES: &[Rule] = &[TIMEOUT, HOLD, SENDS, FILES, MEMORY];
 
 const TIMEOUT: Rule = Rule {
     code: "L1108",
@@ -61,6 +61,45 @@ records under a name beginning with `job:` reach both.",
     source: "federation scrapes series called `job:…` only",
     check: Check::Described(files),
 };
+
+const MEMORY: Rule = Rule {
+    code: "L1112",
+    ensures: "Warn if Prometheus may have too little memory for the targets that it scrapes.",
+    explain: r#"Prometheus keeps the newest samples of every series in memory. If it is OOM-killed, it reads them back at its start, and is
+killed again, so no alert fires at all. The default of 1 GiB is enough for about 200 targets.
+
+The estimate is 256 MiB, and for each target 1,000 series of 4 KiB. `prometheus_tsdb_head_series` shows the real number. Write a larger
+`.memory(…)`, or accept the warning."#,
+    source: "Prometheus, storage: the current block is kept in memory; a node-exporter has about 1,000 series",
+    check: Check::Described(memory),
+};
+
+fn memory(view: &View<'_>, report: &mut Report) {
+    let scraped = view.declarations().flat_map(|declaration| {
+        let metrics = declaration.metrics.iter();
+        metrics.filter_map(|metrics| declaration.group(&metrics.group))
+    });
+    let targets: u64 = scraped.map(|group| group.members.len() as u64).sum();
+    let needed = Size::mib(256 + targets * 4);
+    for (prometheus, _) in view.all::<Prometheus>() {
+        let meta = &prometheus.meta;
+        let has = meta.memory_or(super::MEMORY);
+        // Small limits are deliberate, and another rule knows what the program itself needs.
+        if prometheus.federating.is_some() || needed <= has.max(super::MEMORY) {
+            continue;
+        }
+        let wanted = Size::gib(needed.bytes().div_ceil(Size::gib(1).bytes()));
+        report.push(
+            MEMORY
+                .warning(format!(
+                    "`{}` may run out of memory with {targets} targets",
+                    meta.name.value
+                ))
+                .primary(meta.blame(meta.memory.as_ref()), format!("has {has}"))
+                .help(format!("write `.memory(\"{wanted}\")`")),
+        );
+    }
+}
 
 fn timeout(view: &View<'_>, report: &mut Report) {
     for (prometheus, _) in view.all::<Prometheus>() {

@@ -7,7 +7,7 @@ mod common;
 mod single;
 
 pub use cluster::{Placement, RedisCluster, RedisClusterRef};
-pub use common::{AppendSync, Eviction};
+pub use common::{AppendSync, Eviction, RedisDirective};
 pub use single::{Redis, RedisRef};
 
 pub(super) use cluster::RULES as RULES_OF_CLUSTER;

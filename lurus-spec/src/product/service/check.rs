@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::component::{Check, Own, Part, Rule, Value, View, name_of, ticked};
-use crate::literal::{EnvName, Name};
+use crate::component::{Check, Own, Part, Rule, Value, View, name_of};
+use crate::literal::EnvName;
 use crate::model::{Setting, Settings as _};
 use crate::plan::PortName;
 use crate::product::service::literal_address::LITERAL_ADDRESS;
@@ -19,7 +19,9 @@ pub const RULES: &[Rule] = &[
     PORTS,
     APART,
     DRAIN,
-    POOLS,
+    super::pools::POOLS,
+    super::pools::OPTIONS,
+    super::url::URLS,
     RUNS,
     super::container_check::MOUNTS,
     VOLUMES,
@@ -54,7 +56,7 @@ const ONCE: Rule = Rule {
     code: "L1212",
     ensures: "Ensure each environment variable of a service is set only once.",
     explain: r"A variable has one value. If it were set twice, one of the two values would be dropped silently, and a reader of `spec/`
-could not tell which one applies. `.env(…)` and `.secret(…)` set the same variables.
+could not tell which one applies. `.env(…)` and `.secret(…)` set the same variables. Both override a line of `.env_file(…)`.
 
 Remove one of the two settings.",
     source: "POSIX, environment variables: the behaviour is unspecified if two have the same name",
@@ -106,23 +108,6 @@ these are the most expensive ones.
 Leave `.drain` out: it defaults to the timeout.",
     source: "the meaning of a drain time",
     check: Check::Described(drains),
-};
-
-const POOLS: Rule = Rule {
-    code: "L1217",
-    ensures: "Ensure the pools of all services together open no more connections than an endpoint accepts.",
-    explain: r"Each instance keeps a pool of connections. A pool of 50 looks small, but two instances on each of three hosts open 300
-connections, and that is only one service of several. A server that has no connection left refuses the next one, at
-peak load: PostgreSQL with `too many clients`, Redis with `max number of clients reached`.
-
-`.pool(redis.addresses(), 50)` declares how many connections one instance opens. If clients connect to every member, the
-number applies to each member. The sum over all instances of all services must not exceed what one member accepts. Endpoints
-of one component are added up, because one member may have to serve all of them after a failure. Lower the pools, or raise
-the connection limit of the server.
-
-Most libraries read a pool of 0 as no limit: declare how many connections there can be.",
-    source: "PostgreSQL 16, max_connections; redis.conf, maxclients: each other member of a cluster uses two of them; 32 are reserved for exporters, replicas and operators",
-    check: Check::Described(pools),
 };
 
 const RUNS: Rule = Rule {
@@ -434,58 +419,5 @@ fn drains(view: &View<'_>, report: &mut Report) {
                 .secondary(said, format!("a request may take {longest}"))
                 .help("leave `.drain` out, or lower `.timeout`"),
         );
-    }
-}
-
-fn pools(view: &View<'_>, report: &mut Report) {
-    let declared = view.by_name();
-    // Each pool with its service, and the connections that all instances of it open together.
-    let mut opened: BTreeMap<&Name, Vec<_>> = BTreeMap::new();
-    for (service, declaration) in view.all::<Service>() {
-        let members = declaration.groups.iter().map(|group| group.members.len());
-        let instances = u64::try_from(members.sum::<usize>()).unwrap_or(u64::MAX);
-        for pool in &service.pools {
-            let connections = u64::from(pool.value.connections).saturating_mul(instances);
-            let at = opened.entry(&pool.value.endpoint.component).or_default();
-            at.push((name_of(service), pool, connections));
-        }
-    }
-    for (component, pools) in opened {
-        for (service, pool, _) in pools
-            .iter()
-            .filter(|(_, pool, _)| pool.value.connections == 0)
-        {
-            report.push(
-                POOLS
-                    .warning(format!(
-                        "`{service}` has a pool of 0 connections to `{component}`"
-                    ))
-                    .primary(
-                        pool.origin.clone(),
-                        "most libraries read a pool of 0 as no limit",
-                    )
-                    .help("write how many connections one instance opens at most"),
-            );
-        }
-        let takes = pools.iter().filter_map(|(_, pool, _)| {
-            let endpoint = &pool.value.endpoint.endpoint;
-            declared.get(component)?.endpoint(endpoint)?.connections
-        });
-        let connections = pools.iter().map(|(_, _, connections)| *connections);
-        let sum = connections.fold(0, u64::saturating_add);
-        let Some(takes) = takes.min().filter(|takes| sum > u64::from(*takes)) else {
-            continue;
-        };
-        let mut finding = POOLS.error(format!(
-            "connection pools open {sum} connections to `{component}`, which accepts {takes}"
-        ));
-        for (service, pool, opens) in &pools {
-            let from = format!("{opens} connections from all instances of `{service}`");
-            finding = finding.primary(pool.origin.clone(), from);
-        }
-        let services = ticked(pools.iter().map(|(service, ..)| service));
-        report.push(finding.help(format!(
-            "lower the pools of {services}, or raise the connection limit of `{component}`"
-        )));
     }
 }

@@ -280,6 +280,7 @@ impl Service {
             scratch_sizes: sized.map(|own| (own.path.clone(), own.size)).collect(),
             host_mounts: self.host_mounts().map(|set| set.value.clone()).collect(),
             read_only_shares: read.map(|set| set.value.path.clone()).collect(),
+            disk_scratch: None,
             anonymous_volumes: anonymous.map(|set| set.value.clone()).collect(),
             files: Vec::new(),
         }

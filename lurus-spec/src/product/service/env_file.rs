@@ -1,24 +1,31 @@
 //! Variables from the text of an env file.
 
+use crate::component::Value;
+use crate::literal::EnvName;
 use crate::product::service::Service;
 use crate::product::service::container::refused;
 use crate::report::Origin;
 
 impl Service {
     /// Calls [`env`](Self::env) for each `NAME=value` line: `.env_file(include_str!("web.env"))`. The text is committed, so it is no
-    /// place for secrets.
+    /// place for secrets. `.env(…)` and `.secret(…)` override its lines, and so do later lines and files.
     ///
     /// Default: none. A change recreates the container.
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
     pub fn env_file(mut self, text: &str) -> Self {
-        for (number, line) in (1..).zip(text.trim_start_matches('\u{FEFF}').lines()) {
+        let text = text.trim_start_matches('\u{FEFF}').replace("\r\n", "\n");
+        for (number, line) in (1..).zip(text.split(['\n', '\r'])) {
             let line = line.trim();
             if line.is_empty() || line.starts_with('#') {
                 continue;
             }
             match assignment(line) {
-                Some((name, value)) => self = self.env(name, value),
+                Some((name, text)) => {
+                    let mut value = Value::from(text);
+                    value.is_default = true;
+                    self = self.env(name, value);
+                }
                 None => {
                     // The line may hold a secret.
                     let line = format!("line {number}");
@@ -31,6 +38,13 @@ impl Service {
             }
         }
         self
+    }
+
+    /// Drops what an env file has set for this variable, and returns whether something else has set it.
+    pub(super) fn override_env_file(&mut self, name: &EnvName) -> bool {
+        self.variables
+            .retain(|set| set.value.name != *name || !set.value.value.is_default);
+        self.environment().any(|(own, ..)| own == name)
     }
 }
 

@@ -192,7 +192,7 @@ impl Service {
                 Body::Verbatim(text.tokens())
             };
             let (directory, path) = (self.directory_of(path), path.clone());
-            let file = ConfigFile::new(path.file_name().to_owned(), body, Cost::Restart);
+            let file = ConfigFile::new(FileMount::stored_name(&path), body, Cost::Restart);
             directories.entry(directory.clone()).or_default().push(file);
             lowered.mounts.push(FileMount {
                 directory,
@@ -223,10 +223,10 @@ impl Service {
                 .volume_settings()
                 .any(|(_, path, _)| contains(path) || is_inside(path))
             || executable.iter().chain(&scratch).any(contains);
-        match clashes {
+        let name = FileMount::stored_name(&own);
+        match clashes || name != own.file_name() {
             true => checked(&format!(
-                "/{:.32}-{:.8}",
-                own.file_name(),
+                "/{name:.32}-{:.8}",
                 digest(own.as_str().as_bytes())
             )),
             false => own,

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::component::{Check, Component, Declaration, Rule, View, name_of};
+use crate::literal::Name;
 use crate::product::service::Service;
 use crate::report::Report;
 
@@ -18,7 +19,9 @@ Use the values of the component, and join them with text where the program wants
     .env("API_URL", api.url())
     .env("DB_HOST", pg.primary().host())
     .env("DB_PORT", pg.primary().port())
-    .env("QUEUE", "redis://:" + cache.password() + "@" + cache.host() + ":" + cache.port())"#,
+    .env("QUEUE", "redis://:" + cache.password() + "@" + cache.host() + ":" + cache.port())
+
+For a service that is added later, write `Service::named("web").url()`."#,
     source: "the meaning of a flow: connections without one are not allowed",
     check: Check::Described(literal_addresses),
 };
@@ -92,9 +95,29 @@ fn means(
         })
 }
 
-fn help(component: &dyn Component, declaration: &Declaration) -> String {
-    let variable = name_of(component).as_str().replace('-', "_");
+fn help(
+    view: &View<'_>,
+    reader: &Name,
+    component: &dyn Component,
+    declaration: &Declaration,
+) -> String {
+    let name = name_of(component);
+    let mut earlier = view
+        .declared
+        .iter()
+        .take_while(|(other, _)| name_of(*other) != reader);
+    let is_earlier = earlier.any(|(other, _)| name_of(*other) == name);
+    let variable = match is_earlier {
+        true => name.as_str().replace('-', "_"),
+        false => format!("Service::named(\"{name}\")"),
+    };
+    let calls_back = declaration
+        .vital()
+        .any(|need| need.endpoint.component == *reader);
     match (component.kind(), declaration.endpoints.first()) {
+        ("service", _) if calls_back && declaration.endpoint("http").is_some() => {
+            format!("use `{variable}.url().optional()`: `{name}` needs `{reader}`, which therefore starts first")
+        }
         ("service", _) if declaration.endpoint("http").is_some() => {
             format!("use `{variable}.url()`, or `{variable}.http().host()` and `{variable}.http().port()`")
         }
@@ -148,7 +171,7 @@ fn literal_addresses(view: &View<'_>, report: &mut Report) {
                     .warning(format!("{place} of `{name}` has the address of a component as text"))
                     .primary(typed.origin.clone(), format!("`{host}` is an address of `{}`", name_of(*other)))
                     .note("the firewall has no rule for this connection, and other targets have other addresses")
-                    .help(help(*other, declaration))
+                    .help(help(view, name, *other, declaration))
                     // The line may have a password, too.
                     .hiding_lines(),
             );

@@ -40,10 +40,12 @@ mod migration;
 mod migration_session;
 mod observe;
 mod operations;
+mod pools;
 mod probe;
 mod public;
 mod shell_syntax;
 mod texts;
+mod url;
 mod variable;
 mod volume;
 
@@ -57,7 +59,7 @@ use crate::component::{
     Whereabouts, place_on,
 };
 use crate::literal::{AbsPath, Duration, EnvName, Input, Name, Port, SecretName, Size};
-use crate::model::{ChangeCosts, ImageRef, Meta, Refused, Setting};
+use crate::model::{ChangeCosts, Described as _, ImageRef, Meta, Refused, Setting};
 use crate::plan::{
     Details, Health, HostMount, PortName, Probe, Procedure, Runs, Schedule, Workload,
     has_token_characters,
@@ -505,6 +507,12 @@ impl ServiceRef {
 }
 
 impl Service {
+    /// Refers to a service that is added later: `Service::named("web").url()`. If two services call each other, one of the two values
+    /// has to be `.optional()`, so that one can start first.
+    pub fn named(name: impl Into<Input<Name>>) -> ServiceRef {
+        Self::new(name, ImageRef::new("unnamed")).reference()
+    }
+
     /// Listens on this port. Further instances on the same host use the numbers that follow.
     ///
     /// Default: none. Each call adds one. A change follows a procedure: every client needs the new port.
@@ -608,7 +616,9 @@ impl Service {
                 why,
                 origin,
             });
-        } else if let Some(name) = self.meta.take("env", name, &origin) {
+        } else if let Some(name) = self.meta.take("env", name, &origin)
+            && !(self.override_env_file(&name) && value.is_default)
+        {
             self.variables
                 .push(Setting::new(Variable { name, value }, origin));
         }
@@ -630,6 +640,7 @@ impl Service {
         let name = self.meta.take("secret", name.into(), &origin);
         let suffix = self.meta.take("secret", suffix.into(), &origin);
         if let (Some(name), Some(suffix)) = (name, suffix) {
+            self.override_env_file(&name);
             self.secrets
                 .push(Setting::new(OwnSecret { name, suffix }, origin));
         }

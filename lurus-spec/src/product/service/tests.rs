@@ -314,9 +314,12 @@ fn pools_fill_what_a_server_takes_and_no_more() {
         codes(&cluster)
     };
     assert_eq!(open(0), ["warning L1217"]);
+    // Each HAProxy admits 40.
+    assert!(open(40).is_empty());
+    assert_eq!(open(41), ["warning L1217"]);
     // 200 of PostgreSQL, 18 of which are for others.
-    assert!(open(60).is_empty());
-    assert_eq!(open(61), ["error L1217"]);
+    assert_eq!(open(60), ["warning L1217"]);
+    assert_eq!(open(61), ["error L1217", "warning L1217"]);
 }
 
 #[test]

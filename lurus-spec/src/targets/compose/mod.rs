@@ -485,6 +485,7 @@ impl Deployed<'_> {
             .chain(volumes)
             .chain(shared)
             .chain(host)
+            .chain(container.disk_scratch.iter().map(ToString::to_string))
             .map(Node::str);
         seq(short.chain(provided).chain(self.binds()))
     }

@@ -465,11 +465,21 @@ fn has_port(plan: &Plan, group: &Name, port: &PortName) -> bool {
     first.is_some_and(|member| member.port(port).is_some())
 }
 
-/// Warns of routes for assets, because the controller does not ask another pod after a 404.
+/// Refuses options that the controller lacks, and warns of routes for assets, because the controller does not ask another pod after a 404.
 pub(super) fn assets(plan: &ir::Plan, report: &mut Report) {
     for edge in &plan.edges {
         let names = edge.names.iter();
         let details = names.filter_map(|name| plan.details.served.get(&name.name));
+        for (option, origin) in details.clone().flat_map(|details| &details.own_settings) {
+            report.push(
+                ENDS.error(format!("`{}` does not support `.{option}`", K3s.name()))
+                    .primary(origin.clone(), "the ingress controller would ignore it")
+                    .help(format!(
+                        "keep `{}` as a component with `cluster.keep(…)`",
+                        edge.component
+                    )),
+            );
+        }
         for origin in details.flat_map(|details| &details.assets) {
             report.push(
                 ENDS.warning(format!(

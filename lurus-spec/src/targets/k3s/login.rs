@@ -69,7 +69,10 @@ fn configuration(plan: &Plan, file: &str) -> String {
 
 /// The command that prints `USER:PASSWORD`.
 fn credentials(login: &RegistryLogin, file: &str) -> String {
-    let user = shell::line(["sed", &format!("s/^/{}:/", login.user)]);
+    let user = shell::line([
+        "sed",
+        &format!("s/^/{}:/", login.user.as_str().replace('/', r"\/")),
+    ]);
     format!("{} | {user} | tr -d '\\n'", shell::password(login, file))
 }
 

@@ -16,6 +16,8 @@ use crate::yaml::{Node, map, seq};
 /// The volume with the files for TLS.
 const TLS: &str = "cluster-tls";
 
+const ON_DISK: &str = "disk-scratch";
+
 impl Template<'_> {
     /// `volumeMounts` of the container.
     pub(super) fn mounts(&self) -> Node {
@@ -59,6 +61,9 @@ impl Template<'_> {
         let scratch = self.scratch().zip(0..);
         let scratch =
             scratch.map(|(path, number)| writable(format!("scratch-{number}"), path.to_string()));
+        let on_disk = settings.disk_scratch.iter();
+        let scratch =
+            scratch.chain(on_disk.map(|path| writable(ON_DISK.to_owned(), path.to_string())));
         let shared = workload.resources.shared_memory;
         let shared = shared.map(|_| writable("shared-memory".to_owned(), "/dev/shm".to_owned()));
         let provided = workload.provided.iter();
@@ -122,6 +127,9 @@ impl Template<'_> {
                 self.settings().scratch_size(workload, path),
             )
         });
+        let on_disk = self.settings().disk_scratch.iter();
+        let scratch = scratch
+            .chain(on_disk.map(|_| volume(ON_DISK.to_owned(), "emptyDir", Node::empty_map())));
         let shared = workload.resources.shared_memory;
         let shared = shared.map(|size| in_memory("shared-memory".to_owned(), size));
         let provided = workload.provided.iter().map(|provided| {

@@ -37,7 +37,15 @@ pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Clus
     let data = || on().take(3);
     let etcd = cluster.add(Etcd::new("etcd").on(data()));
     let app = SqlDatabase::new("app").extension("pg_stat_statements");
-    let pg = cluster.add(Patroni::new("pg").on(data()).etcd(&etcd).database(app));
+    let pg = cluster.add(
+        Patroni::new("pg")
+            .on(data())
+            .etcd(&etcd)
+            .database(app)
+            // Its settings follow the size of the hosts. What is set aside is for the other programs.
+            .memory_share("50% above 4GiB")
+            .disk_share("50% above 20GiB"),
+    );
     let haproxy = cluster.add(HaProxy::new("haproxy").on(on()).postgres(&pg));
 
     // A cache on one host. The application keeps working without it.
@@ -62,6 +70,8 @@ pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Clus
             .on(on().take(3))
             // From Let's Encrypt, once the domain points to these hosts.
             .acme(Certificate::new("web").covers(domain))
+            .compress()
+            .buffer_on_disk()
             .serves(VirtualHost::new(domain).route("/", web.http())),
     );
 

@@ -5,7 +5,7 @@ use crate::literal::Size;
 use crate::model::Setting;
 use crate::product::postgres::check::elected::kept;
 use crate::product::postgres::check::servers as described;
-use crate::product::postgres::common::{Limits, memory_of};
+use crate::product::postgres::common::Limits;
 use crate::product::postgres::streaming::Streaming;
 use crate::report::Report;
 
@@ -42,18 +42,21 @@ pages, and its cache counts towards the same limit. With less than 15 %, memory 
 
 /// The limits of each component that runs PostgreSQL.
 pub(in crate::product) fn servers(view: &View<'_>) -> Vec<Limits> {
-    let elected = kept(view).map(|kept| kept.patroni.limits());
+    let elected = kept(view).map(|kept| {
+        let sizes = kept.patroni.sizes().in_production(&view.site);
+        kept.patroni.limits(&sizes)
+    });
     let declared = view.all::<Streaming>();
-    let declared = declared.map(|(streaming, _)| streaming.limits());
+    let declared = declared
+        .map(|(streaming, _)| streaming.limits(&streaming.sizes().in_production(&view.site)));
     elected.chain(declared).collect()
 }
 
 /// Reports parameters with which a few operations take all memory.
 fn operations(view: &View<'_>, report: &mut Report) {
-    let servers = described(view).into_iter();
-    for server in servers.filter(|server| server.image.is_some()) {
-        let meta = server.contents.meta;
-        let (component, memory) = (&meta.name.value, memory_of(meta));
+    for server in described(view).iter().filter_map(|server| server.sizes) {
+        let component = &server.meta.name.value;
+        let memory = server.in_production(&view.site).memory;
         for Setting { value, origin } in server.parameters {
             let is_for_each = FOR_EACH.iter().any(|name| value.is(name));
             let Some(each) = value.size().filter(|_| is_for_each) else {

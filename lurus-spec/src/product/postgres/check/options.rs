@@ -18,7 +18,8 @@ pub(super) fn ignored_or_slow(view: &View<'_>, report: &mut Report, rule: Rule) 
         let patroni = &kept.patroni;
         let name = &patroni.meta.name.value;
         let few = patroni.max_connections.as_ref();
-        let few = few.filter(|set| set.value < LEAST_CONNECTIONS && patroni.limits().free > 0);
+        let free = patroni.limits(&patroni.sizes().on(&view.site)).free;
+        let few = few.filter(|set| set.value < LEAST_CONNECTIONS && free > 0);
         if let Some(Setting { value, origin }) = few {
             let title = format!("members of `{name}` allow 100 connections, not {value}");
             let finding = rule.warning(title);

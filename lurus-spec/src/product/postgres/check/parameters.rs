@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use crate::component::{Check, Rule, View};
 use crate::model::Setting;
 use crate::product::postgres::check::{options, servers};
-use crate::product::postgres::common::archive::VOLUME;
 use crate::product::postgres::common::image::CITUS;
 use crate::product::postgres::common::parameters::Place;
 use crate::product::postgres::common::{Scheme, Server, parameters, settings};
@@ -41,7 +40,7 @@ failover. 0, -1 and `off` often mean "never" or "without a limit". The finding s
 
 PostgreSQL writes each change to the write-ahead log (WAL) first, on the same volume as the data. It retains as much WAL as `wal_keep_size`
 says, and lets it grow to `max_wal_size` between two checkpoints. When the disk is full, the server stops, and does not start again until
-space is freed. A member is planned with a volume of 20 GiB, so WAL should take only a small part of that.
+space is freed. A member is planned with the volume of `.disk(…)`, 20 GiB by default, and WAL should take only a part of that.
 
 With `fsync` or `full_page_writes` off, the server is not crash-safe. When a host loses
 power, its data may be silently corrupted. On a test site, accept the warning: `.accept("L1412", "a test site")`. A
@@ -161,10 +160,8 @@ fn fatal(view: &View<'_>, report: &mut Report) {
 fn risky(view: &View<'_>, report: &mut Report) {
     hurting(view, report, RISKY, false);
     options::ignored_or_slow(view, report, RISKY);
-    let servers = servers(view).into_iter();
-    // Somebody outside knows the disks there.
-    for server in servers.filter(|server| server.image.is_some()) {
-        let meta = server.contents.meta;
+    for server in servers(view).iter().filter_map(|server| server.sizes) {
+        let (meta, volume) = (server.meta, server.in_production(&view.site).disk);
         let component = &meta.name.value;
         let hosts = meta.hosts().iter();
         let hosts = hosts.filter_map(|host| view.site.host(*host));
@@ -173,10 +170,10 @@ fn risky(view: &View<'_>, report: &mut Report) {
             let name = &value.name;
             let grows = GROWTH.iter().any(|name| value.is(name));
             let size = value.size().filter(|_| grows);
-            let Some(size) = size.filter(|size| *size > VOLUME) else {
+            let Some(size) = size.filter(|size| *size > volume) else {
                 continue;
             };
-            let what = format!("{} of WAL, in a volume of {VOLUME}", value.value);
+            let what = format!("{} of WAL, in a volume of {volume}", value.value);
             // The others are limits, which the log may never reach.
             let is_filled = value.is("wal_keep_size");
             let finding = match smallest.filter(|host| is_filled && size > host.disk) {
@@ -193,7 +190,9 @@ fn risky(view: &View<'_>, report: &mut Report) {
                     ))
                     .primary(origin.clone(), what),
             };
-            report.push(finding.help("write a size that leaves room for the data, such as `1GB`"));
+            report.push(finding.help(
+                "write a size that leaves room for the data, such as `1GB`, or a larger `.disk(…)`",
+            ));
         }
     }
 }

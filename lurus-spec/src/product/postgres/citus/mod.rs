@@ -79,6 +79,7 @@ impl Citus {
             scheme: Scheme::Elected,
             synchronous: self.synchronous_or_default().value,
             image: Some((&CITUS, CITUS.built)),
+            sizes: Some(self.sizes()),
         }
     }
 
@@ -95,7 +96,10 @@ impl Citus {
             // A reader would get the changes of one group only.
             logical_slots: Vec::new(),
             physical_slots: Vec::new(),
-            max_connections: Some(self.max_connections_or_default()),
+            max_connections: self.max_connections.clone(),
+            memory_share: self.memory_share.clone(),
+            disk: self.disk.clone(),
+            disk_share: self.disk_share.clone(),
             shared_buffers: self.shared_buffers.clone(),
             ttl: Some(self.ttl_or_default()),
             loop_wait: Some(self.loop_wait_or_default()),
@@ -216,7 +220,7 @@ impl Component for Citus {
             in_data: patroni.secrets_in_data(),
             ..Declaration::default()
         };
-        let (memory, ports) = (patroni.limits().memory, patroni.ports(site));
+        let (memory, ports) = (self.sizes().on(site).memory, patroni.ports(site));
         let mut exporting = Vec::new();
         for number in self.numbers() {
             let group = self.group(number);
@@ -275,9 +279,14 @@ impl Component for Citus {
         settings::change_cost
     }
 
-    fn data(&self, _site: &Site<'_>) -> Option<Data> {
+    fn differs_in_development(&self) -> bool {
+        self.sizes().follow_hosts()
+    }
+
+    fn data(&self, site: &Site<'_>) -> Option<Data> {
         Some(archive::data(
             self.numbers().map(|number| self.group(number)),
+            self.sizes().on(site).disk,
         ))
     }
 
@@ -300,6 +309,7 @@ impl Component for Citus {
                 details.workload_mut(&group),
                 &self.patroni().contents(),
             );
+            details.workload_mut(&group).derived = self.sizes().on(&lowering.site).derived();
             details.workload_mut(&group).serving =
                 patroni::lower::serving(&self.meta.name.value, &group, lowering);
         }

@@ -17,7 +17,7 @@ use crate::plan::past_server::PastServer;
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, PortName, Symbol, Text, Volume, Workload, checked,
 };
-use crate::product::postgres::common::SQL;
+use crate::product::postgres::common::{SQL, Sizes};
 use crate::report::Origin;
 use crate::template;
 
@@ -64,9 +64,6 @@ const ON_DEMAND: [(&str, &str); 16] = scripts![
     "whole.py"
 ];
 
-/// The size of a member's volume.
-pub(in crate::product) const VOLUME: Size = Size::gib(20);
-
 /// The folder of the data in a member.
 const DATA: &str = "/var/lib/postgresql/data/pgdata";
 
@@ -83,6 +80,8 @@ pub(in crate::product) struct Member {
     repository_port: u16,
     /// How much of the log may wait in the member while the repository is away.
     queue: String,
+    /// How many processes archive and restore at a time; `None` for one.
+    processes: Option<u32>,
     /// The name of the archive.
     stanza: String,
     folder: &'static str,
@@ -101,7 +100,7 @@ pub(in crate::product) fn port(
 }
 
 /// What becomes of the data of these groups, of which each has an archive of its own.
-pub(in crate::product) fn data(groups: impl IntoIterator<Item = Name>) -> Data {
+pub(in crate::product) fn data(groups: impl IntoIterator<Item = Name>, disk: Size) -> Data {
     let groups = groups.into_iter().map(|group| Archived {
         group,
         files: ARCHIVE.into(),
@@ -111,7 +110,7 @@ pub(in crate::product) fn data(groups: impl IntoIterator<Item = Name>) -> Data {
     let groups: Vec<Archived> = groups.collect();
     let count = u64::try_from(groups.len()).unwrap_or(u64::MAX);
     Data::Copied(Copied {
-        size: VOLUME.saturating_mul(count),
+        size: disk.saturating_mul(count),
         means: Means::Archive(groups),
     })
 }
@@ -207,13 +206,14 @@ pub(in crate::product) fn link_variables(keeper: &Name) -> [(&'static str, Text)
 pub(in crate::product) fn archived(
     mut workload: Workload,
     meta: &Meta,
+    sizes: &Sizes,
     lowering: &Lowering<'_>,
 ) -> Workload {
     let Some(keeper) = lowering.site.backed_up_by(&meta.name.value) else {
         return workload;
     };
     let group = &workload.name;
-    let files = files(group, keeper, lowering);
+    let files = files(group, keeper, sizes, lowering);
     let stanza = Text::literal(group.as_str());
     let start = ["sh", "/etc/pgbackrest/start.sh"].map(Text::from);
     let command = std::mem::take(&mut workload.command);
@@ -231,10 +231,9 @@ pub(in crate::product) fn archived(
     workload
 }
 
-fn files(group: &Name, keeper: &Name, lowering: &Lowering<'_>) -> Vec<ConfigFile> {
+fn files(group: &Name, keeper: &Name, sizes: &Sizes, lowering: &Lowering<'_>) -> Vec<ConfigFile> {
     let repository = lowering.peers(keeper, ARCHIVE).into_iter().next();
     let repository = repository.expect("a checked component that keeps backups has a host");
-    let quarter = Size::of_bytes(VOLUME.bytes() / 4);
     let configuration = template::render(
         "member.conf",
         include_str!("archive/member.conf.hbs"),
@@ -243,7 +242,8 @@ fn files(group: &Name, keeper: &Name, lowering: &Lowering<'_>) -> Vec<ConfigFile
             port: Symbol::OwnPort(ARCHIVE.into()).token(),
             repository: repository.address,
             repository_port: repository.port,
-            queue: quarter.to_string(),
+            queue: sizes.wal_queue.to_string(),
+            processes: Some(sizes.processes).filter(|processes| *processes > 1),
             stanza: group.to_string(),
             folder: DATA,
             sql: Symbol::OwnPort(SQL.into()).token(),
@@ -275,10 +275,10 @@ pub(in crate::product) fn past_server() -> PastServer {
 }
 
 /// The volume of a member.
-pub(in crate::product) fn volume(name: &'static str) -> Volume {
+pub(in crate::product) fn volume(name: &'static str, size: Size) -> Volume {
     Volume {
         name,
         mount: checked("/var/lib/postgresql/data"),
-        size: VOLUME,
+        size,
     }
 }

@@ -24,6 +24,23 @@ literal! {
     pub struct Encoding(check_encoding);
 }
 
+literal! {
+    /// The name of a publication: at most 63 of `a`–`z`, `0`–`9` and `_`.
+    pub struct PublicationName(check_publication);
+}
+
+fn check_publication(text: &str) -> Result<(), LiteralError> {
+    let fits = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_';
+    if (1..=63).contains(&text.len()) && text.bytes().all(fits) {
+        return Ok(());
+    }
+    Err(LiteralError::not_a(
+        "the name of a publication",
+        text,
+        "write lower-case letters, digits and `_`, such as `dbz_publication`",
+    ))
+}
+
 const ENCODINGS: &[&str] = &[
     "EUC_CN",
     "EUC_JIS_2004",
@@ -108,7 +125,15 @@ pub struct SqlDatabase {
     pub(in crate::product) source: Option<Setting<SourceUrl>>,
     pub(in crate::product) source_ca: Option<Setting<SourceCa>>,
     pub(in crate::product) extensions: Vec<Setting<ExtensionName>>,
+    pub(in crate::product) publications: Vec<Publication>,
     pub(in crate::product) refused: Vec<Refused>,
+}
+
+/// What a logical replication slot decodes.
+#[derive(Clone, Debug)]
+pub(in crate::product) struct Publication {
+    pub(in crate::product) name: PublicationName,
+    pub(in crate::product) has_all_tables: bool,
 }
 
 impl SqlDatabase {
@@ -122,8 +147,26 @@ impl SqlDatabase {
             source: None,
             source_ca: None,
             extensions: Vec::new(),
+            publications: Vec::new(),
             refused: Vec::new(),
         }
+    }
+
+    #[track_caller]
+    fn publishing(
+        mut self,
+        option: &'static str,
+        name: Input<PublicationName>,
+        has_all_tables: bool,
+    ) -> Self {
+        let name = accept(&mut self.refused, option, name, Origin::caller());
+        self.publications
+            .retain(|own| Some(&own.name) != name.as_ref());
+        self.publications.extend(name.map(|name| Publication {
+            name,
+            has_all_tables,
+        }));
+        self
     }
 }
 
@@ -161,6 +204,21 @@ impl SqlDatabase {
         self.extensions
             .extend(name.map(|name| Setting::new(name, origin)));
         self
+    }
+
+    /// A publication of all its tables, which exists before the database's logical slots. PostgreSQL then refuses `UPDATE` and `DELETE`
+    /// on tables without a primary key. One that exists already is left as it is.
+    #[must_use]
+    #[track_caller]
+    pub fn publication(self, name: impl Into<Input<PublicationName>>) -> Self {
+        self.publishing("publication", name.into(), true)
+    }
+
+    /// The same without any table. It belongs to the database's owner, whose migrations run `ALTER PUBLICATION … ADD TABLE …`.
+    #[must_use]
+    #[track_caller]
+    pub fn empty_publication(self, name: impl Into<Input<PublicationName>>) -> Self {
+        self.publishing("empty_publication", name.into(), false)
     }
 
     /// Its character encoding; `UTF8` unless set. Only a new database can get another encoding.
@@ -279,7 +337,18 @@ impl fmt::Display for SqlDatabase {
             .iter()
             .map(|set| format!("source {}", set.value));
         let ca = self.source_ca.iter().map(|_| "verified source".to_owned());
-        let details = owners.chain(encoding).chain(locale).chain(extensions);
+        let publications = self
+            .publications
+            .iter()
+            .map(|own| match own.has_all_tables {
+                true => format!("publication {}", own.name),
+                false => format!("empty publication {}", own.name),
+            });
+        let details = owners
+            .chain(encoding)
+            .chain(locale)
+            .chain(extensions)
+            .chain(publications);
         with_details(f, &self.name, details.chain(source).chain(ca))
     }
 }

@@ -209,6 +209,12 @@ pub(in crate::product) fn source_of_library(library: &str) -> Option<Source> {
     }
 }
 
+/// The library that has to be loaded for the parameters with this prefix to have any effect.
+pub(in crate::product) fn library_of_prefix(prefix: &str) -> Option<&'static str> {
+    let name = if prefix == "cron" { CRON } else { prefix };
+    LOADED.into_iter().chain(ALONE).find(|known| *known == name)
+}
+
 /// The extension in the package of this name, if an author wrote the package instead.
 pub(in crate::product) fn in_package(name: &str) -> Option<&'static str> {
     let mut packages = PACKAGES.iter();

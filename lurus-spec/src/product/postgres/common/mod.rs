@@ -23,6 +23,7 @@ pub(in crate::product) mod rotation;
 pub(in crate::product) mod scripts;
 mod server;
 pub(in crate::product) mod settings;
+mod sizes;
 mod source;
 pub(in crate::product) mod tls;
 mod user;
@@ -38,8 +39,8 @@ use crate::model::{
 use crate::report::Origin;
 
 pub(in crate::product) use console::console;
-pub use database::{Encoding, ExtensionName, SqlDatabase};
-pub(in crate::product) use limits::{Limits, memory_of};
+pub use database::{Encoding, ExtensionName, PublicationName, SqlDatabase};
+pub(in crate::product) use limits::Limits;
 pub use locale::Locale;
 pub(in crate::product) use name::as_part;
 pub(in crate::product) use name::in_sql;
@@ -49,6 +50,7 @@ pub(in crate::product) use server::numbered;
 pub(in crate::product) use server::variables_of;
 pub(in crate::product) use server::{Contents, FOR_MONITORING, Promises, Server};
 pub use settings::{ParameterName, ParameterValue, ServerParameter};
+pub(in crate::product) use sizes::{SizeOptions, Sizes};
 pub(in crate::product) use source::Source;
 pub use source::{SourceCa, SourceUrl};
 pub(in crate::product) use user::refused;

@@ -34,8 +34,26 @@ macro_rules! with_servers {
             )]
             pub(super) parameters: Vec<Setting<ServerParameter>>,
             /// Maximum number of simultaneous connections to each member, not counting replication.
-            #[option(default_value = "200", cost = "procedure", plain)]
+            #[option(default = "200, or with `memory_share` up to 1000", cost = "procedure", plain)]
             pub(super) max_connections: Option<Setting<u32>>,
+            /// The memory of each member, as a share of its smallest host. Buffers, connections, parallel workers, autovacuum and planner
+            /// costs then follow the memory, the cores and the kind of disk. A written `.memory(…)` or parameter wins.
+            #[option(
+                default = "2GiB on any host, with fixed settings",
+                cost = "procedure",
+                call = r#".memory_share("50% above 4GiB")"#
+            )]
+            pub(super) memory_share: Option<Setting<crate::product::HostShare>>,
+            /// Disk space for the data and the WAL of each member, in bytes. The limits of the WAL follow from it. Nothing enforces it.
+            #[option(default = "20GiB", cost = "restart", call = r#".disk("200GiB")"#)]
+            pub(super) disk: Option<Setting<crate::literal::Size>>,
+            /// The same, as a share of the smallest disk of its hosts. A written `.disk(…)` wins.
+            #[option(
+                default = "20GiB on any host",
+                cost = "restart",
+                call = r#".disk_share("50% above 20GiB")"#
+            )]
+            pub(super) disk_share: Option<Setting<crate::product::HostShare>>,
             /// Port for clients.
             #[option(default_value = "5432", cost = "procedure")]
             pub(super) port: Option<Setting<Port>>,
@@ -58,6 +76,17 @@ macro_rules! with_servers {
             ) -> Self {
                 settings::add(&mut self.meta, &mut self.parameters, name.into(), &value);
                 self
+            }
+
+            pub(super) fn sizes(&self) -> crate::product::postgres::common::SizeOptions<'_> {
+                crate::product::postgres::common::SizeOptions {
+                    meta: &self.meta,
+                    memory_share: self.memory_share.as_ref(),
+                    disk: self.disk.as_ref(),
+                    disk_share: self.disk_share.as_ref(),
+                    max_connections: self.max_connections.as_ref(),
+                    parameters: &self.parameters,
+                }
             }
 
             pub(super) fn contents(&self) -> Contents<'_> {

@@ -242,6 +242,9 @@ fn of_database(contents: &Contents<'_>, database: &SqlDatabase) -> Node {
         })
     });
     let extensions = database.extensions.iter().map(|set| set.value.to_string());
+    let publications = database.publications.iter();
+    let publications = publications
+        .map(|own| map([("name", own.name.as_str())]).with("has_all_tables", own.has_all_tables));
     let locale = database.locale.as_ref().map(|set| &set.value);
     let encoding = database.encoding.as_ref().map(ToString::to_string);
     map([
@@ -252,6 +255,7 @@ fn of_database(contents: &Contents<'_>, database: &SqlDatabase) -> Node {
     .with_some("locale", locale.map(ToString::to_string))
     .with_some("icu", locale.map(Locale::is_icu))
     .with_filled("extensions", seq(extensions))
+    .with_filled("publications", seq(publications))
     .with_filled("reads", seq(users().filter(reads).map(name)))
     .with_filled("writes", seq(users().filter(writes).map(name)))
     .with_filled("schemas", seq(schemas))

@@ -17,7 +17,8 @@ use crate::plan::{ClientAccess, Symbol, Text, checked};
 use crate::product::postgres::common::image::Base;
 use crate::product::postgres::common::name::as_part;
 use crate::product::postgres::common::{
-    PRIMARY, PostgresRef, REPLICA, SQL, Scheme, ServerParameter, SqlDatabase, SqlName, SqlUser,
+    PRIMARY, PostgresRef, REPLICA, SQL, Scheme, ServerParameter, SizeOptions, SqlDatabase, SqlName,
+    SqlUser,
 };
 use crate::template;
 use crate::words::Words;
@@ -51,6 +52,8 @@ pub(in crate::product) struct Server<'a> {
     pub(in crate::product) synchronous: bool,
     /// Where its image comes from, unless somebody outside runs it. The name is that of the image in the inventory.
     pub(in crate::product) image: Option<(&'static Base, &'static str)>,
+    /// `None` if somebody outside runs it.
+    pub(in crate::product) sizes: Option<SizeOptions<'a>>,
 }
 
 /// Values for `user_lookup.sql.hbs`.

@@ -7,8 +7,8 @@ use std::fmt;
 
 use crate::literal::{Input, LiteralError, Size, literal};
 use crate::model::{ChangeCost, Meta, OptionCost, Setting};
-use crate::plan::has_token_characters;
-use crate::product::postgres::common::{SqlDatabase, SqlName, extensions, parameters};
+use crate::plan::{checked, has_token_characters};
+use crate::product::postgres::common::{Sizes, SqlDatabase, SqlName, extensions, parameters};
 use crate::report::Origin;
 use crate::yaml::Node;
 
@@ -201,12 +201,26 @@ const ACCESS: &str = "remove it: client authentication is derived from the descr
 /// The parameter with the libraries that the server loads when it starts.
 pub(in crate::product) const LIBRARIES: &str = "shared_preload_libraries";
 
+/// Every parameter that lists libraries. If one of the others is missing, the server runs, and refuses each connection.
+const LIBRARY_LISTS: [&str; 3] = [
+    LIBRARIES,
+    "session_preload_libraries",
+    "local_preload_libraries",
+];
+
 /// The libraries that the author named, each with its place.
 pub(in crate::product) fn named_libraries(
     parameters: &[Setting<ServerParameter>],
 ) -> impl Iterator<Item = (&str, &Origin)> {
-    let named = parameters.iter().filter(|set| set.value.is(LIBRARIES));
-    let libraries = named.flat_map(|set| {
+    libraries_in(parameters, &LIBRARY_LISTS)
+}
+
+fn libraries_in<'p>(
+    parameters: &'p [Setting<ServerParameter>],
+    lists: &'static [&str],
+) -> impl Iterator<Item = (&'p str, &'p Origin)> {
+    let is_list = |set: &&Setting<ServerParameter>| lists.iter().any(|list| set.value.is(list));
+    let libraries = parameters.iter().filter(is_list).flat_map(|set| {
         let names = set.value.value.as_str().split(',').map(str::trim);
         names.map(move |name| (name, &set.origin))
     });
@@ -220,7 +234,7 @@ fn libraries(
 ) -> Option<String> {
     let extensions = databases.iter().flat_map(|set| &set.value.extensions);
     let needed = extensions.filter_map(|set| extensions::library(set.value.as_str()));
-    let named = named_libraries(parameters).map(|(name, _)| name);
+    let named = libraries_in(parameters, &[LIBRARIES]).map(|(name, _)| name);
     let mut libraries: Vec<&str> = Vec::new();
     for library in needed.chain(named) {
         if !libraries.contains(&library) {
@@ -264,6 +278,15 @@ pub(in crate::product) fn for_extensions(
     libraries.into_iter().chain(jobs).collect()
 }
 
+/// The parameters that follow from the sizes of a component.
+pub(in crate::product) fn derived(sizes: &Sizes, meta: &Meta) -> Vec<Setting<ServerParameter>> {
+    let parameters = sizes.parameters.iter().map(|own| {
+        let (name, value) = (checked(own.key), checked(&own.value));
+        Setting::new(ServerParameter { name, value }, meta.name.origin.clone())
+    });
+    parameters.collect()
+}
+
 /// The parameters of a file with what the author chose: the shared ones, or all others.
 pub(in crate::product) fn chosen(
     defaults: Node,
@@ -293,7 +316,6 @@ pub(in crate::product) fn line(name: &str, value: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::checked;
 
     fn parameter(name: &str, value: &str) -> Setting<ServerParameter> {
         let parameter = ServerParameter {

@@ -94,6 +94,7 @@ impl ManagedPostgres {
             scheme: Scheme::Managed,
             synchronous: false,
             image: None,
+            sizes: None,
         }
     }
 

@@ -219,7 +219,8 @@ fn user(name: &str) -> Node {
 /// Settings for the creation of the cluster. Afterwards they are in the store, and a change here has no effect.
 pub(super) fn bootstrap(servers: &Servers<'_>, site: &Site<'_>) -> Node {
     let patroni = servers.patroni;
-    let connections = patroni.max_connections_or_default().value;
+    let sizes = patroni.sizes().on(site);
+    let connections = sizes.connections.value;
     let keeps_slots = keeps_slots(&installed(&patroni.meta, servers.base, site));
     // Citus uses two-phase commits on the members that it writes to, and moves shards by logical replication.
     let (prepared, level) = match servers.share {
@@ -248,6 +249,7 @@ pub(super) fn bootstrap(servers: &Servers<'_>, site: &Site<'_>) -> Node {
         ("wal_keep_size", Node::str(kept)),
         ("track_commit_timestamp", Node::str("off")),
     ]);
+    let parameters = settings::chosen(parameters, &settings::derived(&sizes, &patroni.meta), true);
     let parameters = settings::chosen(parameters, &patroni.parameters, true);
     let quorum = quorum(servers, site);
     let mode = quorum.map_or(Node::Bool(patroni.is_synchronous()), |_| {
@@ -300,7 +302,8 @@ fn parameters(servers: &Servers<'_>, site: &Site<'_>) -> Node {
     // By default, Citus demands encryption and verifies nothing.
     let between = servers.share.as_ref();
     let between = between.map(|_| tls::parameters(&Transport::of(state), ' '));
-    let limits = patroni.limits();
+    let sizes = patroni.sizes().on(site);
+    let limits = patroni.limits(&sizes);
     let memory = limits.memory.bytes();
     let parameters = map([
         ("password_encryption", Node::str("scram-sha-256")),
@@ -346,6 +349,7 @@ fn parameters(servers: &Servers<'_>, site: &Site<'_>) -> Node {
     let parameters = needed.fold(parameters, |parameters, (name, value)| {
         parameters.with(name, value)
     });
+    let parameters = settings::chosen(parameters, &settings::derived(&sizes, &patroni.meta), false);
     let parameters = settings::chosen(parameters, &patroni.parameters, false);
     let served = tls::settings(state).into_iter();
     let parameters = served.fold(parameters, |all, (name, value)| all.with(name, value));

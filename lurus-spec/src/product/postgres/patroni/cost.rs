@@ -8,9 +8,9 @@
 use crate::literal::Name;
 use crate::plan::{Cost, KeyCost, Steps};
 use crate::product::postgres::common::parameters::{self, Parameter};
-use crate::product::postgres::common::settings;
-use crate::product::postgres::patroni::configuration::{FILE, PATH, scope};
-use crate::product::postgres::patroni::slots::LogicalSlot;
+use crate::product::postgres::common::{SqlName, settings};
+use crate::product::postgres::patroni::configuration::{FILE, MOUNT, PATH, scope};
+use crate::product::postgres::patroni::slots::{self, LogicalSlot};
 use crate::product::postgres::patroni::{Servers, Share};
 use crate::words::Words;
 use crate::yaml::Node;
@@ -38,8 +38,9 @@ const TIMES: [&str; 3] = ["loop_wait", "retry_timeout", "ttl"];
 const OF_PATRONI: [&str; 2] = ["citus", "etcd3"];
 
 /// Keys that PostgreSQL reads only when it starts; `pending_restart` until then.
-const OF_POSTGRES: [&str; 4] = [
+const OF_POSTGRES: [&str; 5] = [
     "postgresql.listen",
+    "postgresql.parameters.autovacuum_max_workers",
     "postgresql.parameters.hot_standby",
     "postgresql.parameters.logging_collector",
     "postgresql.parameters.shared_buffers",
@@ -123,7 +124,11 @@ pub(super) fn of_keys(
     keys.extend(patroni.logical_slots.iter().map(|set| {
         let LogicalSlot { name, database } = &set.value;
         let slot = format!("{{type: logical, database: {database}, plugin: pgoutput}}");
-        let cost = told.at_once(&format!(" -s 'slots.{name}={slot}'"));
+        let words = format!(" -s 'slots.{name}={slot}'");
+        let cost = match &slots::publications(patroni, database)[..] {
+            [] => told.at_once(&words),
+            publications => told.after_publications(&words, database, publications),
+        };
         key(format!("bootstrap.dcs.slots.{name}"), cost)
     }));
     keys.extend(entries(server).iter().map(|(name, value)| {
@@ -238,6 +243,24 @@ impl Told {
         );
         Cost::Steps(Steps {
             last: Some(edit),
+            renews: false,
+            ..Steps::renewed(says)
+        })
+    }
+
+    /// For a logical slot. It cannot decode what was written before its publications, which the primary creates from the new files.
+    fn after_publications(&self, words: &str, database: &SqlName, publications: &[&str]) -> Cost {
+        let edit = format!("{}{words}", self.edit);
+        let wait = format!(
+            "sh {MOUNT}/published.sh {database} {}",
+            publications.join(" ")
+        );
+        let says = Words::new(
+            format!("once the members have their new files, `{wait} && {edit}` in one member"),
+            format!("各成员获得新文件之后，在一个成员中执行 `{wait} && {edit}`"),
+        );
+        Cost::Steps(Steps {
+            last: Some(format!("{wait} && {edit}")),
             renews: false,
             ..Steps::renewed(says)
         })

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use crate::component::Lowering;
-use crate::literal::{Duration, EnvName, Name, Size};
+use crate::literal::{Duration, EnvName, Name};
 use crate::model::{Described as _, Encryption};
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Cost, Election, Health, KeyCost, MemberSteps,
-    Resizing, Resources, Stop, Symbol, Text, Tls, Workload, checked,
+    Resizing, Resources, Symbol, Text, Tls, Workload, checked,
 };
 use crate::product::postgres::common::image::{POSTGRES, recipe, without_anonymous_volume};
 use crate::product::postgres::common::scripts::{self, Databases, Particulars};
@@ -98,6 +98,7 @@ pub(in crate::product) fn members(
     let Servers { patroni, group, .. } = *servers;
     let meta = &patroni.meta;
     let contents = patroni.contents();
+    let sizes = patroni.sizes().on(&lowering.site);
     let bootstrap = bootstrap(servers, &lowering.site);
     let kept = kept(servers, &contents, &bootstrap, lowering);
     let platform = platform(servers, lowering);
@@ -123,6 +124,10 @@ pub(in crate::product) fn members(
     let unsharded = unsharded.into_iter().filter(|_| servers.share.is_none());
     let unsharded =
         unsharded.map(|(name, text, cost)| ConfigFile::new(name, Body::Lines(text.into()), cost));
+    let published = (!patroni.logical_slots.is_empty()).then(|| {
+        let script = Body::Lines(include_str!("published.sh").into());
+        ConfigFile::new("published.sh", script, Cost::Nothing)
+    });
     let pause = patroni.loop_wait_or_default().value;
     let state = patroni.encryption(&lowering.site);
     let of_store = patroni.encryption_of_store(&lowering.site);
@@ -142,6 +147,7 @@ pub(in crate::product) fn members(
                 .into_iter()
                 .chain(kept)
                 .chain(unsharded)
+                .chain(published)
                 .chain(major::files(patroni, servers.base, &lowering.site))
                 .collect(),
         }],
@@ -164,21 +170,19 @@ pub(in crate::product) fn members(
         // mount above it. The data is in a directory below, because Patroni renames that directory when a bootstrap
         // fails.
         // Each scheme has its own volume name, so that it never uses data that another scheme left behind.
-        volumes: vec![archive::volume(match servers.share {
-            Some(_) => "citus-data",
-            None => "data",
-        })],
+        volumes: vec![archive::volume(
+            match servers.share {
+                Some(_) => "citus-data",
+                None => "data",
+            },
+            sizes.disk,
+        )],
         // Checks only that the member is alive. The entry point in front checks its role.
         health: Some(Health::command(
             asked(state, "liveness"),
             Duration::secs(60),
         )),
-        stop: Stop {
-            signal: None,
-            grace: Duration::secs(120),
-            // Time for the checkpoint at shutdown.
-            needed: Duration::secs(60),
-        },
+        stop: sizes.stop(),
         // Checks Patroni's own loop, which keeps running while the store or other members are unreachable.
         live: Some(probe(REST, "/liveness")),
         init: true,
@@ -200,15 +204,14 @@ pub(in crate::product) fn members(
             group,
             summary,
             Resources {
-                // Parallel queries keep their results in shared memory.
-                shared_memory: Some(Size::gib(1)),
+                shared_memory: Some(sizes.shared_memory),
                 open_files: 16_384,
-                ..Resources::of(meta, patroni.limits().memory)
+                ..Resources::of(meta, sizes.memory)
             },
         )
     };
     let members = without_anonymous_volume(members);
-    archive::archived(tls::served(members, lowering), meta, lowering)
+    archive::archived(tls::served(members, lowering), meta, &sizes, lowering)
 }
 
 /// The roles with which members log in to each other, with the variables of their passwords.

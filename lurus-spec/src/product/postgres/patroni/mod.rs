@@ -39,7 +39,7 @@ use crate::product::postgres::common::image::POSTGRES;
 use crate::product::postgres::common::leftover::LEFTOVERS;
 use crate::product::postgres::common::{
     Contents, Limits, PRIMARY, ParameterName, Postgres, REPLICA, REST, SQL, Scheme, Server,
-    ServerParameter, SqlDatabase, SqlName, SqlUser, archive, observe as postgres, refused,
+    ServerParameter, Sizes, SqlDatabase, SqlName, SqlUser, archive, observe as postgres, refused,
     settings, tls,
 };
 use crate::product::postgres::patroni::configuration::{FOLLOWS, scope};
@@ -155,7 +155,8 @@ impl Patroni {
     /// The database endpoints of the members that compete for this lock.
     pub(super) fn endpoints(&self, lock: &str, site: &Site<'_>) -> [Endpoint; 3] {
         let by_platform = self.elects_by_platform(site);
-        let endpoints = self.contents().endpoints(self.limits().free, site);
+        let free = self.limits(&self.sizes().on(site)).free;
+        let endpoints = self.contents().endpoints(free, site);
         endpoints.map(|endpoint| {
             let held = match &*endpoint.name {
                 PRIMARY => Some(RoleHolder::Lock(lock.to_owned())),
@@ -178,13 +179,12 @@ impl Patroni {
             scheme: Scheme::Elected,
             synchronous: self.is_synchronous(),
             image: Some((&POSTGRES, POSTGRES.built)),
+            sizes: Some(self.sizes()),
         }
     }
 
-    pub(super) fn limits(&self) -> Limits {
-        let cache = self.shared_buffers.as_ref();
-        let connections = self.max_connections_or_default();
-        Limits::new(&self.meta, cache, connections, FOR_PATRONI)
+    pub(super) fn limits(&self, sizes: &Sizes) -> Limits {
+        Limits::new(&self.meta, sizes, self.shared_buffers.as_ref(), FOR_PATRONI)
     }
 
     /// The ports of a member.
@@ -282,7 +282,7 @@ impl Component for Patroni {
             ..Declaration::default()
         };
         let exporter = watched.as_ref().map(|group| &group.name);
-        let members = place(meta, site, self.limits().memory, &self.ports(site));
+        let members = place(meta, site, self.sizes().on(site).memory, &self.ports(site));
         let what = Words::new("one PostgreSQL member", "任意一个 PostgreSQL 成员");
         self.declare_group(&mut declaration, site, name, members, what, exporter);
         declaration.needs.extend(exporter.map(|exporter| Need {
@@ -306,8 +306,13 @@ impl Component for Patroni {
         major::UPGRADES
     }
 
-    fn data(&self, _site: &Site<'_>) -> Option<Data> {
-        Some(archive::data([self.meta.name.value.clone()]))
+    fn differs_in_development(&self) -> bool {
+        self.sizes().follow_hosts()
+    }
+
+    fn data(&self, site: &Site<'_>) -> Option<Data> {
+        let disk = self.sizes().on(site).disk;
+        Some(archive::data([self.meta.name.value.clone()], disk))
     }
 
     fn change_costs(&self) -> ChangeCosts {
@@ -330,6 +335,7 @@ impl Component for Patroni {
         let name = &self.meta.name.value;
         details.workload_mut(name).serving = lower::serving(name, name, lowering);
         super::common::activity::describe(details.workload_mut(name), &self.contents());
+        details.workload_mut(name).derived = self.sizes().on(&lowering.site).derived();
         details.workload_mut(name).is_rebuilt_by_peers = true;
         details.workload_mut(name).secret_files = vec!["members", "told"];
         details

@@ -62,6 +62,14 @@ pub(super) fn settings(patroni: &Patroni) -> Node {
     map(slots.chain(copied))
 }
 
+/// The publications that are described in a database.
+pub(super) fn publications<'p>(patroni: &'p Patroni, database: &SqlName) -> Vec<&'p str> {
+    let databases = patroni.databases.iter().map(|set| &set.value);
+    let own = databases.filter(|own| own.name == *database);
+    let publications = own.flat_map(|own| &own.publications);
+    publications.map(|own| own.name.as_str()).collect()
+}
+
 pub(in crate::product::postgres) const SLOTS: Rule = Rule {
     code: "L1413",
     ensures: "Ensure replication slots survive a restart and a failover.",
@@ -69,9 +77,15 @@ pub(in crate::product::postgres) const SLOTS: Rule = Rule {
 drops each slot that it does not know when a member restarts, and a new primary does not have the old primary's slots. The consumer then
 misses the changes in between. Describe its slot, and Patroni keeps it on every member:
 
-    Patroni::new("pg").database("orders").logical_slot("debezium", "orders")
+    Patroni::new("pg")
+        .database(SqlDatabase::new("orders").publication("dbz_publication"))
+        .logical_slot("debezium", "orders")
 
-This also sets `wal_level`, which logical decoding needs. The slot exists before its consumer, so a subscription
+The publication has to be older than the slot. Otherwise PostgreSQL 17 answers every read with `publication does not exist`, and 18 skips the
+earlier rows. A described one is created first, also on `local` and on a new site. If your migrations choose its tables, describe it with
+`.empty_publication(…)`, and let them run `ALTER PUBLICATION … ADD TABLE …`. One that exists already is left as it is.
+
+The slot also sets `wal_level`, which logical decoding needs. The slot exists before its consumer, so a subscription
 uses it with `WITH (create_slot = false, slot_name = 'debezium')`. For Barman, which streams all WAL, write
 `.physical_slot("barman")`; it needs no `wal_level`.
 
@@ -123,6 +137,27 @@ fn slots(view: &View<'_>, report: &mut Report) {
                         .error(format!("`{component}` has no database `{database}`"))
                         .primary(origin.clone(), "this slot needs it")
                         .help(did_you_mean(database.as_str(), known, otherwise)),
+                );
+            } else if publications(patroni, database).is_empty() {
+                report.push(
+                    SLOTS
+                        .warning(format!("slot `{}` may be created before its publication", value.name))
+                        .primary(origin.clone(), format!("`{database}` has no publication"))
+                        .help(format!(
+                            "write `.database(SqlDatabase::new(\"{database}\").empty_publication(\"NAME\"))`, with the name that the consumer reads; or `.publication(…)` for all tables"
+                        )),
+                );
+            }
+        }
+        for Setting { value, origin } in &patroni.databases {
+            let all = value.publications.iter().find(|own| own.has_all_tables);
+            if let (Some(all), Some(source)) = (all, &value.source) {
+                report.push(
+                    SLOTS
+                        .error(format!("`{}` would publish Lurus's own tables while `{}` moves in", all.name, value.name))
+                        .primary(origin.clone(), "a publication of all tables")
+                        .secondary(source.origin.clone(), "the way back records changes in tables here")
+                        .help("write `.empty_publication(…)`, or add the publication when the move is finished"),
                 );
             }
         }

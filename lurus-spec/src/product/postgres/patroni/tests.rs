@@ -325,8 +325,10 @@ fn each_key_costs_what_the_program_needs() {
         .filter(|priced| priced.file == FILE);
     for priced in of_file {
         let found = priced.key.split('.').try_fold(tree.node(), Node::get);
-        // Only Citus has this one.
-        assert!(found.is_some() || priced.key == "citus", "{}", priced.key);
+        // Only Citus has the first, and only a member with a share of its host the second.
+        let optional = ["citus", "postgresql.parameters.autovacuum_max_workers"];
+        let known = found.is_some() || optional.contains(&priced.key.as_str());
+        assert!(known, "{}", priced.key);
     }
     let cost = |key: &str| {
         let mut costs = workload.key_costs.iter();
@@ -407,7 +409,8 @@ fn with_users() -> Cluster {
 #[test]
 fn each_user_is_let_in_to_its_databases_and_has_a_connection_string() {
     let cluster = with_users();
-    assert!(codes(&cluster).is_empty(), "{:?}", codes(&cluster));
+    // Its slot has no publication.
+    assert_eq!(codes(&cluster), ["warning L1413"]);
     let folder = "hosts/node-1/config/pg-1/patroni";
     let list = file(&cluster, &format!("{folder}/patroni.yml"));
     for line in [

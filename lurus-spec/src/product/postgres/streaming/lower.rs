@@ -6,14 +6,14 @@ use crate::component::{Endpoint, Lowering, Transport};
 use crate::literal::{Duration, Size};
 use crate::model::Described as _;
 use crate::plan::{
-    Body, ConfigDir, ConfigFile, Cost, Health, Resources, Stop, Symbol, Text, Workload, checked,
+    Body, ConfigDir, ConfigFile, Cost, Health, Resources, Symbol, Text, Workload, checked,
 };
 use crate::product::postgres::common::image::{
     POSTGRES, of_server, recipe, without_anonymous_volume,
 };
 use crate::product::postgres::common::scripts::{self, Databases, Particulars};
 use crate::product::postgres::common::{
-    Postgres as _, SQL, archive, console, observe, owners, settings, tls,
+    Postgres as _, SQL, Sizes, archive, console, observe, owners, settings, tls,
 };
 use crate::product::postgres::streaming::Streaming;
 use crate::template;
@@ -55,22 +55,29 @@ pub(super) struct Start {
 /// Where the configuration is mounted.
 pub(super) const MOUNT: &str = "/etc/postgresql";
 
-/// The lines of `postgresql.conf` with what the author chose.
-fn chosen(streaming: &Streaming) -> Vec<String> {
+/// The lines of `postgresql.conf` with what follows from the sizes, and what the author chose.
+fn chosen(streaming: &Streaming, sizes: &Sizes) -> Vec<String> {
+    let cache = streaming.memory_share.as_ref().map(|_| {
+        let mib = sizes.memory.bytes() / Size::mib(1).bytes();
+        settings::line("effective_cache_size", &format!("{}MB", mib / 4 * 3))
+    });
+    let derived = settings::derived(sizes, &streaming.meta);
     let needed = settings::for_extensions(&streaming.databases, &streaming.parameters).into_iter();
     let needed = needed.map(|(name, value)| settings::line(name, &value));
-    let parameters = streaming.parameters.iter().map(|set| &set.value);
+    let parameters = derived
+        .iter()
+        .chain(&streaming.parameters)
+        .map(|set| &set.value);
     let parameters = parameters.filter(|parameter| !parameter.is(settings::LIBRARIES));
-    parameters
-        .map(|parameter| settings::line(parameter.name.as_str(), parameter.value.as_str()))
-        .chain(needed)
-        .collect()
+    let lines = parameters.map(|own| settings::line(own.name.as_str(), own.value.as_str()));
+    cache.into_iter().chain(lines).chain(needed).collect()
 }
 
 pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workload> {
     let meta = &streaming.meta;
     let name = &meta.name.value;
-    let (contents, limits) = (streaming.contents(), streaming.limits());
+    let sizes = streaming.sizes().on(&lowering.site);
+    let (contents, limits) = (streaming.contents(), streaming.limits(&sizes));
     let own_port = Symbol::OwnPort(SQL.into());
     let endpoint = lowering.endpoint(&streaming.reference().postgres().primary());
     let holder = endpoint.and_then(Endpoint::holder);
@@ -110,7 +117,10 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
             max_connections: limits.connections.value,
             shared_buffers: format!("{}MB", limits.cache.value.bytes() / Size::mib(1).bytes()),
             senders: meta.hosts().len().saturating_add(2).max(10),
-            chosen: chosen(streaming).into_iter().chain(served).collect(),
+            chosen: chosen(streaming, &sizes)
+                .into_iter()
+                .chain(served)
+                .collect(),
             archived: !archive.is_empty(),
         },
     );
@@ -186,7 +196,7 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
         key_costs: owners::key_costs(&contents, Databases::Own),
         console: Some(console(&contents)),
         // Each replication scheme has its own volume name, so that it never takes data of another scheme for its own.
-        volumes: vec![archive::volume("streaming-data")],
+        volumes: vec![archive::volume("streaming-data", sizes.disk)],
         health: Some(Health::command(
             [
                 "pg_isready".to_owned(),
@@ -197,11 +207,7 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
             ],
             Duration::secs(120),
         )),
-        stop: Stop {
-            signal: None,
-            grace: Duration::secs(120),
-            needed: Duration::secs(60),
-        },
+        stop: sizes.stop(),
         // The loop beside the server is a child of its own.
         init: true,
         scratch: vec![checked("/tmp"), checked("/var/run/postgresql")],
@@ -214,7 +220,7 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
                 "PostgreSQL 主库与备库",
             ),
             Resources {
-                shared_memory: Some(Size::gib(1)),
+                shared_memory: Some(sizes.shared_memory),
                 open_files: 16_384,
                 ..Resources::of(meta, limits.memory)
             },
@@ -229,6 +235,6 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
     members.config[0].files.extend(reloaded);
     members.config[0].files.extend(kept);
     let members = without_anonymous_volume(members);
-    let members = archive::archived(tls::served(members, lowering), meta, lowering);
+    let members = archive::archived(tls::served(members, lowering), meta, &sizes, lowering);
     [members].into_iter().chain(exporter).collect()
 }

@@ -28,7 +28,7 @@ use crate::product::postgres::common::image::POSTGRES;
 use crate::product::postgres::common::leftover::LEFTOVERS;
 use crate::product::postgres::common::{
     Contents, Limits, PRIMARY, ParameterName, Postgres, Promises, REPLICA, SQL, Scheme, Server,
-    ServerParameter, SqlDatabase, SqlName, SqlUser, UPGRADE, archive, database,
+    ServerParameter, Sizes, SqlDatabase, SqlName, SqlUser, UPGRADE, archive, database,
     observe as postgres, refused, settings, tls, with_servers,
 };
 use crate::report::Origin;
@@ -74,6 +74,7 @@ impl Streaming {
             scheme: Scheme::Declared,
             synchronous: false,
             image: Some((&POSTGRES, self.image_name(site))),
+            sizes: Some(self.sizes()),
         }
     }
 
@@ -92,8 +93,8 @@ impl Streaming {
         }
     }
 
-    pub(super) fn limits(&self) -> Limits {
-        Limits::new(&self.meta, None, self.max_connections_or_default(), 0)
+    pub(super) fn limits(&self, sizes: &Sizes) -> Limits {
+        Limits::new(&self.meta, sizes, None, 0)
     }
 
     /// The group of exporters.
@@ -114,7 +115,7 @@ impl Component for Streaming {
     fn declare(&self, site: &Site<'_>) -> Declaration {
         let meta = &self.meta;
         let (port, origin) = self.port_or_default().into_parts();
-        let limits = self.limits();
+        let limits = self.limits(&self.sizes().on(site));
         let archive = archive::port(meta, site, self.archive_port_or_default());
         let ports = [(SQL.into(), port, origin)].into_iter().chain(archive);
         let ports: Vec<(PortName, Port, Origin)> = ports.collect();
@@ -189,8 +190,13 @@ impl Component for Streaming {
         &[UPGRADE]
     }
 
-    fn data(&self, _site: &Site<'_>) -> Option<Data> {
-        Some(archive::data([self.meta.name.value.clone()]))
+    fn differs_in_development(&self) -> bool {
+        self.sizes().follow_hosts()
+    }
+
+    fn data(&self, site: &Site<'_>) -> Option<Data> {
+        let disk = self.sizes().on(site).disk;
+        Some(archive::data([self.meta.name.value.clone()], disk))
     }
 
     fn change_costs(&self) -> ChangeCosts {
@@ -221,6 +227,8 @@ impl Component for Streaming {
             details.workload_mut(&self.meta.name.value),
             &self.contents(),
         );
+        details.workload_mut(&self.meta.name.value).derived =
+            self.sizes().on(&lowering.site).derived();
         operations::automate(self, lowering, details);
     }
 

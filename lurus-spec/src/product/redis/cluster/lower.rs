@@ -13,6 +13,7 @@ use crate::plan::{
 };
 use crate::product::inline_script;
 use crate::product::redis::cluster::{BUS, RedisCluster, growth, layout};
+use crate::product::redis::common::directive;
 use crate::product::redis::common::{AppendSync, CLIENTS, Eviction, server, tls};
 use crate::template;
 use crate::words::Words;
@@ -33,6 +34,7 @@ pub(super) struct Configuration {
     max_memory: u64,
     policy: String,
     append_sync: String,
+    directives: Vec<String>,
     replication: server::Replication,
 }
 
@@ -116,6 +118,7 @@ fn members(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
         // Members store each other's addresses.
         stable_address: true,
         resizing: Some(growth::resizing(redis)),
+        tries: directive::trial(&redis.directives),
         ..server::workload(
             &redis.meta,
             lowering,
@@ -157,6 +160,7 @@ pub(super) fn configuration(
         max_memory: redis.max_memory_or_default().value.bytes(),
         policy: server::said(redis.policy.as_ref(), Eviction::NoEviction),
         append_sync: server::said(redis.append_sync.as_ref(), AppendSync::EverySecond),
+        directives: directive::lines(&redis.directives),
         replication: server::Replication::of(
             redis.max_memory_or_default().value,
             redis.memory_limit().value,

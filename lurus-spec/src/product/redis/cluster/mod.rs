@@ -29,7 +29,8 @@ use crate::plan::{
     Ask, ClientAccess, Comparison, Details, Encrypted, Probe, Procedure, Rotation, Workload,
 };
 use crate::product::redis::common::{
-    AppendSync, BUFFERS, CLIENT, CLIENTS, Eviction, KEPT, changes as shared, copies, server, tls,
+    AppendSync, BUFFERS, CLIENT, CLIENTS, Eviction, KEPT, RedisDirective, changes as shared,
+    copies, server, tls,
 };
 use crate::report::Origin;
 use crate::words::Words;
@@ -85,6 +86,13 @@ pub struct RedisCluster {
     /// How often the append-only file (AOF) is flushed to disk.
     #[option(default = "everysec", cost = "procedure", plain, values(AppendSync))]
     append_sync: Option<Setting<AppendSync>>,
+    /// A line of your own for `redis.conf`. Redis validates it before a rollout changes anything.
+    #[option(
+        each = "directive",
+        cost = "procedure",
+        call = r#".directive("notify-keyspace-events Ex")"#
+    )]
+    directives: Vec<Setting<RedisDirective>>,
     /// How long a member may be unreachable before it is marked as failed (`cluster-node-timeout`). A failover takes up to
     /// about twice this time.
     #[option(default_value = "5s", cost = "procedure")]

@@ -153,7 +153,8 @@ proptest! {
 
 #[test]
 fn the_templates_read_what_they_are_given() {
-    let example = configuration(&three(), String::new(), Encryption::Accepted);
+    let redis = three().directive("hz 20");
+    let example = configuration(&redis, String::new(), Encryption::Accepted);
     let mut mistakes = check_against(include_str!("redis.conf.hbs"), &example);
     let shard = Shard {
         members: vec![String::new()],

@@ -2,6 +2,7 @@
 
 pub(super) mod changes;
 pub(super) mod copies;
+pub(super) mod directive;
 pub(super) mod eviction;
 pub(super) mod server;
 pub(super) mod tls;
@@ -9,6 +10,7 @@ mod values;
 
 use crate::literal::Size;
 
+pub use directive::RedisDirective;
 pub use values::{AppendSync, Eviction};
 
 /// Maximum number of simultaneous clients of one server (`maxclients`).

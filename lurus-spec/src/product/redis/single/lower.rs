@@ -8,6 +8,7 @@ use crate::model::{Described as _, Encryption};
 use crate::plan::{
     ClientAccess, ClientProbe, Console, Cost, Details, Health, Member, Stop, Symbol, Text, Workload,
 };
+use crate::product::redis::common::directive;
 use crate::product::redis::common::{AppendSync, CLIENTS, Eviction, server, tls};
 use crate::product::redis::single::{DATABASES, Redis, replicas};
 use crate::template;
@@ -26,6 +27,7 @@ pub(super) struct Configuration {
     max_memory: u64,
     policy: String,
     append_sync: String,
+    directives: Vec<String>,
     replication: Option<server::Replication>,
 }
 
@@ -78,6 +80,7 @@ pub(super) fn lower(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Workload> {
         },
         // Servers and sentinels are told each other's addresses.
         stable_address: replicas,
+        tries: directive::trial(&redis.directives),
         ..server::workload(
             &redis.meta,
             lowering,
@@ -105,6 +108,7 @@ pub(super) fn configuration(redis: &Redis, state: Encryption) -> Configuration {
         max_memory: redis.max_memory_or_default().value.bytes(),
         policy: server::said(redis.policy.as_ref(), Eviction::NoEviction),
         append_sync: server::said(redis.append_sync.as_ref(), AppendSync::EverySecond),
+        directives: directive::lines(&redis.directives),
         replication: redis.has_replicas().then(|| {
             server::Replication::of(
                 redis.max_memory_or_default().value,

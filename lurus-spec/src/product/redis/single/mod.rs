@@ -27,7 +27,8 @@ use crate::plan::{
     Ask, ClientAccess, Comparison, Details, Encrypted, Probe, Procedure, Rotation, Workload,
 };
 use crate::product::redis::common::{
-    AppendSync, BUFFERS, CLIENT, CLIENTS, Eviction, KEPT, changes, copies, server, tls,
+    AppendSync, BUFFERS, CLIENT, CLIENTS, Eviction, KEPT, RedisDirective, changes, copies, server,
+    tls,
 };
 use crate::report::Origin;
 use crate::words::Words;
@@ -51,6 +52,13 @@ pub struct Redis {
     /// How often the append-only file (AOF) is flushed to disk.
     #[option(default = "everysec", cost = "restart", plain, values(AppendSync))]
     append_sync: Option<Setting<AppendSync>>,
+    /// A line of your own for `redis.conf`. Redis validates it before a rollout changes anything.
+    #[option(
+        each = "directive",
+        cost = "restart",
+        call = r#".directive("notify-keyspace-events Ex")"#
+    )]
+    directives: Vec<Setting<RedisDirective>>,
     /// Number of connected replicas that the master needs to accept writes (`min-replicas-to-write`), if there are several servers.
     /// Replication is asynchronous, so a master in a network partition loses the writes that it accepts: at most 10 seconds of them
     /// with `1` or more. With `0`, it accepts writes until the partition ends, and all of them are lost.

@@ -8,7 +8,7 @@ import time
 
 from repository import VOLUME, write_whole
 
-OF_STORES = """last_success_timestamp_seconds last_failure_timestamp_seconds duration_seconds size_bytes things corrupt
+OF_STORES = """last_success_timestamp_seconds last_failure_timestamp_seconds duration_seconds size_bytes data_bytes things corrupt
 oldest_moment_timestamp_seconds archive_missing_segments archive_newest_timestamp_seconds
 last_proven_restore_timestamp_seconds last_failed_restore_timestamp_seconds restore_duration_seconds restore_lost_seconds""".split()
 

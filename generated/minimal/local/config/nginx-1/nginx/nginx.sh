@@ -8,7 +8,7 @@
 #   enable SECONDS [SERVER…]     after so long, sends requests to these servers again; without names, to all
 #   drained                      names the servers that are drained
 #   ejected                      names those that are out because they fail their readiness check
-#   apply                        reloads if eject.sh has changed who is out
+#   apply                        reloads if eject.sh has changed who is out, or watch.sh whether there is space for buffers
 #
 # Nginx has no API for this, so it runs on a copy of nginx.conf in which drained servers are `down`.
 set -eu
@@ -19,7 +19,8 @@ loaded=/tmp/loaded.conf
 # The last servers of an upstream stay in: one that may still answer is better than none. Silent servers may only be busy, so they stay in
 # unless at least as many are ready to take their requests. The place of `down` tells why a server is out.
 render() {
-    awk -v marks="$(ls $marks)" -v failures="$(ls $failing 2> /dev/null)" -v silence="$(cd $failing 2> /dev/null && grep -lsx silent -- *)" '
+    awk -v marks="$(ls $marks)" -v failures="$(ls $failing 2> /dev/null)" -v silence="$(cd $failing 2> /dev/null && grep -lsx silent -- *)" \
+        -v crowded="$(ls /tmp/crowded 2> /dev/null)" '
         BEGIN {
             split(silence, names); for (at in names) silent[names[at]]
             split(marks, names); for (at in names) drained[names[at]]
@@ -33,26 +34,41 @@ render() {
         }
         is_server && ($NF in drained) && (upstream in has_others) { sub(/;/, " down;") }
         is_server && !($NF in drained) && ($NF in fails) && ready[upstream] >= ($NF in silent ? busy[upstream] : 1) { sub(/ max_fails/, " down max_fails") }
+        $1 == "proxy_temp_path" { is_on_disk = $2 !~ /^\/tmp/ }
+        crowded && $1 == "proxy_max_temp_file_size" { sub(/ [0-9]+m;/, " 0;") }
+        crowded && is_on_disk && $1 == "proxy_request_buffering" { sub(/ on;/, " off;") }
         { print }' "$1" "$1"
 }
 
 # The mounted directory may be replaced while Nginx runs. The copy of this script also shows that the instance can drain.
 install_scripts() {
-    for file in nginx.sh eject.sh checks.tsv; do
+    for file in nginx.sh watch.sh eject.sh checks.tsv; do
         if [ -e /etc/nginx/$file ]; then cat /etc/nginx/$file > /tmp/$file.new && mv /tmp/$file.new /tmp/$file; else rm -f /tmp/$file; fi
     done
     # After a reload, the output of this script goes to whoever has run it, and not to the log.
     log=/proc/1/fd/2
     [ -w $log ] || log=/dev/null
-    if [ -e /tmp/eject.sh ]; then supervise < /dev/null >> $log 2>&1 & else rm -rf $failing; fi
+    supervise watch.sh < /dev/null >> $log 2>&1 &
+    if [ -e /tmp/eject.sh ]; then supervise eject.sh < /dev/null >> $log 2>&1 & else rm -rf $failing; fi
 }
 
-# eject.sh exits with 0 when a reload has started its successor.
+# These scripts exit with 0 when a reload has started their successors.
 supervise() {
-    until sh /tmp/eject.sh || [ ! -e /tmp/eject.sh ]; do
-        echo "eject.sh has died, and starts again"
+    until sh "/tmp/$1" || [ ! -e "/tmp/$1" ]; do
+        echo "$1 has died, and starts again"
         sleep 1
     done
+}
+
+# The passwords are generated, so a hash would protect nothing that the environment does not have.
+write_users() {
+    mkdir -p -m 700 /tmp/users
+    awk 'BEGIN {
+        for (name in ENVIRON) if (name ~ /^BASIC_AUTH_/) {
+            user = tolower(substr(name, 12))
+            print user ":{PLAIN}" ENVIRON[name] > ("/tmp/users/" user)
+        }
+    }'
 }
 
 drained() { { ls $marks && awk '$1 == "server" && / down;/ { print $NF }' $live; } | sort -u; }
@@ -143,6 +159,7 @@ case $verb in
         mkdir -p $marks
         cat /etc/nginx/nginx.conf > $loaded
         cat $loaded > $live
+        write_users
         install_scripts
         exec nginx -c $live -g 'daemon off;'
         ;;

@@ -178,7 +178,8 @@ case $1 in
     # The copy, and its WAL until a checkpoint. The scratch server has each row before and after the scrubbing.
     size=$(($3 / 1048576)) passes=1
     [ -z "${4:-}" ] || passes=3
-    need=$((size * passes + (size < 1024 ? size : 1024) + 256)) free=$(df -Pk "$volume" | awk 'NR == 2 { print int($4 / 1024) }')
+    wal=$(within postgres -c "SELECT setting FROM pg_settings WHERE name = 'max_wal_size'")
+    need=$((size * passes + (size < wal ? size : wal) + 256)) free=$(df -Pk "$volume" | awk 'NR == 2 { print int($4 / 1024) }')
     [ "$free" -ge "$need" ] || refuse "The copy needs $need MiB on the destination's disk, which has $free MiB: free some space, or enlarge it."
     echo "A copy of $size MiB replaces $database, in about $((10 + size * passes / 20)) seconds on a fast network. The current data is kept as $before."
     ! has_database "$before" || echo "The $before of the previous copy is dropped."

@@ -285,7 +285,7 @@ def main(words: list[str]) -> None:
             discard()
         case ["check-room", member, need]:
             # WAL stays until the next checkpoint.
-            if lack := scratch.lack_of_room(int(need) + min(int(need), 1 << 30)):
+            if lack := scratch.lack_of_room(int(need) + min(int(need), server.max_wal_size())):
                 raise Refusal(f"{member}: {lack}: free some space, or enlarge it.")
         case ["check-all", target]:
             whole.check(target)

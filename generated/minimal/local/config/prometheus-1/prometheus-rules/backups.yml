@@ -117,3 +117,19 @@ groups:
         annotations:
           summary: "WAL archiving is failing on {{ $labels.instance }}"
           description: "PostgreSQL queues WAL on its own disk, up to a limit. WAL beyond that is dropped, which leaves a gap in the archive. Follow \"WAL archiving is failing\" in the runbook."
+      - alert: RestoreTooSlow
+        expr: "backup_restore_duration_seconds{job=\"backups\",store=~\"pg|redis|nats\"} > 1800"
+        for: "1m"
+        labels:
+          severity: warning
+        annotations:
+          summary: "the last restore test of {{ $labels.store }} took longer than the claimed RTO"
+          description: "A real restore would take at least as long. Follow \"A restore test failed or missed the RPO\" in the runbook."
+      - alert: DataOutgrewRto
+        expr: "backup_data_bytes{job=\"backups\",store=~\"pg|redis|nats\"} > 91226112000"
+        for: "1m"
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.store }} has more data than can be restored within the claimed RTO"
+          description: "Write the real size into `.data(…)` of the backups. `cargo xtask check` then says which RTO holds, and whether the disks suffice."

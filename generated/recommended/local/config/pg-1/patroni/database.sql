@@ -3,9 +3,9 @@
 -- passwords.
 WITH own AS (
   SELECT name, owner, coalesce(extensions, '{}') AS extensions, coalesce(reads, '{}') AS reads, coalesce(writes, '{}') AS writes,
-    coalesce(schemas, '[]') AS schemas, pooler
+    coalesce(schemas, '[]') AS schemas, publications, pooler
   FROM jsonb_to_recordset(:'described'::jsonb -> 'databases')
-    AS it (name text, owner text, extensions text[], reads text[], writes text[], schemas jsonb, pooler text)
+    AS it (name text, owner text, extensions text[], reads text[], writes text[], schemas jsonb, publications jsonb, pooler text)
   WHERE name = current_database()
 ), may (kind, word, does, writing) AS (
   VALUES ('n', 'SCHEMAS', 'USAGE', false), ('r', 'TABLES', 'SELECT', false), ('r', 'TABLES', 'INSERT', true), ('r', 'TABLES', 'UPDATE', true),
@@ -49,6 +49,11 @@ SELECT 1, false, format('database %s has extension %s, which is not described', 
 FROM own, pg_extension AS made
 WHERE extowner = 10 AND extname NOT IN ('plpgsql', 'citus', 'citus_columnar') AND extname <> ALL (extensions)
   AND NOT EXISTS (SELECT FROM pg_depend WHERE refclassid = 'pg_extension'::regclass AND refobjid = made.oid AND classid = 'pg_extension'::regclass)
+UNION ALL
+SELECT 1, true, format('database %s has no publication %s', own.name, it.name),
+  CASE WHEN has_all_tables THEN format('CREATE PUBLICATION %I FOR ALL TABLES', it.name)
+    ELSE format('CREATE PUBLICATION %1$I; ALTER PUBLICATION %1$I OWNER TO %2$I', it.name, own.owner) END
+FROM own, jsonb_to_recordset(publications) AS it (name text, has_all_tables boolean) WHERE it.name NOT IN (SELECT pubname FROM pg_publication)
 UNION ALL
 SELECT DISTINCT 2, true, format('role %s may not connect to database %s', role, own.name), format('GRANT CONNECT ON DATABASE %I TO %I', own.name, role)
 FROM own, wanted WHERE NOT has_database_privilege(wanted.id, own.name, 'CONNECT')

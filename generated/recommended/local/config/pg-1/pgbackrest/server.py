@@ -89,6 +89,14 @@ def databases(is_past: bool = False) -> list[str]:
     return Database(is_past=is_past).values("SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY 1")
 
 
+def max_wal_size() -> int:
+    """PostgreSQL's default, if the server does not answer."""
+    try:
+        return int(Database().run("SELECT pg_size_bytes(current_setting('max_wal_size'))"))
+    except Refusal:
+        return 1 << 30
+
+
 def is_primary() -> bool:
     try:
         return Database().run("SELECT pg_is_in_recovery()") == "f"

@@ -134,7 +134,7 @@ def archive_leftovers(target: str, word: str) -> None:
         # A recycled file has its future name, but still its old address.
         if [int.from_bytes(header[at : at + 8], sys.byteorder) for at in (8, 24)] != [number * SEGMENT_BYTES, system]:
             break
-        if subprocess.run(["pgbackrest", "archive-push", "--archive-push-queue-max=1PiB", path]).returncode:
+        if subprocess.run(["pgbackrest", "archive-push", "--no-archive-async", "--archive-push-queue-max=1PiB", path]).returncode:
             # It needs the control file, whose loss may be the reason for this restore.
             print(f"warning: a WAL file cannot be archived, and is not restored. It is kept as {shutil.copy(path, DATA.parent)}.")
         number += 1

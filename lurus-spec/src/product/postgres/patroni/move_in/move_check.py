@@ -17,8 +17,8 @@ LOCALE = """SELECT coalesce(to_jsonb(it) ->> 'datlocale', to_jsonb(it) ->> 'dati
 # Locales of one name sort differently with musl, and with glibc before 2.28.
 SORTED = "SELECT array_agg(word ORDER BY word) FROM unnest(ARRAY['a', 'B', 'a b', 'aa', '_c', '1-1', '11']) AS word"
 FOLDED = "SELECT lower('ÉЖI') || upper('éжi') || ('é' ~ '[[:alpha:]]')"
-# `max_wal_size`, and the reserve below which a member refuses writes.
-DISK_RESERVE = 1536 << 20
+# Below this, a member refuses writes.
+DISK_RESERVE = 512 << 20
 # Earlier minor versions ignore the `options` of a subscription's connection.
 PASSES_OPTIONS = {15: 150016, 16: 160012, 17: 170008, 18: 180002}
 
@@ -47,7 +47,9 @@ def of_target(source: Database, target: Database, objects: list[str]) -> Iterato
         yield Finding(f"the source runs PostgreSQL {source.version}, and the cluster {target.version}: upgrade the cluster first")
     if objects:
         yield Finding(f"the target is not empty, it has {objects[0]}: if nothing in it is needed, {how_to_empty(target)}")
-    needed = source.value("SELECT pg_database_size(current_database())") * 6 // 5 + DISK_RESERVE
+    size = source.value("SELECT pg_database_size(current_database())") * 6 // 5
+    wal = target.value("SELECT pg_size_bytes(current_setting('max_wal_size'))")
+    needed = size + max(min(size, wal), 1 << 30) + DISK_RESERVE
     free = shutil.disk_usage(target.value("SHOW data_directory")).free
     if free < needed:
         yield Finding(f"too little disk: every member needs {needed >> 20} MiB, and this one has {free >> 20} MiB free: enlarge the disks")

@@ -152,7 +152,7 @@ def upgrade_stanza(archive, version, system, stanza_version, stanza_system, adop
 
 def copy(store, doubtful, adopted=None):
     """A backup of each archive: what has changed, or all of it if the last full one is too old or may be damaged."""
-    began, size, oldest = time.time(), 0, []
+    began, size, data, oldest = time.time(), 0, 0, []
     for archive in store["archives"]:
         # Only when it is needed: meanwhile, the archive takes no WAL.
         if not any(known["db"] for known in info(archive)):
@@ -169,6 +169,7 @@ def copy(store, doubtful, adopted=None):
             pgbackrest(archive, "expire")
             known = backups(archive)
         size += known[-1]["info"]["repository"].get("size") or known[-1]["info"]["size"]
+        data += known[-1]["info"]["size"]
         oldest.append(known[0]["timestamp"]["stop"])
         if not is_corrupt(known):
             print(f"{archive}: {known[-1]['label']} is complete", flush=True)
@@ -176,6 +177,7 @@ def copy(store, doubtful, adopted=None):
         "last_success_timestamp_seconds": time.time(),
         "duration_seconds": time.time() - began,
         "size_bytes": size,
+        "data_bytes": data,
         "oldest_moment_timestamp_seconds": max(oldest),
     }
 

@@ -88,6 +88,7 @@ def copy(keepers, name, store, keep, side, doubtful):
         "last_success_timestamp_seconds": time.time(),
         "duration_seconds": time.time() - began,
         "size_bytes": size,
+        "data_bytes": size,
         "things": things,
         "oldest_moment_timestamp_seconds": tidy(keepers, name, keep),
     }

@@ -520,6 +520,58 @@ tests:
       - eval_time: "7m"
         alertname: BackupsCannotArchive
         exp_alerts: []
+  - name: "backups: RestoreTooSlow fires"
+    interval: "1m"
+    input_series:
+      - series: "backup_restore_duration_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
+        values: "1801x60"
+    alert_rule_test:
+      - eval_time: "3m"
+        alertname: RestoreTooSlow
+        exp_alerts:
+          - exp_labels:
+              job: backups
+              instance: a
+              store: pg
+              severity: warning
+            exp_annotations:
+              summary: "the last restore test of pg took longer than the claimed RTO"
+              description: "A real restore would take at least as long. Follow \"A restore test failed or missed the RPO\" in the runbook."
+  - name: "backups: RestoreTooSlow is silent"
+    interval: "1m"
+    input_series:
+      - series: "backup_restore_duration_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
+        values: "1800x60"
+    alert_rule_test:
+      - eval_time: "3m"
+        alertname: RestoreTooSlow
+        exp_alerts: []
+  - name: "backups: DataOutgrewRto fires"
+    interval: "1m"
+    input_series:
+      - series: "backup_data_bytes{job=\"backups\",instance=\"a\",store=\"pg\"}"
+        values: "91226112001x60"
+    alert_rule_test:
+      - eval_time: "3m"
+        alertname: DataOutgrewRto
+        exp_alerts:
+          - exp_labels:
+              job: backups
+              instance: a
+              store: pg
+              severity: warning
+            exp_annotations:
+              summary: "pg has more data than can be restored within the claimed RTO"
+              description: "Write the real size into `.data(…)` of the backups. `cargo xtask check` then says which RTO holds, and whether the disks suffice."
+  - name: "backups: DataOutgrewRto is silent"
+    interval: "1m"
+    input_series:
+      - series: "backup_data_bytes{job=\"backups\",instance=\"a\",store=\"pg\"}"
+        values: "91226112000x60"
+    alert_rule_test:
+      - eval_time: "3m"
+        alertname: DataOutgrewRto
+        exp_alerts: []
   - name: "billing: ServiceInstanceDown fires"
     interval: "1m"
     input_series:

@@ -114,7 +114,7 @@ fi
 # one that has got higher limits since the backup; any other waits for them forever.
 set -- "$@" port=5432 listen_addresses= ssl=off unix_socket_directories="$side" hba_file="$side/hba" ident_file="$side/ident" \
   shared_buffers=128MB synchronous_standby_names= logging_collector=off shared_preload_libraries="$libraries" \
-  hot_standby=off log_startup_progress_interval=1s
+  max_wal_size=1GB min_wal_size=80MB autovacuum_work_mem=64MB hot_standby=off log_startup_progress_interval=1s
 [ "${STAGE:-}" != prepare ] || set -- "$@" recovery_target_action=shutdown
 # Not as an option: PostgreSQL would refuse the empty targets that Patroni writes into the files which it reads afterwards.
 [ -z "${UNTIL:-}" ] || echo "recovery_target_lsn = '$UNTIL'" >>"$data/postgresql.auto.conf"

@@ -1,0 +1,93 @@
+//! Finds the endpoints of built-in products that an edge publishes without a login.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::component::{Check, Component, Declaration, EndpointRef, Http, Rule, View, name_of};
+use crate::literal::Name;
+use crate::model::Described as _;
+use crate::product::BUILT_IN;
+use crate::product::grafana::Grafana;
+use crate::report::Report;
+
+pub(super) const RULES: &[Rule] = &[EXPOSED];
+
+const EXPOSED: Rule = Rule {
+    code: "L0707",
+    ensures: "Warn of routes that publish an endpoint without a login, such as Alertmanager or Prometheus.",
+    explain: r#"Alertmanager, Prometheus and the status pages of other products ask for no password, because only the cluster can reach them.
+Through an edge, anybody can: one request silences all alerts for a year.
+
+Give the name a login, with `VirtualHost::new("alerts.example.com").basic_auth("team")`. Or remove the route, and use `cargo xtask tunnel`.
+An edge with `.open_to(…)` gets no warning, unless it is behind a CDN or a load balancer."#,
+    source: "Prometheus, security model: whoever reaches the HTTP endpoint of Alertmanager can create silences",
+    check: Check::Described(exposed),
+};
+
+type Components<'v> = BTreeMap<&'v Name, (&'v dyn Component, &'v Declaration, Http)>;
+
+fn exposed(view: &View<'_>, report: &mut Report) {
+    let all = view.declared.iter().map(|(component, declaration)| {
+        (
+            name_of(*component),
+            (*component, &**declaration, component.http_role()),
+        )
+    });
+    let all: Components<'_> = all.collect();
+    let mut reported = BTreeSet::new();
+    for (edge, declaration, http) in all.values() {
+        let access = &declaration.edge_options.access;
+        let is_open = access.open_to.is_empty()
+            || !access.proxies.is_empty()
+            || access.open_to.iter().any(|network| network.prefix() == 0);
+        for site in http.sites.iter().filter(|site| is_open && !site.has_login) {
+            let Some(name) = &site.name else {
+                continue;
+            };
+            for route in &site.routes {
+                let found = without_login(&all, &route.to, &mut BTreeSet::new());
+                let Some(found) = found.filter(|_| reported.insert(route.origin.clone())) else {
+                    continue;
+                };
+                let login = match edge.kind() {
+                    "nginx" => "add `.basic_auth(\"team\")` to a virtual host for it alone",
+                    _ => "serve it by an `Nginx` with `.basic_auth(\"team\")`",
+                };
+                report.push(
+                    EXPOSED
+                        .warning(format!(
+                            "`{found}` has no login, and is published to everybody"
+                        ))
+                        .primary(
+                            route.origin.clone(),
+                            format!("reaches it at {name}{}", route.path),
+                        )
+                        .help(format!(
+                            "{login}, or remove the route and use `cargo xtask tunnel`"
+                        )),
+                );
+            }
+        }
+    }
+}
+
+/// The first product without a login that answers requests to an endpoint, through any proxies.
+fn without_login<'v>(
+    all: &'v Components<'_>,
+    to: &'v EndpointRef,
+    seen: &mut BTreeSet<&'v EndpointRef>,
+) -> Option<&'v Name> {
+    let (component, declaration, http) = all.get(&to.component).filter(|_| seen.insert(to))?;
+    let endpoint = declaration.endpoint(&to.endpoint)?;
+    let onward = endpoint.hands_on.iter().map(|way| &way.to);
+    let onward: Vec<&EndpointRef> = onward.chain(&endpoint.behind).collect();
+    if !onward.is_empty() {
+        return onward
+            .into_iter()
+            .find_map(|to| without_login(all, to, seen));
+    }
+    // Applications and the team's own components may have a login that the description does not know.
+    let kind = component.kind();
+    let is_known = BUILT_IN.iter().any(|product| product.manual.kind == kind);
+    let has_login = http.is_application || kind == Grafana::KIND || endpoint.login.is_some();
+    (is_known && !has_login && endpoint.protocol == "http").then_some(&to.component)
+}

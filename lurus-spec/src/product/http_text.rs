@@ -1,0 +1,190 @@
+//! Texts of an author that end up in the configuration of an edge.
+
+use crate::literal::{LiteralError, literal};
+use crate::plan::has_token_characters;
+
+literal! {
+    /// The name of a response header: `X-Frame-Options`.
+    pub struct HeaderName(check_header_name);
+}
+
+literal! {
+    /// The value of a response header: one line of ASCII, of at most 3,000 characters.
+    pub struct HeaderValue(check_header_value);
+}
+
+literal! {
+    /// The user of basic authentication: at most 20 lower-case letters and digits, beginning with a letter. It is part of a secret's name.
+    pub struct LoginName(check_login_name);
+}
+
+literal! {
+    /// A page of HTML, of at most 32 KiB.
+    pub struct Page(check_page);
+}
+
+literal! {
+    /// One directive of Nginx, or one block, on one line: `limit_rate 1m;`, `location = /robots.txt { return 204; }`.
+    pub struct NginxDirective(check_directive);
+}
+
+/// Nginx reads no word of more than 4,096 bytes.
+const LONGEST_WORD: usize = 4000;
+
+fn check_header_name(text: &str) -> Result<(), LiteralError> {
+    let refuse = |why| Err(LiteralError::not_a("the name of a header", text, why));
+    let fits = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_';
+    if !(1..=60).contains(&text.len()) || !text.bytes().all(fits) {
+        return refuse("write at most 60 letters, digits and `-`, such as `X-Frame-Options`");
+    }
+    match text.to_ascii_lowercase().as_str() {
+        "strict-transport-security" => refuse("write `.hsts(…)` on the edge"),
+        "connection" | "content-encoding" | "content-length" | "content-type" | "date"
+        | "server" | "transfer-encoding" | "upgrade" => {
+            refuse("a response would have it twice; remove it")
+        }
+        _ => Ok(()),
+    }
+}
+
+fn check_header_value(text: &str) -> Result<(), LiteralError> {
+    let is_line = text.bytes().all(|byte| (b' '..=b'~').contains(&byte));
+    if is_line && (1..=3000).contains(&text.len()) && escaped(text).len() <= LONGEST_WORD {
+        return Ok(());
+    }
+    let why = "write one line of ASCII, of at most 3,000 characters";
+    Err(LiteralError::not_a("the value of a header", text, why))
+}
+
+fn check_login_name(text: &str) -> Result<(), LiteralError> {
+    let fits = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
+    if text.starts_with(|c: char| c.is_ascii_lowercase())
+        && text.len() <= 20
+        && text.bytes().all(fits)
+    {
+        return Ok(());
+    }
+    let why =
+        "write at most 20 lower-case letters and digits, such as `team`; the password is generated";
+    Err(LiteralError::not_a("the name of a user", text, why))
+}
+
+fn check_page(text: &str) -> Result<(), LiteralError> {
+    let is_odd = |c: char| c.is_control() && !matches!(c, '\n' | '\r' | '\t');
+    let why = if text.trim().is_empty() {
+        "it is empty; write what visitors should read"
+    } else if text.len() > 32 << 10 {
+        "it has more than 32 KiB; link its images from elsewhere"
+    } else if text.contains(is_odd) || has_token_characters(text) {
+        "it has control characters; save it as UTF-8"
+    } else {
+        return Ok(());
+    };
+    let beginning: String = text.chars().take(40).collect();
+    Err(LiteralError::not_a("a page", &beginning, why))
+}
+
+/// Only the real program knows its directives. This makes sure that one ends where it should, and cannot swallow its neighbours.
+fn check_directive(text: &str) -> Result<(), LiteralError> {
+    let refuse = |why| Err(LiteralError::not_a("a directive of Nginx", text, why));
+    if text.contains(char::is_control) || has_token_characters(text) {
+        return refuse("write it on one line");
+    }
+    if !text.starts_with(|c: char| c.is_ascii_lowercase()) {
+        return refuse("begin with its name, as in `limit_rate 1m;`");
+    }
+    let (mut depth, mut quote, mut before) = (0_u32, None, ' ');
+    let mut characters = text.chars();
+    while let Some(c) = characters.next() {
+        let begins_word = matches!(before, ' ' | ';' | '{' | '}');
+        match (quote, c) {
+            (_, '\\') => drop(characters.next()),
+            (Some(open), _) if c == open => quote = None,
+            (Some(_), _) => {}
+            (None, '"' | '\'') if begins_word => quote = Some(c),
+            (None, '#') if begins_word => return refuse("put its comment into the description"),
+            (None, '{') => depth += 1,
+            (None, '}') if depth == 0 => return refuse("it closes a block that it has not opened"),
+            (None, '}') => depth -= 1,
+            (None, _) => {}
+        }
+        before = c;
+    }
+    if quote.is_some() || depth > 0 {
+        return refuse("a quote or a block is not closed");
+    }
+    match before {
+        ';' | '}' => Ok(()),
+        _ => refuse("end it with `;`"),
+    }
+}
+
+impl NginxDirective {
+    /// Its first word.
+    pub(super) fn name(&self) -> &str {
+        self.as_str()
+            .split([' ', ';', '{'])
+            .next()
+            .unwrap_or_default()
+    }
+}
+
+impl Page {
+    /// The page in parts that Nginx can read between quotes.
+    pub(super) fn parts(&self) -> Vec<String> {
+        let mut parts = vec![String::new()];
+        for c in self.as_str().trim_start_matches('\u{FEFF}').chars() {
+            let c = escaped(c.encode_utf8(&mut [0; 4]));
+            match parts.last_mut() {
+                Some(last) if last.len() + c.len() <= LONGEST_WORD => *last += &c,
+                Some(_) | None => parts.push(c),
+            }
+        }
+        parts
+    }
+}
+
+/// A text as Nginx reads it between double quotes. It has no escape for `$`, so the configuration defines the variable `dollar`.
+pub(super) fn escaped(text: &str) -> String {
+    let mut all = String::new();
+    for c in text.chars() {
+        match c {
+            '\\' => all += r"\\",
+            '"' => all += "\\\"",
+            '$' => all += "${dollar}",
+            '\n' => all += r"\n",
+            '\r' => all += r"\r",
+            '\t' => all += r"\t",
+            _ => all.push(c),
+        }
+    }
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_directive_ends_where_it_should() {
+        for good in [
+            "limit_rate 1m;",
+            r#"location ~ "^/a{2}$" { return 200 "} # ;"; }"#,
+            "set $a ${b}c#d;",
+        ] {
+            assert!(good.parse::<NginxDirective>().is_ok(), "{good}");
+        }
+        for bad in [
+            "",
+            "limit_rate 1m",
+            "a; } server {",
+            "a \"b;",
+            "a; # b;",
+            "a {",
+            "a;\nb;",
+            r"a \;",
+        ] {
+            assert!(bad.parse::<NginxDirective>().is_err(), "{bad}");
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! The workers of an instance, its memory, and where it buffers slow clients.
+
+use crate::component::Site;
+use crate::literal::Size;
+use crate::plan::Derived;
+use crate::product::nginx::{Nginx, Route};
+use crate::product::share::Smallest;
+
+/// Each reload starts a new set of workers, beside those that still have streams. More than these rarely serve more, and multiply that memory.
+const USUAL_WORKERS: u32 = 4;
+
+/// Memory for that many workers and their former sets, the buffers of a few thousand requests, and TLS sessions.
+const FOR_WORKERS: Size = Size::mib(256);
+
+/// How many request bodies of the largest size have to fit into memory at a time.
+const BODIES: u64 = 4;
+
+/// In Alpine and Debian, every user may write there, and so also in a volume that is mounted there.
+pub(super) const ON_DISK: &str = "/var/tmp";
+
+impl Nginx {
+    pub(super) fn worker_count(&self, site: &Site<'_>) -> u32 {
+        let cores = Smallest::of(&self.meta, site).map_or(1, |hosts| hosts.cores);
+        let written = self.workers.as_ref();
+        written.map_or(cores.min(USUAL_WORKERS), |set| set.value)
+    }
+
+    fn memory_for_workers(&self) -> Size {
+        let Some(workers) = &self.workers else {
+            return FOR_WORKERS;
+        };
+        let connections = u64::from(workers.value) * u64::from(self.connections_or_default().value);
+        FOR_WORKERS.saturating_mul(connections.div_ceil(u64::from(USUAL_WORKERS) * 8192).max(1))
+    }
+
+    /// Whether a route keeps whole request bodies in memory, however large they may be.
+    pub(super) fn has_streaming_bodies(&self) -> bool {
+        let is_held = |route: &Route| route.streaming && !route.unbuffered && !route.is_grpc();
+        self.buffer_on_disk.is_none() && self.routes().any(is_held)
+    }
+
+    /// The memory limit of an instance: its workers, and room for request bodies.
+    pub(super) fn instance_memory(&self) -> Size {
+        let held = if self.has_streaming_bodies() {
+            BODIES
+        } else {
+            0
+        };
+        let bodies = self.max_body_or_default().value.saturating_mul(held);
+        let memory = self
+            .memory_for_workers()
+            .saturating_add(bodies.max(FOR_WORKERS));
+        self.meta.memory_or(memory)
+    }
+
+    /// How much of the memory limit buffered bodies may use. Without this separate bound, a few large ones could get the instance killed.
+    pub(super) fn room_for_bodies(&self) -> Size {
+        let (memory, workers) = (self.instance_memory(), self.memory_for_workers());
+        match memory.bytes() / 2 < workers.bytes() && workers == FOR_WORKERS {
+            true => Size::of_bytes(memory.bytes() / 2),
+            false => memory.saturating_sub(workers).max(Size::mib(16)),
+        }
+    }
+
+    /// Whether ordinary routes receive a whole request before they pass it on. In too little memory, large uploads would fail instead.
+    pub(super) fn buffers_requests(&self) -> bool {
+        let largest = self.max_body_or_default().value;
+        let fits = largest.bytes() > 0 && largest.saturating_mul(BODIES) <= self.room_for_bodies();
+        self.buffer_on_disk.is_some() || fits
+    }
+
+    /// How much of a response is kept for a slow client. The rest is read as fast as the client takes it.
+    pub(super) fn response_buffer(&self) -> Size {
+        match self.buffer_on_disk {
+            Some(_) => Size::gib(1),
+            None => Size::of_bytes(self.room_for_bodies().bytes() / 8).in_whole_mib(),
+        }
+    }
+
+    pub(super) fn derived(&self, site: &Site<'_>) -> Vec<Derived> {
+        let workers = self.workers.is_none().then(|| {
+            let why = format!("the cores of the smallest host, and at most {USUAL_WORKERS} unless `.workers(…)` is written");
+            Derived::new("worker_processes", self.worker_count(site), why, &[])
+        });
+        let memory = self.meta.memory.is_none().then(|| {
+            let (workers, bodies) = (self.memory_for_workers(), self.room_for_bodies());
+            let why = format!("{workers} for the workers, and {bodies} for buffered bodies");
+            Derived::new("mem_limit", self.instance_memory(), why, &[])
+        });
+        let responses = self.buffer_on_disk.is_none().then(|| {
+            let why = "an eighth of the memory for buffered bodies, unless `.buffer_on_disk()` is written";
+            Derived::new("proxy_max_temp_file_size", self.response_buffer(), why, &["mem_limit"])
+        });
+        workers.into_iter().chain(memory).chain(responses).collect()
+    }
+}

@@ -1,0 +1,292 @@
+//! What a member gets of its host, and the settings that follow from that.
+//!
+//! A description that names neither a share nor a disk keeps fixed sizes, so that a new release of Lurus resizes nothing.
+
+use crate::component::Site;
+use crate::literal::{Duration, Size};
+use crate::model::{Meta, Setting};
+use crate::plan::{Derived, Stop};
+use crate::product::postgres::common::ServerParameter;
+use crate::product::share::{HostShare, Smallest};
+
+/// The sizes unless the description says more, and the most that a share takes of a developer's machine.
+const MEMORY: Size = Size::gib(2);
+const DISK: Size = Size::gib(20);
+const LOCAL_CORES: u32 = 4;
+
+/// The keys under which `explain` shows the two sizes from which most others follow.
+const OF_MEMORY: &[&str] = &["mem_limit"];
+const OF_DISK: &[&str] = &["disk"];
+
+/// The options of a component that decide its sizes.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::product) struct SizeOptions<'a> {
+    pub(in crate::product) meta: &'a Meta,
+    pub(in crate::product) memory_share: Option<&'a Setting<HostShare>>,
+    pub(in crate::product) disk: Option<&'a Setting<Size>>,
+    pub(in crate::product) disk_share: Option<&'a Setting<HostShare>>,
+    pub(in crate::product) max_connections: Option<&'a Setting<u32>>,
+    pub(in crate::product) parameters: &'a [Setting<ServerParameter>],
+}
+
+/// The sizes of each member of a component, on one target.
+#[derive(Clone, Debug)]
+pub(in crate::product) struct Sizes {
+    pub(in crate::product) memory: Size,
+    /// Whether the memory is less than in production.
+    pub(in crate::product) is_reduced: bool,
+    pub(in crate::product) disk: Size,
+    /// The same on all targets, because the limits of the proxies follow from it.
+    pub(in crate::product) connections: Setting<u32>,
+    /// The size of `/dev/shm`, where parallel workers keep their results.
+    pub(in crate::product) shared_memory: Size,
+    /// How much WAL may wait for the repository.
+    pub(in crate::product) wal_queue: Size,
+    /// How many processes archive WAL, back up and restore at a time.
+    pub(in crate::product) processes: u32,
+    /// How long the checkpoint at a shutdown may take.
+    checkpoint: Duration,
+    /// Server parameters, without those that the author wrote.
+    pub(in crate::product) parameters: Vec<Derived>,
+    others: Vec<Derived>,
+}
+
+impl SizeOptions<'_> {
+    pub(in crate::product) fn follow_hosts(&self) -> bool {
+        self.memory_share.is_some() || self.disk.is_some() || self.disk_share.is_some()
+    }
+
+    /// The sizes that rules judge: a developer's machine gets less, but never meets the load.
+    pub(in crate::product) fn in_production(&self, site: &Site<'_>) -> Sizes {
+        self.on(&Site {
+            platform: None,
+            ..*site
+        })
+    }
+
+    pub(in crate::product) fn on(&self, site: &Site<'_>) -> Sizes {
+        let mut sizes = Sizes {
+            memory: self.meta.memory_or(MEMORY),
+            is_reduced: false,
+            disk: DISK,
+            connections: self.meta.or_default(self.max_connections, "200"),
+            shared_memory: Size::gib(1),
+            wal_queue: part(DISK, 4),
+            processes: 1,
+            checkpoint: Duration::secs(60),
+            parameters: Vec::new(),
+            others: Vec::new(),
+        };
+        if let Some(hosts) = Smallest::of(self.meta, site) {
+            if let Some(share) = self.memory_share {
+                self.take_memory(&mut sizes, &hosts, share, site.is_production());
+                sizes.tune_memory();
+                sizes.tune_processes(match site.is_production() {
+                    true => hosts.cores,
+                    false => hosts.cores.min(LOCAL_CORES),
+                });
+                if hosts.has_solid_state_disks {
+                    sizes.tune_solid_state_disks();
+                }
+            }
+            self.take_disk(&mut sizes, &hosts, site.is_production());
+        }
+        self.fit_shared_memory(&mut sizes);
+        let is_written = |key| self.parameters.iter().any(|set| set.value.is(key));
+        sizes.parameters.retain(|own| !is_written(own.key));
+        sizes
+    }
+
+    fn take_memory(
+        &self,
+        sizes: &mut Sizes,
+        hosts: &Smallest<'_>,
+        share: &Setting<HostShare>,
+        is_production: bool,
+    ) {
+        let (memory, mut why) = match &self.meta.memory {
+            Some(set) => (set.value, "written with `.memory(…)`".to_owned()),
+            None => at_least(hosts.memory(&share.value), MEMORY),
+        };
+        sizes.is_reduced = !is_production && self.meta.memory.is_none() && memory > MEMORY;
+        sizes.memory = memory;
+        if sizes.is_reduced {
+            (sizes.memory, why) = (MEMORY, format!("{why}, but at most {MEMORY} here"));
+        }
+        sizes.explain("mem_limit", sizes.memory, why, &[]);
+        if self.max_connections.is_none() {
+            let hundreds = (memory.bytes() / Size::mib(3200).bytes()).clamp(2, 10);
+            let connections = u32::try_from(hundreds * 100).expect("at most 1000");
+            sizes.connections = Setting::new(connections, share.origin.clone());
+            let why = "one for each 32MiB of the memory in production, from 200 to 1000";
+            sizes.explain("max_connections", connections, why, OF_MEMORY);
+        }
+    }
+
+    fn take_disk(&self, sizes: &mut Sizes, hosts: &Smallest<'_>, is_production: bool) {
+        let (mut disk, mut why) = match (self.disk, self.disk_share) {
+            (Some(set), _) => (set.value, "written with `.disk(…)`".to_owned()),
+            (None, Some(share)) => at_least(hosts.disk(&share.value), LEAST_DISK),
+            (None, None) => return,
+        };
+        if !is_production && disk > DISK {
+            (disk, why) = (DISK, format!("{why}, but at most {DISK} here"));
+        }
+        sizes.disk = disk;
+        sizes.explain("disk", disk, why, &[]);
+        sizes.tune_wal();
+    }
+
+    /// A parallel index build keeps all of `maintenance_work_mem` there.
+    fn fit_shared_memory(&self, sizes: &mut Sizes) {
+        let mut written = self.parameters.iter().map(|set| &set.value);
+        let written = written.rfind(|own| own.is("maintenance_work_mem"));
+        let Some(size) = written.and_then(ServerParameter::size) else {
+            return;
+        };
+        let needed = size.saturating_add(Size::mib(256)).in_whole_mib();
+        if size >= sizes.shared_memory {
+            sizes.shared_memory = needed;
+            sizes.others.retain(|own| own.key != "shm_size");
+            sizes.explain("shm_size", needed, "`maintenance_work_mem` and 256MiB", &[]);
+        }
+    }
+}
+
+/// Less than this has no room for the WAL.
+const LEAST_DISK: Size = Size::gib(4);
+
+fn at_least((size, why): (Size, String), least: Size) -> (Size, String) {
+    match size < least {
+        true => (least, format!("{why}, but at least {least}")),
+        false => (size, why),
+    }
+}
+
+impl Sizes {
+    pub(in crate::product) fn stop(&self) -> Stop {
+        Stop {
+            signal: None,
+            grace: Duration::secs(self.checkpoint.as_secs().saturating_mul(2)),
+            needed: self.checkpoint,
+        }
+    }
+
+    /// Every value that follows from the inventory.
+    pub(in crate::product) fn derived(&self) -> Vec<Derived> {
+        [&self.others[..], &self.parameters].concat()
+    }
+
+    fn explain(
+        &mut self,
+        key: &'static str,
+        value: impl ToString,
+        why: impl Into<String>,
+        from: &'static [&'static str],
+    ) {
+        self.others.push(Derived::new(key, value, why, from));
+    }
+
+    /// Sets a parameter to the `divisor`-th part of the memory or the disk, within bounds in MiB.
+    fn set_part(
+        &mut self,
+        key: &'static str,
+        of: &'static [&'static str],
+        divisor: u64,
+        [least, most]: [u64; 2],
+    ) {
+        let (whole, name) = match of == OF_DISK {
+            true => (self.disk, "disk"),
+            false => (self.memory, "memory"),
+        };
+        let mib = (whole.bytes() / divisor / Size::mib(1).bytes()).clamp(least, most);
+        let (least, most) = (Size::mib(least), Size::mib(most));
+        let why = format!("1/{divisor} of the {name}, from {least} to {most}");
+        self.parameters
+            .push(Derived::new(key, format!("{mib}MB"), why, of));
+    }
+
+    fn tune_memory(&mut self) {
+        // Each connection may sort three times at once, in what the shared buffers leave.
+        let sorts = u64::from(self.connections.value.max(1)) * 4;
+        self.set_part("work_mem", OF_MEMORY, sorts, [8, 256]);
+        self.set_part("maintenance_work_mem", OF_MEMORY, 16, [64, 2048]);
+        self.set_part("autovacuum_work_mem", OF_MEMORY, 64, [64, 1024]);
+        let quarter = part(self.memory, 4);
+        self.shared_memory = quarter.max(self.shared_memory);
+        let why = "a quarter of the memory, and at least 1GiB";
+        self.explain("shm_size", self.shared_memory, why, OF_MEMORY);
+        let why = "a quarter of the memory, unless `.shared_buffers(…)` is written";
+        self.explain("shared_buffers", quarter, why, OF_MEMORY);
+        let cache = quarter.saturating_mul(3);
+        let why = "three quarters of the memory";
+        self.explain("effective_cache_size", cache, why, OF_MEMORY);
+        let seconds = quarter.bytes() / Size::mib(100).bytes();
+        self.checkpoint = Duration::secs(seconds.clamp(60, 600));
+        let why = "twice the time to write the shared buffers at 100MiB a second, from 2m to 20m";
+        self.explain("stop_grace_period", self.stop().grace, why, OF_MEMORY);
+    }
+
+    fn tune_processes(&mut self, cores: u32) {
+        let mut set = |key, value: u32, rule: &str| {
+            let why = format!("{rule}; the smallest host has {cores} cores");
+            self.parameters.push(Derived::new(key, value, why, &[]));
+        };
+        let (workers, half) = (cores.min(256), (cores / 2).clamp(1, 4));
+        set(
+            "max_worker_processes",
+            (workers + 4).max(8),
+            "the cores and 4, at least 8",
+        );
+        set("max_parallel_workers", workers, "the cores");
+        set(
+            "max_parallel_workers_per_gather",
+            half,
+            "half the cores, from 1 to 4",
+        );
+        set(
+            "max_parallel_maintenance_workers",
+            half,
+            "half the cores, from 1 to 4",
+        );
+        let vacuums = (cores / 4).clamp(3, 8);
+        set(
+            "autovacuum_max_workers",
+            vacuums,
+            "a quarter of the cores, from 3 to 8",
+        );
+        // All workers share this budget, so more of them would otherwise each be slower.
+        set(
+            "autovacuum_vacuum_cost_limit",
+            vacuums * 200,
+            "200 for each autovacuum worker",
+        );
+        self.processes = (cores / 4).clamp(1, 4);
+        let why = format!("a quarter of the {cores} cores, from 1 to 4");
+        self.explain("process-max", self.processes, why, &[]);
+    }
+
+    fn tune_solid_state_disks(&mut self) {
+        let why = "all hosts have `disk_kind` `ssd` or `nvme`";
+        for (key, value) in [
+            ("random_page_cost", "1.1"),
+            ("effective_io_concurrency", "200"),
+        ] {
+            self.parameters.push(Derived::new(key, value, why, &[]));
+        }
+    }
+
+    fn tune_wal(&mut self) {
+        self.set_part("max_wal_size", OF_DISK, 5, [256, 32 << 10]);
+        self.set_part("min_wal_size", OF_DISK, 20, [80, 8 << 10]);
+        self.set_part("max_slot_wal_keep_size", OF_DISK, 5, [256, 1 << 20]);
+        self.wal_queue = part(self.disk, 4);
+        let why = "a quarter of the disk";
+        self.explain("archive-push-queue-max", self.wal_queue, why, OF_DISK);
+    }
+}
+
+/// In whole MiB, which all programs can read.
+fn part(whole: Size, divisor: u64) -> Size {
+    Size::of_bytes(whole.bytes() / divisor).in_whole_mib()
+}

@@ -1,0 +1,451 @@
+//! Reads the URLs of a service as its drivers will, and compares each with the endpoint that it leads to.
+
+use std::collections::BTreeMap;
+
+use crate::component::{
+    Check, Declaration, Endpoint, EndpointRef, FreeText, Part, Rule, Speaks, Transport, Value,
+    View, did_you_mean, name_of,
+};
+use crate::literal::Name;
+use crate::plan::Tls;
+use crate::product::service::Service;
+use crate::report::{Diagnostic, Origin, Report};
+
+pub(super) const URLS: Rule = Rule {
+    code: "L1223",
+    ensures: "Ensure each URL of a service fits the endpoint that it leads to.",
+    explain: r#"A URL that is joined from values and text can be wrong in ways that show only when the application connects. So each finished
+URL is parsed, and its scheme, login, path and parameters are compared with the endpoint.
+
+`dsn(…)` already ends in parameters: add more with `&`, as in `pg.primary().dsn("app") + "&pool=20"`. A scheme that is typed stays the same when
+TLS is turned on: use `cache.url()`, or `cache.if_tls("rediss", "redis")`. A URL of Redis or NATS cannot name the CA, so pass it in the
+variable that the program reads: `.env("REDIS_CA_FILE", cache.url().ca_file())`.
+
+Only a second `?` is an error. The rest are warnings, because a program may take the missing part from elsewhere."#,
+    source: "RFC 3986; libpq, connection URIs; the IANA schemes redis and rediss",
+    check: Check::Described(urls),
+};
+
+/// The schemes that name a protocol, without and with TLS.
+const SCHEMES: [(&str, &[&str], &[&str]); 7] = [
+    ("postgresql", &["postgres", "postgresql"], &[]),
+    ("redis", &["redis", "valkey"], &["rediss", "valkeys"]),
+    ("nats", &["nats"], &["tls"]),
+    ("http", &["http", "ws"], &["https", "wss"]),
+    ("mysql", &["mysql", "mysql2"], &[]),
+    ("amqp", &["amqp"], &["amqps"]),
+    ("mongodb", &["mongodb"], &[]),
+];
+
+const SSL_MODES: [&str; 7] = [
+    "disable",
+    "allow",
+    "prefer",
+    "require",
+    "verify-ca",
+    "verify-full",
+    "no-verify",
+];
+
+/// What only a target can fill in.
+#[derive(Clone, Copy)]
+enum Hole<'v> {
+    Address(&'v EndpointRef),
+    Port(&'v EndpointRef),
+    Password(&'v EndpointRef),
+    Other,
+}
+
+/// A value as one service gets it, with [`FreeText::HOLE`] for each hole.
+struct Finished<'v> {
+    text: String,
+    /// By their offsets.
+    holes: BTreeMap<usize, Hole<'v>>,
+}
+
+/// The endpoints as one service reaches them.
+struct Endpoints<'v> {
+    declared: BTreeMap<&'v Name, &'v Declaration>,
+    speaks_tls: bool,
+}
+
+/// A URL that leads to a component.
+pub(super) struct Url<'v> {
+    scheme: String,
+    path: String,
+    query: String,
+    to: EndpointRef,
+    endpoint: &'v Endpoint,
+    /// The endpoint that has the logins and the databases.
+    server: &'v Endpoint,
+    transport: Transport,
+    /// Another component whose port or password it has.
+    stranger: Option<(&'static str, Name)>,
+    place: String,
+    pub(super) origin: Origin,
+}
+
+impl<'v> Endpoints<'v> {
+    fn of(view: &'v View<'_>, service: &Service) -> Self {
+        let declared = view.by_name();
+        let own = declared.get(name_of(service));
+        let speaks_tls = own.is_none_or(|own| own.speaks != Speaks::Plain);
+        Self {
+            declared,
+            speaks_tls,
+        }
+    }
+
+    fn get(&self, to: &EndpointRef) -> Option<&'v Endpoint> {
+        self.declared.get(&to.component)?.endpoint(&to.endpoint)
+    }
+
+    /// The endpoint that answers, behind a proxy that only passes connections on.
+    fn answering(&self, to: &EndpointRef) -> Option<&'v Endpoint> {
+        let endpoint = self.get(to)?;
+        match &endpoint.behind {
+            Some(behind) if endpoint.protocol == "tcp" => self.get(behind),
+            Some(_) | None => Some(endpoint),
+        }
+    }
+
+    /// The component that has the logins of an endpoint.
+    fn owner(&self, to: &EndpointRef) -> Name {
+        let behind = self.get(to).and_then(|endpoint| endpoint.behind.as_ref());
+        behind.unwrap_or(to).component.clone()
+    }
+
+    fn transport(&self, to: &EndpointRef) -> Transport {
+        let transport = self
+            .answering(to)
+            .map(|endpoint| endpoint.transport.clone());
+        let transport = transport.filter(|own| self.speaks_tls || !own.is_of_cluster());
+        transport.unwrap_or_default()
+    }
+
+    fn finished<'p>(&self, value: &'p Value) -> Finished<'p> {
+        let (mut text, mut holes) = (String::new(), BTreeMap::new());
+        for part in value.parts() {
+            if let Some(known) = value.text_of(part, &|to| self.transport(to)) {
+                text += &known;
+                continue;
+            }
+            let hole = match part {
+                Part::Urls { scheme, endpoint } => {
+                    text += &Part::scheme(scheme, &self.transport(endpoint));
+                    text += "://";
+                    Hole::Address(endpoint)
+                }
+                Part::Addresses(to) | Part::Host(to) => Hole::Address(to),
+                Part::Port(to) => Hole::Port(to),
+                Part::Password(endpoint) | Part::PasswordOf { endpoint, .. } => {
+                    Hole::Password(endpoint)
+                }
+                Part::Text(_)
+                | Part::User(_)
+                | Part::UserNamed { .. }
+                | Part::Transport { .. }
+                | Part::WithTls { .. }
+                | Part::IfTls { .. }
+                | Part::Authority(_)
+                | Part::Secret(_)
+                | Part::Own(_)
+                | Part::Inside { .. } => Hole::Other,
+            };
+            holes.insert(text.len(), hole);
+            text.push(FreeText::HOLE);
+        }
+        Finished { text, holes }
+    }
+
+    fn urls(&self, typed: &FreeText) -> Vec<Url<'v>> {
+        let Finished { text, holes } = self.finished(&typed.value);
+        let urls = text.match_indices("://").filter_map(|(at, _)| {
+            let is_scheme = |c: char| c.is_ascii_alphanumeric() || c == '+';
+            let scheme = &text[text[..at].trim_end_matches(is_scheme).len()..at];
+            let ends = |c: char| c.is_whitespace() || "\"'<>,;".contains(c);
+            let rest = text[at + 3..].split(ends).next()?;
+            let (location, query) = rest.split_once('?').unwrap_or((rest, ""));
+            let (authority, path) = location.split_once('/').unwrap_or((location, ""));
+            let mut own = holes
+                .range(at..at + 3 + authority.len())
+                .map(|(_, hole)| *hole);
+            let to = own.clone().find_map(|hole| match hole {
+                Hole::Address(to) => Some(to),
+                Hole::Port(_) | Hole::Password(_) | Hole::Other => None,
+            })?;
+            let stranger = own.find_map(|hole| match hole {
+                Hole::Port(of) if of.component != to.component => {
+                    Some(("port", of.component.clone()))
+                }
+                Hole::Password(of) if self.owner(of) != self.owner(to) => {
+                    Some(("password", of.component.clone()))
+                }
+                Hole::Address(_) | Hole::Port(_) | Hole::Password(_) | Hole::Other => None,
+            });
+            let endpoint = self.answering(to)?;
+            Some(Url {
+                // As in `postgresql+psycopg`.
+                scheme: scheme.split('+').next()?.to_ascii_lowercase(),
+                path: path.to_owned(),
+                query: query.to_owned(),
+                to: to.clone(),
+                endpoint,
+                server: endpoint
+                    .behind
+                    .as_ref()
+                    .map_or(Some(endpoint), |behind| self.get(behind))?,
+                transport: self.transport(to),
+                stranger,
+                place: typed.place.to_string(),
+                origin: typed.origin.clone(),
+            })
+        });
+        urls.collect()
+    }
+}
+
+/// The URLs in the variables and files of a service.
+pub(super) fn of<'v>(view: &'v View<'_>, service: &Service) -> Vec<Url<'v>> {
+    let endpoints = Endpoints::of(view, service);
+    service
+        .texts()
+        .iter()
+        .flat_map(|typed| endpoints.urls(typed))
+        .collect()
+}
+
+fn urls(view: &View<'_>, report: &mut Report) {
+    for (service, _) in view.all::<Service>() {
+        // Parts of a refused value are missing.
+        if service
+            .placed_values()
+            .any(|(value, _)| !value.refused().is_empty())
+        {
+            continue;
+        }
+        let (endpoints, texts) = (Endpoints::of(view, service), service.texts());
+        let all: Vec<Url<'_>> = texts
+            .iter()
+            .flat_map(|typed| endpoints.urls(typed))
+            .collect();
+        if all.is_empty() {
+            continue;
+        }
+        let parts = || texts.iter().flat_map(|typed| typed.value.parts());
+        // The CA in a connection string of PostgreSQL is of no use to another driver.
+        let has_ca = texts.iter().any(|typed| {
+            let text = endpoints.finished(&typed.value).text;
+            text.matches(Tls::AUTHORITY).count()
+                > text
+                    .matches(&format!("sslrootcert={}", Tls::AUTHORITY))
+                    .count()
+        });
+        for url in all {
+            let is_told_of_tls = parts()
+                .any(|part| matches!(part, Part::IfTls { endpoint, .. } if *endpoint == url.to));
+            let has_password = parts().any(|part| {
+                matches!(part, Part::Password(endpoint) | Part::PasswordOf { endpoint, .. } | Part::Urls { endpoint, .. }
+                    if endpoints.owner(endpoint) == endpoints.owner(&url.to))
+            });
+            let finding = (url.parameters())
+                .or_else(|| url.protocol())
+                .or_else(|| url.encryption().filter(|_| !is_told_of_tls))
+                .or_else(|| url.login(has_password))
+                .or_else(|| url.database())
+                .or_else(|| url.authority().filter(|_| !has_ca));
+            report.extend(finding);
+        }
+    }
+}
+
+impl Url<'_> {
+    pub(super) fn is_pooled(&self) -> bool {
+        self.endpoint.behind.is_some()
+    }
+
+    pub(super) fn parameter(&self, name: &str) -> Option<&str> {
+        let mut pairs = self
+            .query
+            .split('&')
+            .filter_map(|pair| pair.split_once('='));
+        pairs.rfind(|(own, _)| *own == name).map(|(_, value)| value)
+    }
+
+    /// The variable that usually holds the reference.
+    fn reference(&self) -> String {
+        self.to.component.as_str().replace('-', "_")
+    }
+
+    fn speaks(&self) -> &str {
+        self.endpoint.protocol.trim_end_matches("-cluster")
+    }
+
+    fn warning(&self, what: &str, why: impl Into<String>, help: impl Into<String>) -> Diagnostic {
+        let finding = URLS.warning(format!("the URL in {} {what}", self.place));
+        finding.primary(self.origin.clone(), why).help(help)
+    }
+
+    fn parameters(&self) -> Option<Diagnostic> {
+        if self.speaks() != "postgresql" {
+            return None;
+        }
+        if self.query.contains('?') {
+            let finding = URLS.error(format!("the URL in {} has a second `?`", self.place));
+            let finding = finding.primary(
+                self.origin.clone(),
+                "it becomes part of the parameter before it",
+            );
+            return Some(
+                finding.help("write `&` in its place: `dsn(…)` already ends in parameters"),
+            );
+        }
+        let is_known = |mode: &str| SSL_MODES.contains(&mode) || mode.contains(FreeText::HOLE);
+        let is_longer = |file: &str| file.starts_with(Tls::AUTHORITY) && file != Tls::AUTHORITY;
+        let is_garbled = self
+            .parameter("sslmode")
+            .is_some_and(|mode| !is_known(mode))
+            || self.parameter("sslrootcert").is_some_and(is_longer);
+        is_garbled.then(|| {
+            self.warning(
+                "has text that runs into a parameter",
+                "`dsn(…)` ends in parameters, not in the database",
+                "begin further parameters with `&`",
+            )
+        })
+    }
+
+    fn protocol(&self) -> Option<Diagnostic> {
+        let scheme = self.scheme.as_str();
+        let (named, ..) = SCHEMES
+            .iter()
+            .find(|(_, plain, tls)| plain.contains(&scheme) || tls.contains(&scheme))?;
+        let speaks = self.speaks();
+        // A service may speak anything on a port.
+        (["postgresql", "redis", "nats"].contains(&speaks) && *named != speaks).then(|| {
+            self.warning(
+                &format!("has the scheme `{scheme}`"),
+                format!("`{}` speaks {speaks}", self.to.component),
+                format!("write `{speaks}://`, or use the address of another component"),
+            )
+        })
+    }
+
+    fn encryption(&self) -> Option<Diagnostic> {
+        let is_served = self.transport != Transport::Plain;
+        let (is_asked, help) = match self.speaks() {
+            "redis" => (
+                self.is_tls()?,
+                format!(
+                    "use `{0}.url()`, or `{0}.if_tls(\"rediss\", \"redis\")` as the scheme",
+                    self.reference()
+                ),
+            ),
+            "postgresql" => match self.parameter("sslmode")? {
+                "disable" => (
+                    false,
+                    "use `.dsn(…)`, or `.ssl_mode()` as the value".to_owned(),
+                ),
+                "require" | "verify-ca" | "verify-full" => (
+                    true,
+                    "use `.dsn(…)`, or `.ssl_mode()` as the value".to_owned(),
+                ),
+                _ => return None,
+            },
+            "http" if is_served => (
+                self.is_tls()?,
+                "use `.if_tls(\"https\", \"http\")` as the scheme".to_owned(),
+            ),
+            _ => return None,
+        };
+        let (what, has) = match (is_asked, is_served) {
+            (false, true) => ("connects without TLS", "expects TLS"),
+            (true, false) => ("asks for TLS", "has none"),
+            (false, false) | (true, true) => return None,
+        };
+        Some(self.warning(
+            what,
+            format!("`{}` {has} at this address", self.to.component),
+            help,
+        ))
+    }
+
+    /// `None` if the scheme is unknown.
+    fn is_tls(&self) -> Option<bool> {
+        SCHEMES.iter().find_map(|(_, plain, tls)| {
+            let is_tls = tls.contains(&self.scheme.as_str());
+            (is_tls || plain.contains(&self.scheme.as_str())).then_some(is_tls)
+        })
+    }
+
+    fn login(&self, has_password: bool) -> Option<Diagnostic> {
+        let name = &self.to.component;
+        if let Some((what, other)) = &self.stranger {
+            let help = format!("use the `.{what}()` that belongs to the address");
+            return Some(self.warning(
+                &format!("has the {what} of `{other}`"),
+                format!("leads to `{name}`"),
+                help,
+            ));
+        }
+        (self.server.login.is_some() && !has_password).then(|| {
+            self.warning(
+                "has no password",
+                format!("`{name}` asks for one"),
+                "add its `.password()` to the URL, or pass that in another variable",
+            )
+        })
+    }
+
+    fn database(&self) -> Option<Diagnostic> {
+        let path = self.path.as_str();
+        if path.is_empty() || path.contains(FreeText::HOLE) {
+            return None;
+        }
+        let (known, name) = (&self.server.inside, &self.to.component);
+        let help = match self.speaks() {
+            "redis" if !path.parse::<u8>().is_ok_and(|number| number < 16) => {
+                format!(
+                    "use `{}.database_url(1)`, with a number from 0 to 15, and begin parameters with `?`",
+                    self.reference()
+                )
+            }
+            "postgresql" if !self.server.open_ended && !known.is_empty() => {
+                let unpooled = path.strip_suffix("_ro").filter(|_| self.is_pooled());
+                if known
+                    .iter()
+                    .any(|own| own == path || Some(own.as_str()) == unpooled)
+                {
+                    return None;
+                }
+                did_you_mean(
+                    path,
+                    known.iter().map(String::as_str),
+                    "describe it with `.database(…)`",
+                )
+            }
+            _ => return None,
+        };
+        Some(self.warning(
+            "names a database that does not exist",
+            format!("`{name}` has no database `{path}`"),
+            help,
+        ))
+    }
+
+    fn authority(&self) -> Option<Diagnostic> {
+        let verifies = match self.speaks() {
+            "postgresql" => self.parameter("sslmode")?.starts_with("verify"),
+            _ => self.is_tls()?,
+        };
+        let is_missing =
+            verifies && self.transport.is_of_cluster() && !self.query.contains(Tls::AUTHORITY);
+        is_missing.then(|| {
+            self.warning(
+                "cannot be verified without the cluster's CA",
+                format!("no variable has the CA of `{}`", self.to.component),
+                "add `.ca_file()` of the same value as the variable that the program reads, such as `.env(\"REDIS_CA_FILE\", cache.url().ca_file())`",
+            )
+        })
+    }
+}

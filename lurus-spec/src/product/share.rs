@@ -1,0 +1,100 @@
+//! Sizes that follow the inventory.
+
+use crate::component::Site;
+use crate::literal::{DiskKind, LiteralError, Size, literal};
+use crate::model::{Host, Meta};
+
+literal! {
+    /// A share of a host's memory or disk. What follows `above` is first set aside for everything else.
+    ///
+    /// Good: `25%`, `50% above 4GiB`. Bad: `0.5`, `0%`, `120%`, `half`.
+    pub struct HostShare(check);
+}
+
+fn check(text: &str) -> Result<(), LiteralError> {
+    let why = "write a percentage from 1 to 100, such as `25%`, or `50% above 4GiB` to set that much aside first";
+    parse(text)
+        .map(drop)
+        .ok_or_else(|| LiteralError::not_a("a share of a host", text, why))
+}
+
+fn parse(text: &str) -> Option<(u64, Size)> {
+    let (percent, rest) = text.split_once('%')?;
+    let aside = match rest {
+        "" => Size::of_bytes(0),
+        _ => rest.strip_prefix(" above ")?.parse().ok()?,
+    };
+    let percent = percent.parse().ok()?;
+    (1..=100).contains(&percent).then_some((percent, aside))
+}
+
+impl HostShare {
+    /// This share of a size, rounded down to a multiple of `step`, and at least one of those.
+    pub(super) fn of(&self, whole: Size, step: Size) -> Size {
+        let (percent, aside) = parse(self.as_str()).expect("a share was parsed");
+        let share = u128::from(whole.saturating_sub(aside).bytes()) * u128::from(percent) / 100;
+        let steps = u64::try_from(share / u128::from(step.bytes())).unwrap_or(u64::MAX);
+        step.saturating_mul(steps.max(1))
+    }
+}
+
+/// The least that the hosts of a component have. Its members are equal, because any of them may have to take over.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Smallest<'a> {
+    /// The host with the least memory.
+    pub(super) memory: &'a Host,
+    /// The host with the smallest disk.
+    pub(super) disk: &'a Host,
+    pub(super) cores: u32,
+    pub(super) has_solid_state_disks: bool,
+}
+
+impl<'a> Smallest<'a> {
+    /// `None` if the component has no host of this site, which a rule reports.
+    pub(super) fn of(meta: &Meta, site: &Site<'a>) -> Option<Self> {
+        let hosts = || meta.hosts().iter().filter_map(|host| site.host(*host));
+        Some(Self {
+            memory: hosts().min_by_key(|host| host.memory)?,
+            disk: hosts().min_by_key(|host| host.disk)?,
+            cores: hosts().map(|host| host.cores).min()?,
+            has_solid_state_disks: hosts().all(|host| {
+                let kind = host.disk_kind.as_ref().map(|set| set.value);
+                matches!(kind, Some(DiskKind::Ssd | DiskKind::Nvme))
+            }),
+        })
+    }
+
+    /// A share of the memory, and how it comes about.
+    pub(super) fn memory(&self, share: &HostShare) -> (Size, String) {
+        let Host { name, memory, .. } = self.memory;
+        let why = format!("{share} of the {memory} of {name}, the host with the least memory");
+        (share.of(*memory, Size::mib(256)), why)
+    }
+
+    /// The same for the disk.
+    pub(super) fn disk(&self, share: &HostShare) -> (Size, String) {
+        let Host { name, disk, .. } = self.disk;
+        let why = format!("{share} of the {disk} of {name}, the host with the smallest disk");
+        (share.of(*disk, Size::gib(1)), why)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_share_is_rounded_down_and_never_nothing() {
+        let of = |share: &str, whole: &str| {
+            let share: HostShare = share.parse().unwrap();
+            share.of(whole.parse().unwrap(), Size::mib(256)).to_string()
+        };
+        assert_eq!(of("50% above 4GiB", "8GiB"), "2GiB");
+        assert_eq!(of("50% above 4GiB", "128GiB"), "62GiB");
+        assert_eq!(of("33%", "16GiB"), "5376MiB");
+        assert_eq!(of("50% above 4GiB", "2GiB"), "256MiB");
+        for bad in ["0.5", "0%", "101%", "50 %", "50% of 4GiB", "50% above", "%"] {
+            assert!(bad.parse::<HostShare>().is_err(), "{bad}");
+        }
+    }
+}

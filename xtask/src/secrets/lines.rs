@@ -1,0 +1,79 @@
+//! Secrets of several lines, such as a PEM key. Stores and their copies have one line for each secret, so such a value is escaped there,
+//! and `fill_template.sh` unescapes it into its file.
+
+use std::collections::BTreeSet;
+
+use lurus_spec::ir::Compiled;
+use lurus_spec::plan::Spelling;
+
+use super::store::Found;
+
+const MARK: &str = "@lines:";
+
+pub(super) fn escaped(text: &str) -> String {
+    let line = text
+        .replace('%', "%25")
+        .replace('\n', "%0A")
+        .replace('\r', "%0D");
+    format!("{MARK}{line}")
+}
+
+/// Refuses such values where a program would get them escaped.
+pub(super) fn judge(found: &Found, compiled: &Compiled) -> Vec<String> {
+    let workloads = compiled.plans.values().flat_map(|plan| &plan.workloads);
+    let mut escaped_in = BTreeSet::new();
+    for (variable, text) in workloads.flat_map(|workload| &workload.env) {
+        let is_for_file = variable.as_str().starts_with("FILE_SECRET_");
+        let secrets = text
+            .secrets()
+            .filter(|(_, spelling)| !is_for_file || *spelling != Spelling::Plain);
+        escaped_in.extend(secrets.map(|(name, _)| name.env_name().to_string()));
+    }
+    let logins = compiled.plans.values().flat_map(|plan| &plan.logins);
+    escaped_in.extend(logins.map(|login| login.password.env_name().to_string()));
+    let wrong = found
+        .iter()
+        .filter(|(name, (value, _))| value.starts_with(MARK) && escaped_in.contains(*name));
+    let problems = wrong.map(|(name, (_, line))| {
+        let secret = name.to_lowercase().replace('_', "-");
+        format!(
+            "line {line}: the value of {name} has several lines, which only a file can hold; \
+             pass it only as `.file(\"/run/secrets/{secret}\", Value::from(secret!(\"{secret}\")))`"
+        )
+    });
+    problems.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use lurus_spec::prelude::*;
+
+    use super::*;
+    use crate::fixture::template::edited;
+
+    #[test]
+    fn only_a_file_takes_several_lines() {
+        let value = escaped("-----A-----\r\n100% %0A &\n");
+        assert_eq!(value, "@lines:-----A-----%0D%0A100%25 %250A &%0A");
+        let found =
+            Found::from(["IN_FILE", "IN_BOTH"].map(|name| (name.to_owned(), (value.clone(), 1))));
+        let described = edited(|mut cluster| {
+            cluster.secret("in-file");
+            cluster.secret("in-both");
+            let signer = Service::new("signer", ImageRef::new("web")).on([HostRef::new("node-3")]);
+            let text = Value::from(secret!("in-file")) + secret!("in-both");
+            cluster.add(
+                signer
+                    .file("/app/keys", text)
+                    .env("KEY", secret!("in-both")),
+            );
+            cluster.survives.clear();
+            cluster
+        });
+        let problems = judge(&found, &described.compiled[0]);
+        assert!(
+            matches!(&problems[..], [only] if only.contains("IN_BOTH")),
+            "{problems:?}"
+        );
+    }
+}
