@@ -2,6 +2,7 @@
 
 import asyncio
 import http.client
+import signal
 import socket
 import ssl
 import sys
@@ -50,8 +51,9 @@ def slow():
         assert request("GET", "/").read() == b"page"
         assert not any(one.done() for one in running), "the page has waited for a slow client"
         assert request("POST", "/upload", iter([b"without ", b"a length"])).read() == b"16"
-        # Django reads such a body as empty, so this shows that the route has opted out.
-        assert request("POST", "/unbuffered/upload", (time.sleep(0.2) or b"late" for _ in range(2))).read() == b"0"
+        for route, framing in (("", b"whole"), ("/unbuffered", b"chunked")):
+            late = (time.sleep(0.5) or b"late" for _ in range(1))
+            assert request("POST", f"{route}/framing", late).read() == framing, route
         for one in running:
             one.result()
 
@@ -64,6 +66,9 @@ def crowd():
 
 
 def echo():
+    # The test ends it so.
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+
     async def answer(reader, writer):
         try:
             is_stream = b"websocket" in await reader.readuntil(b"\r\n\r\n")
