@@ -104,6 +104,8 @@ fn each_part_of_a_url_is_compared_with_its_endpoint() {
     ] {
         finds(with(url(value)), "Warning L1223", words);
     }
+    let portless = url(login() + db().host() + "/app").env("OTHER", db().dsn("app"));
+    finds(with(portless), "Warning L1223", "has no port");
     // Otherwise `L0420` would miss the other halves.
     let mixed = url(login() + db().host() + ":" + cache().port());
     let mixed = mixed.env("PORT", db().port()).env("HOST", cache().host());

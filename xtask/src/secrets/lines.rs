@@ -8,7 +8,7 @@ use lurus_spec::plan::Spelling;
 
 use super::store::Found;
 
-const MARK: &str = "@lines:";
+pub(super) const MARK: &str = "@lines:";
 
 pub(super) fn escaped(text: &str) -> String {
     let line = text

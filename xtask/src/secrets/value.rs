@@ -82,6 +82,7 @@ pub(super) fn warn_of_syntax(found: &Found, secrets: &BTreeMap<String, &Secret>,
         if secrets
             .get(name)
             .is_none_or(|secret| secret.given.is_none())
+            || value.starts_with(super::lines::MARK)
         {
             continue;
         }

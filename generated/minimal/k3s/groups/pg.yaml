@@ -2901,7 +2901,7 @@ data:
             with open(PAST.data / "postgresql.auto.conf", "a") as settings:
                 settings.write("default_transaction_read_only = on\nautovacuum = off\n")
             Database(is_past=True).run("SELECT pg_reload_conf()")
-            print(f"The recovered server has {target}. `psql --past` queries it, a restore without --to takes its data, and `--past --discard` deletes it.")
+            print(f"The recovered server has {target}. `psql --past` queries it, a restore of that time takes its data, and `--past --discard` deletes it.")
         elif not PAST.processes():
             start_again()
         PAST.keep(when=target)
@@ -3700,7 +3700,7 @@ data:
         check_writable(table)
         copy = restored(table)
         if not copy.exists():
-            raise Refusal(f"There is no {copy.sql} to take rows from: add --to TIME.")
+            raise Refusal(f"There is no {copy.sql} to take rows from: add --to TIME. The time of the recovered server, if one runs, costs no second recovery.")
         if changed := set(table.definition()) ^ set(copy.definition()):
             raise Refusal(
                 f"{table.sql} and {copy.sql} differ in these columns: {', '.join(sorted(changed))}. The live table is unchanged. "
@@ -4605,6 +4605,8 @@ data:
         try:
             for database in server.databases():
                 databases.warn_of_move(database, route.target)
+            if slots := server.Database().values("SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'logical' ORDER BY 1"):
+                print(f"Whoever reads the logical slots ({', '.join(slots)}) has to start over from a new snapshot.")
         except Refusal:
             print("PostgreSQL does not answer, so it is not known whether a database was moving in at that time.")
         if route.target:
@@ -4845,7 +4847,7 @@ spec:
         app.kubernetes.io/managed-by: lurus
         lurus/scope: minimal-pg
       annotations:
-        lurus/config: "1bfa391cf9813dd2"
+        lurus/config: "4b81fbb122c06be6"
         lurus/recipe: "f3d208a94dc64a7c"
     spec:
       serviceAccountName: pg

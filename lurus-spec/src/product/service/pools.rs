@@ -89,7 +89,7 @@ fn pools(view: &View<'_>, report: &mut Report) {
         }
         let services = ticked(pools.iter().map(|(service, ..)| service));
         report.push(finding.help(format!(
-            "lower the pools of {services}, or raise the connection limit of `{component}`"
+            "lower the pools of {services} to {takes} in all, or raise the connection limit of `{component}`"
         )));
     }
 }
@@ -151,7 +151,10 @@ fn through_proxies(view: &View<'_>, report: &mut Report) {
             false if pooled > 0 => "connect through the PgBouncer".to_owned(),
             false => limit.raised_to(sum),
         };
-        report.push(finding.help(format!("lower the pools, or {advice}")));
+        report.push(finding.help(format!(
+            "lower the pools to {} on each host, or {advice}",
+            admitted.saturating_sub(pooled)
+        )));
     }
 }
 

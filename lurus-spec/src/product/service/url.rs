@@ -51,6 +51,7 @@ const SSL_MODES: [&str; 7] = [
 #[derive(Clone, Copy)]
 enum Hole<'v> {
     Address(&'v EndpointRef),
+    Host(&'v EndpointRef),
     Port(&'v EndpointRef),
     Password(&'v EndpointRef),
     Other,
@@ -81,6 +82,7 @@ pub(super) struct Url<'v> {
     transport: Transport,
     /// Another component whose port or password it has.
     stranger: Option<(&'static str, Name)>,
+    lacks_port: bool,
     place: String,
     pub(super) origin: Origin,
 }
@@ -136,7 +138,8 @@ impl<'v> Endpoints<'v> {
                     text += "://";
                     Hole::Address(endpoint)
                 }
-                Part::Addresses(to) | Part::Host(to) => Hole::Address(to),
+                Part::Addresses(to) => Hole::Address(to),
+                Part::Host(to) => Hole::Host(to),
                 Part::Port(to) => Hole::Port(to),
                 Part::Password(endpoint) | Part::PasswordOf { endpoint, .. } => {
                     Hole::Password(endpoint)
@@ -171,7 +174,7 @@ impl<'v> Endpoints<'v> {
                 .range(at..at + 3 + authority.len())
                 .map(|(_, hole)| *hole);
             let to = own.clone().find_map(|hole| match hole {
-                Hole::Address(to) => Some(to),
+                Hole::Address(to) | Hole::Host(to) => Some(to),
                 Hole::Port(_) | Hole::Password(_) | Hole::Other => None,
             })?;
             let stranger = own.find_map(|hole| match hole {
@@ -181,8 +184,14 @@ impl<'v> Endpoints<'v> {
                 Hole::Password(of) if self.owner(of) != self.owner(to) => {
                     Some(("password", of.component.clone()))
                 }
-                Hole::Address(_) | Hole::Port(_) | Hole::Password(_) | Hole::Other => None,
+                Hole::Address(_)
+                | Hole::Host(_)
+                | Hole::Port(_)
+                | Hole::Password(_)
+                | Hole::Other => None,
             });
+            let last = (at + 3 + authority.len()).checked_sub(FreeText::HOLE.len_utf8());
+            let lacks_port = matches!(last.and_then(|at| holes.get(&at)), Some(Hole::Host(_)));
             let endpoint = self.answering(to)?;
             Some(Url {
                 // As in `postgresql+psycopg`.
@@ -197,6 +206,7 @@ impl<'v> Endpoints<'v> {
                     .map_or(Some(endpoint), |behind| self.get(behind))?,
                 transport: self.transport(to),
                 stranger,
+                lacks_port,
                 place: typed.place.to_string(),
                 origin: typed.origin.clone(),
             })
@@ -248,8 +258,12 @@ fn urls(view: &View<'_>, report: &mut Report) {
                 matches!(part, Part::Password(endpoint) | Part::PasswordOf { endpoint, .. } | Part::Urls { endpoint, .. }
                     if endpoints.owner(endpoint) == endpoints.owner(&url.to))
             });
+            // `L0420` reports a service that has the port nowhere, and a program may read it from a variable of its own.
+            let has_address = parts().any(|part| matches!(part, Part::Addresses(endpoint) | Part::Urls { endpoint, .. } if *endpoint == url.to));
+            let has_port = parts().any(|part| matches!(part, Part::Port(of) if *of == url.to));
             let finding = (url.parameters())
                 .or_else(|| url.protocol())
+                .or_else(|| url.port().filter(|_| has_address && !has_port))
                 .or_else(|| url.encryption().filter(|_| !is_told_of_tls))
                 .or_else(|| url.login(has_password))
                 .or_else(|| url.database())
@@ -311,6 +325,16 @@ impl Url<'_> {
                 "has text that runs into a parameter",
                 "`dsn(…)` ends in parameters, not in the database",
                 "begin further parameters with `&`",
+            )
+        })
+    }
+
+    fn port(&self) -> Option<Diagnostic> {
+        self.lacks_port.then(|| {
+            self.warning(
+                "has no port",
+                "at the default port, another server or none may answer",
+                "add `\":\"` and the `.port()` of the same endpoint",
             )
         })
     }

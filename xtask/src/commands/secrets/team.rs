@@ -80,7 +80,7 @@ Examples:
 Example:
   pass show shop/smtp | cargo xtask secrets set shop SMTP_PASSWORD
 
-The value is one line of at most 64 KiB. The first value of a sealed secret needs no key.
+The value has at most 64 KiB, and several lines only if it goes into a file. The first value of a sealed secret needs no key.
 On hosts, the next rollout deploys a third-party value. Any other needs `secrets rotate`."
     )]
     Set {

@@ -75,7 +75,7 @@ def recover(target: str) -> str:
         with open(PAST.data / "postgresql.auto.conf", "a") as settings:
             settings.write("default_transaction_read_only = on\nautovacuum = off\n")
         Database(is_past=True).run("SELECT pg_reload_conf()")
-        print(f"The recovered server has {target}. `psql --past` queries it, a restore without --to takes its data, and `--past --discard` deletes it.")
+        print(f"The recovered server has {target}. `psql --past` queries it, a restore of that time takes its data, and `--past --discard` deletes it.")
     elif not PAST.processes():
         start_again()
     PAST.keep(when=target)

@@ -78,7 +78,7 @@ def check_restored(table: Table) -> Table:
     check_writable(table)
     copy = restored(table)
     if not copy.exists():
-        raise Refusal(f"There is no {copy.sql} to take rows from: add --to TIME.")
+        raise Refusal(f"There is no {copy.sql} to take rows from: add --to TIME. The time of the recovered server, if one runs, costs no second recovery.")
     if changed := set(table.definition()) ^ set(copy.definition()):
         raise Refusal(
             f"{table.sql} and {copy.sql} differ in these columns: {', '.join(sorted(changed))}. The live table is unchanged. "

@@ -39,6 +39,8 @@ def check(target: str) -> None:
     try:
         for database in server.databases():
             databases.warn_of_move(database, route.target)
+        if slots := server.Database().values("SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'logical' ORDER BY 1"):
+            print(f"Whoever reads the logical slots ({', '.join(slots)}) has to start over from a new snapshot.")
     except Refusal:
         print("PostgreSQL does not answer, so it is not known whether a database was moving in at that time.")
     if route.target:
