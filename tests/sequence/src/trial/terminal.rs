@@ -57,7 +57,8 @@ impl Trial<'_> {
             text,
             code: child.wait()?.code(),
         };
-        if outcome.succeeded() {
+        // Removing a lock ends no outage.
+        if outcome.succeeded() && !line.ends_with("--unlock") {
             for (_, time) in &mut self.announced {
                 time.end = time.end.min(now());
             }
