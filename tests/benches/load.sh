@@ -8,7 +8,7 @@ cd "$(dirname "$0")/../.."
 . tests/rollout/hosts.sh
 export LC_NUMERIC=C
 # shellcheck disable=SC2034
-package=tests/shop scenarios=(start fill against_pgtune costs edge)
+program=shop-edited package=tests/shop scenarios=(start fill against_pgtune costs edge)
 rounds=${ROUNDS:-3} lasting=${LASTING:-10} certificate=$work/generated/shop/provided/web
 
 programs() { get_programs shop shop-edited; }
