@@ -209,7 +209,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: node-1
-      lurus.config: "11c72900863ffaa0"
+      lurus.config: "0faa60f32dd4a216"
   nginx-2:
     image: "nginx:1.30.8-alpine"
     user: "101:101"
@@ -268,7 +268,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: node-2
-      lurus.config: "11c72900863ffaa0"
+      lurus.config: "0faa60f32dd4a216"
   nginx-3:
     image: "nginx:1.30.8-alpine"
     user: "101:101"
@@ -327,7 +327,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: node-3
-      lurus.config: "11c72900863ffaa0"
+      lurus.config: "0faa60f32dd4a216"
   nginx-exporter-1:
     image: "nginx/nginx-prometheus-exporter:1.5.3"
     command:

@@ -219,7 +219,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-1
-      lurus.config: "dcf6080ab0909132"
+      lurus.config: "5395c882a124c9aa"
   haproxy-2:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -276,7 +276,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-2
-      lurus.config: "dcf6080ab0909132"
+      lurus.config: "5395c882a124c9aa"
   haproxy-3:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -333,7 +333,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-3
-      lurus.config: "dcf6080ab0909132"
+      lurus.config: "5395c882a124c9aa"
   pg-1:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:

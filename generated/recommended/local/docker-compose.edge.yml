@@ -209,7 +209,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: app-1
-      lurus.config: "45bd21b0cedef6fd"
+      lurus.config: "74634ee598eac631"
   nginx-2:
     image: "nginx:1.30.8-alpine"
     user: "101:101"
@@ -268,7 +268,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: app-2
-      lurus.config: "45bd21b0cedef6fd"
+      lurus.config: "74634ee598eac631"
   nginx-3:
     image: "nginx:1.30.8-alpine"
     user: "101:101"
@@ -327,7 +327,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: app-3
-      lurus.config: "45bd21b0cedef6fd"
+      lurus.config: "74634ee598eac631"
   nginx-exporter-1:
     image: "nginx/nginx-prometheus-exporter:1.5.3"
     command:
