@@ -12,7 +12,7 @@ mod request;
 mod resume;
 mod site;
 mod step;
-mod time;
+pub(crate) mod time;
 mod without;
 
 use std::fs::File;

@@ -5,7 +5,7 @@ use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp, ZonedDateTime};
 
 /// A time that is not after `now`, with a line about what was assumed.
-pub(super) fn past(text: &str, now: &ZonedDateTime) -> Result<(Timestamp, Option<String>), String> {
+pub(crate) fn past(text: &str, now: &ZonedDateTime) -> Result<(Timestamp, Option<String>), String> {
     let (time, note) = read(text.trim(), now)?;
     match time > now.timestamp() {
         true => Err(format!(
