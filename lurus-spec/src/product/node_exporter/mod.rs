@@ -6,6 +6,7 @@
 mod lower;
 mod observe;
 mod operations;
+mod upkeep;
 
 #[cfg(test)]
 mod tests;

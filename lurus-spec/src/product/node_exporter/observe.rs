@@ -281,7 +281,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
             )
             .silent(&[(&expires, "1209600x90")]),
         );
-    let group = with_readiness(group);
+    let group = super::upkeep::with_alerts(with_readiness(group));
     if !has_certificates {
         return group;
     }

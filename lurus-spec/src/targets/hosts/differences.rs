@@ -24,6 +24,9 @@ mod tests;
 /// The name of the script in the folder of a host.
 pub(super) const SCRIPT: &str = "differences.sh";
 
+/// Shell functions that tell whether a host has updates that only a reboot applies.
+pub const NEEDS_REBOOT: &str = include_str!("reboot.sh");
+
 const TEMPLATE: &str = include_str!("differences.sh.hbs");
 
 /// Values for `differences.sh.hbs`.
@@ -202,11 +205,12 @@ fn tell(plan: &Plan) -> String {
     let (find, series) = (task::find_files(plan), Comparison::SERIES);
     let (chain, expiry) = (Content::CHAIN, Content::EXPIRY);
     format!(
-        r#"# Records this host's drift and certificate expiry dates as metrics. Its unit calls this: `systemctl start {unit}`.
+        r#"# Records this host's drift, pending reboot and certificate expiry dates as metrics. Its unit calls this: `systemctl start {unit}`.
 export LC_ALL=C
 told={told}
 mkdir -p {folder}
 
+{NEEDS_REBOOT}
 {find}script=$(dirname "$file")/{SCRIPT}
 if [ ! -f "$script" ]; then
     echo "nothing is compared before the files of {project} are on this host"
@@ -216,6 +220,7 @@ differences=$(sh "$script") || exit
 printf '%s\n' "$differences"
 # Two equal lines, or bytes that are not UTF-8, would invalidate all metrics in the folder.
 {{
+    pending_reboot /run/{project}.reboot-required
     echo '# TYPE {series} gauge'
     printf '%s\n' "$differences" | cut -f 1 | tr -d '\000-\011\013-\037\177' | iconv -c -f UTF-8 -t UTF-8 | sort -u |
         sed -n 's/[\\"]/\\&/g; s/..*/{series}{{what="&"}} 1/p'
