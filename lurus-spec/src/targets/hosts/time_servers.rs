@@ -78,6 +78,7 @@ impl<'a> TimeServers<'a> {
 
     fn settings(&self, host: &HostName) -> String {
         let mut out = "# Steps a wrong clock at boot; afterwards it is only slewed.\nmakestep 1.0 3\nrtcsync\n".to_owned();
+        out += "# With NTS sources, as on Ubuntu, chrony would otherwise never fall back to the other hosts.\nauthselectmode ignore\n";
         if self.callers(host).is_empty() {
             return out;
         }
