@@ -92,10 +92,17 @@ pub mod __private {
     pub use std::string::{String, ToString};
     pub use std::vec::Vec;
 
+    pub use crate::check::production::undeclared_risk;
+    pub use crate::model::public::{
+        PublicAddress, bracketed, is_public, public_addresses, with_public,
+    };
+    pub use crate::model::statements::Statements;
     pub use crate::plan::details::{Derived, derived, member_list, past_server, temporary_login};
     pub use crate::plan::member_list::{Entry, Listed, MemberList};
     pub use crate::plan::past_server::PastServer;
     pub use crate::plan::temporary_login::TemporaryLogin;
     pub use crate::record::resized::recorded;
+    pub use crate::targets::hosts::differences::NEEDS_REBOOT;
+    pub use crate::targets::hosts::journal::journal_tag;
     pub use crate::targets::local::machine::{CHECK_MACHINE, PORT_OFFSET, PORT_PREFIX};
 }

@@ -16,6 +16,7 @@ use std::fmt;
 
 use crate::component::{Cluster, Leftover};
 use crate::file_tree::{File, FileTree, TreePath, header};
+use crate::model::public::public_addresses;
 use crate::model::{
     ChangeCosts, Encryption, Host, Inventory, Omitted, OptionCost, OptionDoc, Prefix, Setting,
     Upgrade,
@@ -147,6 +148,9 @@ impl Record {
         record.say_all("book", languages);
         record.say_all("network", network);
         record.say_all("trusts", trusted);
+        let statements = &inventory.statements;
+        record.say_all("trusts_public", &statements.trusts_public);
+        record.say_all("journal", &statements.journal);
         record.say_all("without_tls", without_tls);
         record.say_all("operators", operators);
         record.say_all("target", targets);
@@ -182,7 +186,12 @@ impl Record {
         if let Some(origin) = without_connection_files {
             say("without_connection_files", true.to_string(), origin);
         }
-        if *development {
+        if let Some(origin) = &statements.without_failover {
+            say("without_failover", true.to_string(), origin);
+        }
+        if let Some(origin) = &statements.disposable {
+            say("disposable", true.to_string(), origin);
+        } else if *development {
             say("development", true.to_string(), &name.origin);
         }
         for (what, target) in omitted {
@@ -286,7 +295,7 @@ impl Record {
             }
         }
         for host in inventory.hosts() {
-            self.say_host(host);
+            self.say_host(inventory, host);
         }
         for pin in inventory.images() {
             let subject = Subject::Image(pin.name.to_string());
@@ -294,7 +303,7 @@ impl Record {
         }
     }
 
-    fn say_host(&mut self, host: &Host) {
+    fn say_host(&mut self, inventory: &Inventory, host: &Host) {
         let mut say = |option: &str, value: String, origin: &Origin| {
             let subject = Subject::Host(host.name.to_string());
             self.say(subject, option, value, Some(origin.clone()));
@@ -312,8 +321,8 @@ impl Record {
         if let Some(zone) = &host.zone {
             say("zone", zone.to_string(), &host.zone_origin);
         }
-        if let Some(Setting { value, origin }) = &host.public {
-            say("public", value.to_string(), origin);
+        for public in public_addresses(inventory, &host.name) {
+            say(public.key(), public.ip.to_string(), &public.origin);
         }
         if let Some(Setting { value, origin }) = &host.ssh_address {
             say("ssh_address", value.to_string(), origin);

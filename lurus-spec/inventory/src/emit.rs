@@ -73,6 +73,16 @@ fn site_module(name: &str, site: &Site) -> String {
                 quote!(::lurus_spec::model::rows::with_local_range(#value, #path, #name, #range));
         }
     }
+    let public = site.hosts.iter().filter_map(|host| {
+        host.public_ipv6.as_ref().or(host.public_nat.as_ref())?;
+        let name = &host.name.value;
+        let [ipv6, nat] = [&host.public_ipv6, &host.public_nat]
+            .map(|text| some_or_none(text.as_ref().map(placed)));
+        Some(quote!((#name, #ipv6, #nat)))
+    });
+    if let rows @ [_, ..] = &Vec::from_iter(public)[..] {
+        value = quote!(::lurus_spec::__private::with_public(#value, #path, &[#(#rows),*]));
+    }
     let inventory = quote! {
         pub fn inventory() -> Inventory {
             #value

@@ -3,7 +3,9 @@
 //! In: one table per host. Out: hosts with their addresses and their size, which is either written as numbers or taken
 //! from the catalogue of instance types. This module does not check whether addresses are inside their networks.
 
-use lurus_literal::{DiskKind, HostName, Ip, Name, OpenPort, Port, Size, SshAddress, SshUser};
+use lurus_literal::{
+    DiskKind, HostName, Ip, Name, OpenPort, Port, PublicIpv6, Size, SshAddress, SshUser,
+};
 use lurus_report::{Diagnostic, nearest};
 use toml::de::DeValue;
 
@@ -20,12 +22,14 @@ const DISK: Key = required("disk", "disk = \"100GiB\"");
 const DISK_KIND: Key = optional("disk_kind", "disk_kind = \"ssd\"");
 const ZONE: Key = optional("zone", "zone = \"a\"");
 const PUBLIC: Key = optional("public", "public = \"203.0.113.7\"");
+const PUBLIC_IPV6: Key = optional("public_ipv6", "public_ipv6 = \"2001:db8:1::1\"");
+const PUBLIC_NAT: Key = optional("public_nat", "public_nat = \"203.0.113.7\"");
 const SSH_ADDRESS: Key = optional("ssh_address", "ssh_address = \"203.0.113.7\"");
 const SSH_USER: Key = optional("ssh_user", "ssh_user = \"admin\"");
 const SSH_PORT: Key = optional("ssh_port", "ssh_port = 2222");
 const OPEN_PORTS: Key = optional("open_ports", "open_ports = [\"8080/tcp\", \"51820/udp\"]");
 
-const HINTS: [Hint; 3] = [
+const HINTS: [Hint; 5] = [
     (
         &[
             "ssh",
@@ -44,6 +48,14 @@ const HINTS: [Hint; 3] = [
     (
         &["public_ip", "public_address", "external_ip"],
         "write `public = \"203.0.113.7\"`",
+    ),
+    (
+        &["ipv6", "public6", "public_v6"],
+        "write `public_ipv6 = \"2001:db8:1::1\"`",
+    ),
+    (
+        &["nat", "elastic_ip"],
+        "write `public_nat = \"203.0.113.7\"`",
     ),
     (
         &["ports", "firewall"],
@@ -90,6 +102,8 @@ impl Reading<'_> {
             disk_kind,
             zone,
             public,
+            public_ipv6,
+            public_nat,
             ssh_address,
             ssh_user,
             ssh_port,
@@ -107,6 +121,8 @@ impl Reading<'_> {
                 DISK_KIND,
                 ZONE,
                 PUBLIC,
+                PUBLIC_IPV6,
+                PUBLIC_NAT,
                 SSH_ADDRESS,
                 SSH_USER,
                 SSH_PORT,
@@ -127,7 +143,11 @@ impl Reading<'_> {
         let disk_kind =
             disk_kind.and_then(|field| self.text::<DiskKind>(&field, &what, DISK_KIND.example));
         let zone = zone.and_then(|field| self.text::<Name>(&field, &what, ZONE.example));
-        let public = public.and_then(|field| self.text::<Ip>(&field, &what, PUBLIC.example));
+        let public = public.and_then(|field| self.public(&field, &what));
+        let public_ipv6 = public_ipv6
+            .and_then(|field| self.text::<PublicIpv6>(&field, &what, PUBLIC_IPV6.example));
+        let public_nat =
+            public_nat.and_then(|field| self.text::<Ip>(&field, &what, PUBLIC_NAT.example));
         let ssh_address = ssh_address
             .and_then(|field| self.text::<SshAddress>(&field, &what, SSH_ADDRESS.example));
         let ssh_user =
@@ -144,11 +164,25 @@ impl Reading<'_> {
             disk_kind,
             zone,
             public,
+            public_ipv6,
+            public_nat,
             ssh_address,
             ssh_user,
             ssh_port,
             open_ports,
         })
+    }
+
+    fn public(&mut self, field: &Entry<'_>, what: &str) -> Option<Located<String>> {
+        if let DeValue::String(text) = field.value
+            && let Ok(address) = text.parse::<PublicIpv6>()
+        {
+            let title = format!("`public` of {what} takes an IPv4 address");
+            let help = format!("write `public_ipv6 = \"{address}\"`");
+            self.refuse(&field.value_origin, title, "", help);
+            return None;
+        }
+        self.text::<Ip>(field, what, PUBLIC.example)
     }
 
     fn ssh_port(&mut self, field: &Entry<'_>, what: &str) -> Option<Located<String>> {

@@ -31,6 +31,7 @@
 //! instance = "ecs.r7.xlarge"
 //! disk = "200GiB"
 //! public = "203.0.113.7"
+//! public_ipv6 = "2001:db8:1::1"
 //! ssh_address = "203.0.113.7"
 //! ssh_user = "admin"
 //! ssh_port = 2222
@@ -63,8 +64,10 @@
 //! | `disk` | yes | its disk space, such as `100GiB` |
 //! | `disk_kind` | no | `ssd`, `nvme`, `hdd` or `network` |
 //! | `zone` | no | its failure domain, such as a rack or a data centre |
-//! | `public` | no | an internet address on one of its interfaces; the edge also listens there |
-//! | `ssh_address` | no | the IPv4 address or DNS name for ssh; by default, `~/.ssh/config` decides |
+//! | `public` | no | a public IPv4 address on one of its interfaces; the edge also listens there |
+//! | `public_ipv6` | no | the same for IPv6 |
+//! | `public_nat` | no | a public IPv4 address that the provider translates to its private one, such as an Elastic IP; DNS advice names it, and commands request the site there |
+//! | `ssh_address` | no | the IPv4 address, IPv6 address or DNS name for ssh; by default, `~/.ssh/config` decides |
 //! | `ssh_user` | no | the account for ssh; by default, `~/.ssh/config` decides |
 //! | `ssh_port` | no | the port of sshd, which the firewall opens instead of 22 |
 //! | `open_ports` | no | ports of programs outside the cluster, which the firewall opens to everybody |

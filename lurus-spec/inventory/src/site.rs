@@ -52,6 +52,8 @@ pub(crate) struct Host {
     pub(crate) disk_kind: Option<Located<String>>,
     pub(crate) zone: Option<Located<String>>,
     pub(crate) public: Option<Located<String>>,
+    pub(crate) public_ipv6: Option<Located<String>>,
+    pub(crate) public_nat: Option<Located<String>>,
     pub(crate) ssh_address: Option<Located<String>>,
     pub(crate) ssh_user: Option<Located<String>>,
     pub(crate) ssh_port: Option<Located<String>>,

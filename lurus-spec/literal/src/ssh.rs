@@ -1,15 +1,17 @@
 //! In: a text. Out: the address or the user of an ssh login. Each is one word for a shell and for `ssh_config`, and
 //! `ssh` never takes it for an option.
 
-use crate::{DomainName, Ip, LiteralError, literal};
+use core::net::IpAddr;
+
+use crate::{DomainName, LiteralError, literal};
 
 /// The longest user name that `useradd` accepts, in characters.
 const USER_MAX: usize = 32;
 
 literal! {
-    /// The address at which ssh reaches a host: an IPv4 address or a DNS name.
+    /// The address at which ssh reaches a host: an IP address or a DNS name.
     ///
-    /// Good: `203.0.113.7`, `node-1.example.com`. Bad: `admin@203.0.113.7`, `203.0.113.7:2222`, `-v`.
+    /// Good: `203.0.113.7`, `2001:db8::7`, `node-1.example.com`. Bad: `admin@203.0.113.7`, `203.0.113.7:2222`, `-v`.
     pub struct SshAddress(check_address);
 }
 
@@ -22,14 +24,14 @@ literal! {
 }
 
 fn check_address(text: &str) -> Result<(), LiteralError> {
-    if text.parse::<Ip>().is_ok() || text.parse::<DomainName>().is_ok() {
+    if text.parse::<IpAddr>().is_ok() || text.parse::<DomainName>().is_ok() {
         return Ok(());
     }
     let why = match (text.contains('@'), text.matches(':').count()) {
         (true, _) => "write the user separately, as in `ssh_user = \"admin\"`",
         (false, 1) => "write the port separately, as in `ssh_port = 2222`",
         (false, _) => {
-            "write an IPv4 address or a DNS name in lower case, such as `203.0.113.7` or `node-1.example.com`"
+            "write an IP address or a DNS name in lower case, such as `203.0.113.7`, `2001:db8::7` or `node-1.example.com`"
         }
     };
     Err(LiteralError::not_a("an ssh address", text, why))

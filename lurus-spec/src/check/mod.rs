@@ -83,6 +83,8 @@ pub mod loss;
 
 pub(crate) mod plain;
 
+pub(crate) mod production;
+
 pub mod plan;
 
 pub mod recovery;
@@ -123,6 +125,7 @@ pub const RULES: &[Rule] = &[
     placement::QUORUM_SIZE,
     placement::QUORUM_SPREAD,
     placement::PLACED,
+    production::BACKED_UP,
     port::ONE_LISTENER,
     port::RESERVED,
     port::LEFT_OPEN,
@@ -147,6 +150,7 @@ pub const RULES: &[Rule] = &[
     encryption::REFUSED,
     encryption::SERVES,
     encryption::WITHOUT,
+    private::TRUSTED,
     platform::ANSWERED,
     platform::KEPT,
     platform::LED,

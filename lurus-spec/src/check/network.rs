@@ -1,10 +1,12 @@
 //! Checks of networks, the addresses of hosts on them, and the networks that components listen on.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use crate::check::{SHOWN, endpoint_in, range_with, shared};
 use crate::component::{Check, Declaration, Reach, Rule, View, at_each, name_of, ticked};
 use crate::literal::{Cidr, Ip, Name};
+use crate::model::public::{is_public, public_addresses};
 use crate::model::{Address, Host, HostRef, Network, NetworkRef, Setting};
 use crate::plan::Outside;
 use crate::report::{Diagnostic, Origin, Report, nearest};
@@ -216,6 +218,13 @@ fn addresses(view: &View<'_>, report: &mut Report) {
         for address in &host.addresses {
             report.extend(address_of(host, address, &networks));
         }
+        for nat in public_addresses(inventory, &host.name) {
+            if nat.is_translated && !is_public(nat.ip) {
+                report.push(ADDRESSES.error(format!("{} cannot be the public address of {}", nat.ip, host.name))
+.primary(nat.origin, "the internet does not reach this")
+.help("write the public address that the provider's console shows for the host"));
+            }
+        }
         if let Some(Setting { value, origin }) = &host.public
             && let Some(nowhere) = NOWHERE.iter().find(|range| range.contains(*value))
         {
@@ -328,8 +337,15 @@ fn address_once(view: &View<'_>, report: &mut Report) {
     }
     let addresses = hosts().flat_map(|host| {
         let addresses = host.addresses.iter();
-        let own = addresses.map(|address| (address.ip, Some(&address.network), &address.origin));
-        let public = host.public.iter().map(|set| (set.value, None, &set.origin));
+        let own = addresses.map(|address| {
+            (
+                IpAddr::from(address.ip.addr()),
+                Some(&address.network),
+                address.origin.clone(),
+            )
+        });
+        let public = public_addresses(view.site.inventory, &host.name).into_iter();
+        let public = public.map(|public| (public.ip, None, public.origin));
         own.chain(public)
             .map(move |(ip, network, origin)| (ip, (host, network, origin)))
     });
@@ -342,12 +358,10 @@ fn address_once(view: &View<'_>, report: &mut Report) {
             }
             false => "give each host its own address",
         };
-        let places = owners
-            .into_iter()
-            .map(|(host, network, origin)| match network {
-                Some(network) => (origin, format!("{} on network {network}", host.name)),
-                None => (origin, format!("the public address of {}", host.name)),
-            });
+        let places = owners.iter().map(|(host, network, origin)| match network {
+            Some(network) => (origin, format!("{} on network {network}", host.name)),
+            None => (origin, format!("the public address of {}", host.name)),
+        });
         report.push(at_each(finding, places).help(help));
     }
 }

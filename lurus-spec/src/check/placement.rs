@@ -10,14 +10,14 @@ use crate::words::listed;
 
 pub(super) const QUORUM_SIZE: Rule = Rule {
     code: "L0201",
-    ensures: "Ensure a quorum has 3, 5 or 7 members, or a single one in a development cluster.",
+    ensures: "Ensure a quorum has 3, 5 or 7 members, or a single one in a cluster without failover.",
     explain: r"A quorum keeps working while a majority of them is alive. A majority of 3 is 2, and a majority of 4 is 3:
 the fourth member is one more that can fail, but the group does not survive more failures. Two members are worse than
 one, because both must be alive. With more than seven, every write waits for a majority of many disks, without any
 benefit.
 
 Place the component on 3 hosts (one may be lost), on 5 (two) or on 7 (three). A single member is lost with its host; if
-that is acceptable, call `.development()` on the cluster.",
+that is acceptable, call `.without_failover()` on the cluster.",
     source: "etcd, FAQ: why an odd number of members, and what is the maximum; Raft (Ongaro 2014)",
     check: Check::Described(quorum_size),
 };
@@ -61,7 +61,7 @@ fn quorum_size(view: &View<'_>, report: &mut Report) {
         };
         let why = match count {
             3 | 5 | 7 => continue,
-            1 if view.cluster.development => continue,
+            1 if view.cluster.allows_one_member() => continue,
             1 => "losing its host stops it".to_owned(),
             2 => "both must be alive".to_owned(),
             4 | 6 => format!(
@@ -73,7 +73,7 @@ fn quorum_size(view: &View<'_>, report: &mut Report) {
         let (members, help) = match count {
             1 => (
                 "member",
-                "place it on 3 hosts, or call `.development()` on the cluster",
+                "place it on 3 hosts, or call `.without_failover()` on the cluster",
             ),
             _ => ("members", "place it on 3, 5 or 7 hosts"),
         };

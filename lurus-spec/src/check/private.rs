@@ -7,6 +7,7 @@ use crate::check::plain::{Kind, Plain, plain};
 use crate::check::{SHOWN, endpoint_in, range_with};
 use crate::component::{Check, Rule, Transport, View, at_each, name_of, ticked};
 use crate::literal::{Cidr, Ip, Name};
+use crate::model::public::NOT_PUBLIC;
 use crate::model::{Network, NetworkRef};
 use crate::plan::Outside;
 use crate::report::{Origin, Report};
@@ -41,10 +42,23 @@ rules. Such addresses are scanned all the time, and open services are taken over
 
 Give the hosts an address on a private network and let the component listen there, with `.network(…)`: addresses of
 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16 and 100.64.0.0/10 cannot be reached from outside. If the range only looks
-public and is not routed anywhere, declare that on the cluster, with `.trusts(networks::…)`. Components that serve users, such as
+public and is not routed anywhere, declare that on the cluster, with `.trusts_public(networks::…)`. Components that serve users, such as
 Nginx, may listen on public addresses.",
     source: "RFC 1918; RFC 6598; CIS Docker Benchmark 5.14: bind incoming traffic to a specific host interface",
     check: Check::Described(public),
+};
+
+pub(super) const TRUSTED: Rule = Rule {
+    code: "L0708",
+    ensures: "Warn if a network with public addresses is trusted like a private one.",
+    explain: r"The edge passes requests to services in plaintext, with their cookies and passwords, and metrics travel in the same way.
+`.trusts(…)` allows that on a private network. Between public addresses, everybody on the path can read and change this traffic.
+
+Put the hosts on their provider's private network, or join them with WireGuard: the manual's page Rented servers has the steps.
+Do so even with one host, which can then get others without a change of its address. If the range is your own and its packets never
+leave your network, write `.trusts_public(…)` in place of `.trusts(…)`.",
+    source: "RFC 1918; RFC 6598",
+    check: Check::Described(trusted),
 };
 
 fn in_clear(view: &View<'_>, report: &mut Report) {
@@ -64,7 +78,6 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
         let Some(network) = open.filter(|_| matters && !view.trusts(network)) else {
             continue;
         };
-        let handle = network.name.as_str().replace('-', "_").to_ascii_uppercase();
         let title = format!(
             "network {} carries unencrypted traffic between hosts",
             network.name
@@ -99,9 +112,13 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
         if !stays.is_empty() {
             finding = finding.note(format!("these cannot be encrypted: {}", listed(stays)));
         }
-        let trusts = format!(
-            "add `.trusts(networks::{handle})` after `Cluster::new(…)` if only hosts of this cluster are on it"
-        );
+        let trusts = match public_range(network) {
+            Some(_) => for_public(network),
+            None => format!(
+                "add `.trusts({})` after `Cluster::new(…)` if only hosts of this cluster are on it",
+                handle(network)
+            ),
+        };
         report.push(finding.help(match said.iter().any(|said| said.avoidable) {
             true => format!("encrypt the stores with `.encryption(Encryption::Required)`, which `cargo xtask rollout` turns on while clients write; or {trusts}"),
             false => trusts,
@@ -155,11 +172,7 @@ fn opened_in_clear(view: &View<'_>, report: &mut Report) {
 fn public(view: &View<'_>, report: &mut Report) {
     let networks = view.site.inventory.networks().iter();
     let open: BTreeMap<&str, &Network> = networks
-        .filter(|network| {
-            network
-                .ranges()
-                .any(|range| range_with(&NOT_PUBLIC, &range).is_none())
-        })
+        .filter(|network| public_range(network).is_some())
         .map(|network| (network.name.as_str(), network))
         .collect();
     if open.is_empty() {
@@ -203,13 +216,58 @@ fn public(view: &View<'_>, report: &mut Report) {
     }
 }
 
-/// Addresses that cannot be reached from outside (RFC 1918, RFC 6598).
-const NOT_PUBLIC: [Cidr; 4] = [
-    Cidr::containing(Ip::new(10, 0, 0, 0), 8),
-    Cidr::containing(Ip::new(172, 16, 0, 0), 12),
-    Cidr::containing(Ip::new(192, 168, 0, 0), 16),
-    Cidr::containing(Ip::new(100, 64, 0, 0), 10),
-];
+fn trusted(view: &View<'_>, report: &mut Report) {
+    let inventory = view.site.inventory;
+    for set in &view.cluster.trusted {
+        let is_stated = inventory
+            .statements
+            .trusts_public
+            .iter()
+            .any(|stated| stated.value == set.value);
+        let Some(network) = inventory.network(set.value).filter(|_| !is_stated) else {
+            continue;
+        };
+        let Some(range) = public_range(network) else {
+            continue;
+        };
+        report.push(
+            TRUSTED
+                .warning(format!(
+                    "network {} is trusted, but has public addresses",
+                    network.name
+                ))
+                .primary(
+                    set.origin.clone(),
+                    "this lets requests and their cookies travel in plaintext",
+                )
+                .secondary(
+                    network.cidr_origin.clone(),
+                    format!("its range {range} is public"),
+                )
+                .help(for_public(network)),
+        );
+    }
+}
+
+fn public_range(network: &Network) -> Option<Cidr> {
+    network
+        .ranges()
+        .find(|range| range_with(&NOT_PUBLIC, range).is_none())
+}
+
+fn handle(network: &Network) -> String {
+    format!(
+        "networks::{}",
+        network.name.as_str().replace('-', "_").to_ascii_uppercase()
+    )
+}
+
+fn for_public(network: &Network) -> String {
+    format!(
+        "give the hosts addresses on the provider's private network or on WireGuard, and write their public ones as `public`; if this traffic never crosses the internet, write `.trusts_public({})`",
+        handle(network)
+    )
+}
 
 #[cfg(test)]
 mod tests {

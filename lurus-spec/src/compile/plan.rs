@@ -40,7 +40,11 @@ pub fn lower_ir(checked: &Checked<'_>, target: &dyn Platform) -> ir::Plan {
         }
         let mut own = component.lower(&lowering);
         if target.sets_up_hosts() {
-            crate::product::relax_health_checks(*component, &mut own);
+            crate::product::relax_health_checks(
+                *component,
+                &mut own,
+                lowering.site.described.may_grow(),
+            );
         }
         workloads.extend(own);
         component.lower_details(&lowering, &mut details);

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use crate::component::{Cluster, name_of};
 use crate::literal::Name;
+use crate::model::public::public_addresses;
 use crate::model::{Omitted, SettingRecord, TargetFeature};
 use crate::plan::{HostService, Kind, Platform, Said, Unsupported, Workload};
 use crate::report::Origin;
@@ -139,9 +140,9 @@ impl Missing<'_> {
             if host.zone.is_some() {
                 self.need(TargetFeature::Hosts, "zone", name, &host.zone_origin);
             }
-            if let Some(public) = &host.public {
-                self.need(TargetFeature::Hosts, "public", name, &public.origin);
-                self.need(TargetFeature::Networks, "public", name, &public.origin);
+            for public in public_addresses(&cluster.inventory, &host.name) {
+                self.need(TargetFeature::Hosts, public.key(), name, &public.origin);
+                self.need(TargetFeature::Networks, public.key(), name, &public.origin);
             }
             if let Some(port) = host.open_ports.first() {
                 self.need(TargetFeature::Operators, "open_ports", name, &port.origin);

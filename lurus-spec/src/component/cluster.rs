@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;
 
 use crate::component::{Component, Speaks, Value, name_of};
-use crate::literal::{Cidr, Input, Name, Registry, SecretName};
+use crate::literal::{Cidr, Input, Name, Registry, SecretName, Size};
 use crate::model::{
     Accepted, ComponentRef, Described, Encryption, Identity, ImageRef, Inventory, Key, Loss, Meta,
     NetworkRef, Omitted, Prefix, Recovery, Refused, RegistryLogin, RegistryUser, Setting,
@@ -211,6 +211,18 @@ impl Cluster {
         self
     }
 
+    /// Like [`Cluster::trusts`], for a network with public addresses. It states that its packets never cross the internet, or that a tunnel
+    /// encrypts them there. Servers that only share a provider do not meet that: give them a private network or WireGuard.
+    ///
+    /// Default: trusting such a network is a warning. Can be called more than once.
+    #[must_use]
+    #[track_caller]
+    pub fn trusts_public(mut self, network: NetworkRef) -> Self {
+        let stated = Setting::new(network, Origin::caller());
+        self.inventory.statements.trusts_public.push(stated);
+        self.trusts(network)
+    }
+
     /// Encrypts the traffic to every store and between its members, with certificates from the
     /// cluster's own CA: `.encryption(Encryption::Required)`. With `Encryption::Accepted`, stores
     /// also accept plaintext clients. `cargo xtask rollout` changes it without downtime.
@@ -404,7 +416,56 @@ impl Cluster {
         self
     }
 
-    /// Marks a cluster for development: a quorum of one member is allowed.
+    /// Sends the logs of members to the journal of their host, which keeps at most this much: `.journal("2GiB")`. They then outlive
+    /// releases and reboots, and `cargo xtask logs --since` reads them. It applies on `hosts`.
+    ///
+    /// Default: a log is deleted with its container. Adding or removing this line recreates every member; another size restarts none.
+    #[must_use]
+    #[track_caller]
+    pub fn journal(mut self, size: impl Into<Input<Size>>) -> Self {
+        let size = self.checked("journal", size);
+        if let Some(small) = size.as_ref().filter(|set| set.value < Size::mib(64)) {
+            self.refused.push(Refused {
+                option: "journal",
+                text: small.value.to_string(),
+                why: "the journal also has the host's own logs; write at least `64MiB`".to_owned(),
+                origin: Origin::caller(),
+            });
+        }
+        self.inventory.statements.journal = size;
+        self
+    }
+
+    /// Accepts that the cluster is down while a host is, as with production on one server: a quorum of one member is allowed.
+    /// Its data still counts, so the compiler warns until it has backups outside that host.
+    #[must_use]
+    #[track_caller]
+    pub fn without_failover(mut self) -> Self {
+        self.inventory.statements.without_failover = Some(Origin::caller());
+        self
+    }
+
+    /// Whether single members are set up as if they had peers, so that the only proxy needs no new container when those come.
+    pub(crate) fn may_grow(&self) -> bool {
+        self.inventory.statements.without_failover.is_some()
+    }
+
+    /// Whether a store may have a single member.
+    pub(crate) fn allows_one_member(&self) -> bool {
+        self.development || self.inventory.statements.without_failover.is_some()
+    }
+
+    /// States that the cluster's data may be lost, as that of staging: it needs neither backups nor failover, and `cargo xtask copy`
+    /// may overwrite it.
+    #[must_use]
+    #[track_caller]
+    pub fn disposable(mut self) -> Self {
+        self.inventory.statements.disposable = Some(Origin::caller());
+        self.development()
+    }
+
+    /// Has the effects of [`Cluster::disposable`] without stating that data may be lost, so `cargo xtask rollout` warns of a database
+    /// without backups. Prefer that, or [`Cluster::without_failover`].
     #[must_use]
     pub fn development(mut self) -> Self {
         self.development = true;

@@ -10,6 +10,8 @@ use crate::literal::{
     Cidr, DiskKind, HostName, Image, InstanceType, Ip, Name, OpenPort, Port, Size, SshAddress,
     SshUser,
 };
+use crate::model::public::PublicAddress;
+use crate::model::statements::Statements;
 use crate::model::{Mirrors, Setting};
 use crate::report::Origin;
 
@@ -22,6 +24,9 @@ pub struct Inventory {
     mirrors: Mirrors,
     /// By network, its range on local Docker.
     local_ranges: BTreeMap<Name, Setting<Cidr>>,
+    /// By host, the public addresses for which [`Host`] has no field.
+    pub(super) further_public: BTreeMap<HostName, Vec<PublicAddress>>,
+    pub(crate) statements: Statements,
     /// Indices into `hosts`, sorted by [`search_key`] and then by name, because every member of every component looks up its host.
     hosts_by_name: Vec<(u128, usize)>,
 }
@@ -38,6 +43,8 @@ impl Inventory {
             images,
             mirrors: Mirrors::default(),
             local_ranges: BTreeMap::new(),
+            further_public: BTreeMap::new(),
+            statements: Statements::default(),
             hosts_by_name,
         }
     }

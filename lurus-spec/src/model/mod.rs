@@ -14,11 +14,13 @@ mod key;
 mod login;
 mod loss;
 mod mirror;
+pub(crate) mod public;
 mod recovery;
 #[doc(hidden)]
 pub mod rows;
 mod rule_file;
 mod setting;
+pub(crate) mod statements;
 mod target_feature;
 mod upgrade;
 

@@ -192,7 +192,7 @@ fn mirrors_of(File { path, rows }: File<MirrorRow>) -> Mirrors {
     mirrors
 }
 
-fn setting<T: Literal>(file: &'static str, placed: Located<&'static str>) -> Setting<T> {
+pub(super) fn setting<T: Literal>(file: &'static str, placed: Located<&'static str>) -> Setting<T> {
     Setting::new(value(placed), origin(file, placed))
 }
 
@@ -204,7 +204,7 @@ fn value<T: Literal>((text, _, _): Located<&str>) -> T {
     checked(text)
 }
 
-fn checked<T: Literal>(text: &str) -> T {
+pub(super) fn checked<T: Literal>(text: &str) -> T {
     text.parse()
         .expect("the build script wrote only texts that this parser takes")
 }

@@ -151,6 +151,8 @@ pub struct WorkloadDetails {
     pub serving: BTreeMap<Name, Vec<Text>>,
     /// The domain names that it serves over HTTPS, each with its port.
     pub sites: BTreeMap<String, PortName>,
+    /// Whether each connection to them has to begin with a header of the PROXY protocol.
+    pub needs_proxy_protocol: bool,
     /// For a scheduled task, the line that its component's [`Comparison`](super::Comparison) prints until the task has run once.
     /// `up` runs such a task, because `local` has no scheduler.
     pub before_first_run: Option<String>,

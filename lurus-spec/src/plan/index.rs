@@ -12,7 +12,7 @@ use crate::plan::{Member, Plan, Workload};
 /// Where to find each member of a plan.
 #[derive(Debug)]
 pub struct Index<'a> {
-    inventory: &'a Inventory,
+    pub(crate) inventory: &'a Inventory,
     members: BTreeMap<&'a Name, (&'a Workload, &'a Member)>,
     of_hosts: BTreeMap<&'a Name, &'a Member>,
     beside: BTreeMap<&'a Name, BTreeMap<&'a HostName, Vec<&'a Member>>>,

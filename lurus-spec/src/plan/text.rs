@@ -25,7 +25,7 @@ pub enum Symbol {
     OwnIp,
     /// The address to listen on.
     OwnBind,
-    /// The public address of the member's host between these two texts; nothing at all if the host has none. A workload
+    /// Each public address of the member's host, IPv6 in brackets, between these two texts; nothing at all if the host has none. A workload
     /// with this symbol in a file listens there on its ports for users, and the firewall opens them.
     IfPublic(String, String),
     /// The member's own number of a named port.

@@ -192,7 +192,11 @@ fn inline_script<T: Into<Text>>(script: &str, arguments: impl IntoIterator<Item 
 /// cluster's CPU time. Commands that wait for a member run its check themselves.
 ///
 /// Edges, applications and single servers keep their interval, because a change of it recreates the container.
-pub(crate) fn relax_health_checks(component: &dyn Component, workloads: &mut [Workload]) {
+pub(crate) fn relax_health_checks(
+    component: &dyn Component,
+    workloads: &mut [Workload],
+    may_grow: bool,
+) {
     let own: &dyn Any = component;
     let is_proxy = own.is::<haproxy::HaProxy>() || own.is::<pgbouncer::PgBouncer>();
     let is_monitoring = own.is::<prometheus::Prometheus>()
@@ -205,7 +209,8 @@ pub(crate) fn relax_health_checks(component: &dyn Component, workloads: &mut [Wo
         || own.is::<redis::Redis>()
         || own.is::<redis::RedisCluster>();
     for workload in workloads {
-        let can_restart = is_monitoring || ((is_store || is_proxy) && workload.members.len() > 1);
+        let can_restart =
+            is_monitoring || ((is_store || is_proxy) && (workload.members.len() > 1 || may_grow));
         if let Some(health) = workload.health.as_mut().filter(|_| can_restart) {
             // As long as three checks that hang take at the usual interval.
             (health.interval, health.retries) = (Duration::secs(45), 1);

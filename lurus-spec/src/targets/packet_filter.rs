@@ -7,6 +7,7 @@ mod read;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Write as _};
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use crate::file_tree::header;
@@ -100,7 +101,7 @@ pub(super) struct Accept {
     pub(super) over: &'static [&'static str],
     pub(super) from: Sources,
     /// The target address on the host; any if none is named.
-    pub(super) to: Option<Ip>,
+    pub(super) to: Option<IpAddr>,
     pub(super) what: Packets,
 }
 
@@ -125,6 +126,12 @@ pub(super) enum Callers {
 /// Callers in the syntax of a rule. The text is created once and shared by all rules with the same callers, on any host.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Sources(Arc<str>);
+
+impl Sources {
+    pub(super) fn are_everyone(&self) -> bool {
+        self.0.is_empty()
+    }
+}
 
 impl From<&Callers> for Sources {
     fn from(callers: &Callers) -> Self {
@@ -245,7 +252,8 @@ impl fmt::Display for Accept {
         }
         f.write_str(&self.from.0)?;
         if let Some(to) = self.to {
-            write!(f, "ip daddr {to} ")?;
+            let family = if to.is_ipv6() { "ip6" } else { "ip" };
+            write!(f, "{family} daddr {to} ")?;
         }
         match &self.what {
             Packets::Tcp(ports) => write!(f, "tcp dport {{ {} }}", listed(ports))?,

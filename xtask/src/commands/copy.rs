@@ -51,7 +51,7 @@ pub(crate) struct Arguments {
     /// The target of the destination [default: that of the source]
     #[arg(long, value_name = "TARGET", value_enum)]
     destination_on: Option<On>,
-    /// Allow a destination that is not marked with `.development()`
+    /// Allow a destination that is not marked with `.disposable()`
     #[arg(long)]
     overwrite_production: bool,
     #[command(flatten)]
@@ -100,7 +100,7 @@ impl Arguments {
         let is_development = clusters(workspace, Some(cluster))?[0].development;
         if on != On::Local && !is_development && !self.overwrite_production {
             return refuse(format!(
-                "this would overwrite {destination}, which is not marked with `.development()`. The source comes first: did you mean `cargo xtask copy {destination} {source}`? If not, add `--overwrite-production`"
+                "this would overwrite {destination}, which is not marked with `.disposable()`. The source comes first: did you mean `cargo xtask copy {destination} {source}`? If not, add `--overwrite-production`"
             ));
         }
         Ok(Where {

@@ -43,14 +43,17 @@ fn disk(plan: &Plan, report: &mut Report) {
     }
     for (name, kept) in hosts {
         if let Some(host) = plan.inventory.host_named(name) {
-            report.extend(overfull(host, kept));
+            report.extend(overfull(plan, host, kept));
         }
     }
 }
 
-fn overfull(host: &Host, (members, mut volumes): Kept<'_>) -> Option<Diagnostic> {
+fn overfull(plan: &Plan, host: &Host, (members, mut volumes): Kept<'_>) -> Option<Diagnostic> {
     let stored = sum(volumes.iter().map(|(_, volume)| volume.size));
     let logs = LOG_FILE.saturating_mul(u64::from(LOG_FILES) * u64::from(members));
+    // On a platform, containers keep their log files.
+    let journal = plan.inventory.statements.journal.as_ref();
+    let logs = journal.map_or(logs, |journal| journal.value.max(logs));
     let needed = stored.saturating_add(logs);
     let usable = part(host.disk, USABLE, 100);
     if needed <= usable {

@@ -1,11 +1,12 @@
 //! Checks what listens on the public addresses of hosts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::check::shared;
 use crate::component::{Check, Rule, at_each};
 use crate::literal::HostName;
-use crate::plan::Plan;
+use crate::model::public::public_addresses;
+use crate::plan::{Outside, Plan};
 use crate::report::Report;
 
 pub(super) const SERVED: Rule = Rule {
@@ -25,13 +26,22 @@ different ports or different hosts."#,
 fn served(plan: &Plan, report: &mut Report) {
     let hosts = plan.inventory.hosts().iter();
     let mut hosts = hosts
-        .filter_map(|host| Some((&host.name, host.public.as_ref()?)))
+        .map(|host| (&host.name, public_addresses(&plan.inventory, &host.name)))
+        .filter(|(_, addresses)| addresses.iter().any(|one| !one.is_translated))
         .peekable();
     if !plan.shares_addresses || hosts.peek().is_none() {
         return;
     }
     let mut listeners: BTreeMap<&HostName, Vec<_>> = BTreeMap::new();
+    let mut open_to_anyone = BTreeSet::new();
     for workload in &plan.workloads {
+        if plan
+            .ingress
+            .iter()
+            .any(|open| open.group == workload.name && open.from == Outside::Anyone)
+        {
+            open_to_anyone.extend(workload.members.iter().map(|member| &member.host));
+        }
         let public = plan.public_ports(workload);
         for member in &workload.members {
             for port in member
@@ -50,18 +60,28 @@ fn served(plan: &Plan, report: &mut Report) {
             }
         }
     }
-    for (host, public) in hosts {
+    for (host, mut addresses) in hosts {
+        addresses.retain(|one| !one.is_translated);
+        let public = &addresses[0];
         let Some(listeners) = listeners.remove(host) else {
             report.push(
                 SERVED
                     .warning(format!("nothing listens on the public address of {host}"))
                     .primary(public.origin.clone(), "this host has no edge")
-                    .help(
-                        "place the edge on this host, or remove `public`; ssh uses `ssh_address`",
-                    ),
+                    .help(format!(
+                        "place the edge on this host, or remove `{}`; ssh uses `ssh_address`",
+                        public.key()
+                    )),
             );
             continue;
         };
+        if let Some(ipv6) = addresses.iter().find(|one| one.ip.is_ipv6())
+            && !open_to_anyone.contains(host)
+        {
+            report.push(SERVED.warning(format!("the firewall admits nobody to the IPv6 address of {host}"))
+.primary(ipv6.origin.clone(), "the edge is open only to some IPv4 networks")
+.help("remove `public_ipv6`; a CDN or a load balancer serves IPv6 visitors itself"));
+        }
         for (port, labels) in shared(listeners) {
             let title = format!(
                 "port {port} is used {} times on the public address of {host}",

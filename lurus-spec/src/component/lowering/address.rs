@@ -122,7 +122,8 @@ impl<'a> Lowering<'a> {
     /// False on a target that does not set up hosts.
     pub fn has_public(&self, meta: &Meta) -> bool {
         let mut hosts = meta.hosts().iter().filter_map(|host| self.site.host(*host));
-        self.platform.sets_up_hosts() && hosts.any(|host| host.public.is_some())
+        self.platform.sets_up_hosts()
+            && hosts.any(|host| !self.site.inventory.bound_addresses(&host.name).is_empty())
     }
 
     /// True when a member can listen on its [`Symbol::OwnIp`]. Otherwise traffic to that address reaches the member

@@ -291,7 +291,9 @@ impl Component for Caddy {
             .domains
             .iter()
             .map(|name| (name.value.to_string(), https.into()));
-        details.workload_mut(&self.meta.name.value).sites = sites.collect();
+        let details = details.workload_mut(&self.meta.name.value);
+        details.sites = sites.collect();
+        details.needs_proxy_protocol = self.access().proxy_protocol;
     }
 
     fn operations(&self, lowering: &Lowering<'_>) -> Vec<Procedure> {

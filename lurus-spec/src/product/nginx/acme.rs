@@ -10,7 +10,7 @@ use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Details, Ingress, Issuer, Outside, Resources, Symbol, Text,
     Workload, checked,
 };
-use crate::product::nginx::{HTTP, Nginx, lower};
+use crate::product::nginx::{HTTP, Nginx, dns, lower};
 use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
@@ -170,18 +170,6 @@ pub(super) fn workload(nginx: &Nginx, lowering: &Lowering<'_>) -> Option<Workloa
 
 fn settings(nginx: &Nginx, lowering: &Lowering<'_>) -> Node {
     let name = &nginx.meta.name.value;
-    let mut records = lowering.floating(name);
-    if records.is_empty() {
-        records.extend(lowering.members(name).iter().map(|member| {
-            let host = lowering.site.inventory.host_named(&member.host);
-            host.and_then(|host| host.public.as_ref())
-                .map_or(member.address, |public| public.value)
-        }));
-    }
-    let records = match nginx.proxies.is_empty() {
-        true => crate::words::listed(&records),
-        false => "the load balancer in front of the edge".to_owned(),
-    };
     let certificates = nginx.acme.iter().map(|set| {
         (
             set.value.name.to_string(),
@@ -196,7 +184,7 @@ fn settings(nginx: &Nginx, lowering: &Lowering<'_>) -> Node {
         ("address", Symbol::OwnAddress.token()),
         ("port", Symbol::OwnPort(PORT.into()).token()),
         ("marker", format!("{}-{name}", lowering.site.cluster)),
-        ("records", records),
+        ("records", dns::advice(nginx, lowering)),
         ("directory", directory.to_owned()),
     ])
     .with_some(

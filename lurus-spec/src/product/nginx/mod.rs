@@ -8,6 +8,7 @@ mod access;
 mod acme;
 mod check;
 mod directives;
+mod dns;
 mod draining;
 mod lower;
 mod observe;

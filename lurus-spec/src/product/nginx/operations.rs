@@ -3,9 +3,10 @@
 use serde_json::{Value, json};
 
 use crate::component::Lowering;
+use crate::model::public::bracketed;
 use crate::plan::{Content, Procedure, runbook};
 use crate::product::nginx::access::Proxies;
-use crate::product::nginx::{Nginx, STATUS};
+use crate::product::nginx::{Nginx, STATUS, dns};
 
 pub(super) fn operations(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Procedure> {
     let group = &nginx.meta.name.value;
@@ -14,14 +15,7 @@ pub(super) fn operations(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Procedur
         return Vec::new();
     };
     let floating = lowering.floating(group);
-    // The addresses to which the DNS will point.
-    let fronts = match floating.as_slice() {
-        [] => {
-            let members = lowering.members(group).iter();
-            members.map(|member| member.address).collect()
-        }
-        _ => floating.clone(),
-    };
+    let fronts = Vec::from_iter(dns::addresses(nginx, lowering).into_iter().map(bracketed));
     let hosts = nginx.virtual_hosts.iter().map(|host| &host.value);
     let requests = hosts.clone().flat_map(|host| {
         let paths = host.routes.iter().map(|route| route.path.as_str());
@@ -36,7 +30,7 @@ pub(super) fn operations(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Procedur
         "acme": lowering.members(&nginx.meta.derive("acme")).iter().map(|member| &member.name).collect::<Vec<_>>(),
         "proxy_protocol": Proxies::of(nginx, lowering).protocol,
         "floating": !floating.is_empty(),
-        "fronts": fronts,
+        "records": dns::records(nginx, lowering),
         "requests": requests.collect::<Vec<Value>>(),
         "names": hosts.map(|host| &host.name).collect::<Vec<_>>(),
         "port": nginx.https_port_or_default().value,

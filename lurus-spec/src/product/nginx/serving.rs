@@ -16,6 +16,7 @@ pub(super) fn describe(nginx: &Nginx, lowering: &Lowering<'_>, details: &mut Wor
     // Behind round-robin DNS, a new container refuses requests.
     let former = Body::Lines(include_str!("nginx-0.3.0.sh").into());
     details.former_files = vec![ConfigFile::new("nginx.sh", former, Cost::Restart)];
+    details.needs_proxy_protocol = nginx.access_options().access().proxy_protocol;
     let sites = nginx.virtual_hosts.iter();
     details.sites = sites
         .map(|host| (host.value.name.to_string(), HTTPS.into()))

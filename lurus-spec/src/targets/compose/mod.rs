@@ -6,6 +6,7 @@
 mod build;
 mod containers;
 mod helper;
+pub(super) mod logging;
 pub(super) mod migration;
 mod questions;
 mod read;
@@ -16,9 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::file_tree::{File, FileTree, Impact, digest, header};
 use crate::literal::{AbsPath, Duration, Name, Size};
-use crate::plan::{
-    Act, Cost, Kind, LOG_FILE, LOG_FILES, Member, Plan, Symbol, Text, Tls, Whose, Workload, ir,
-};
+use crate::plan::{Act, Cost, Kind, Member, Plan, Symbol, Text, Tls, Whose, Workload, ir};
 use crate::targets::encryption::{CLIENT_AUTH, client_auth};
 use crate::targets::migration::{MIGRATION, command_digest};
 use crate::targets::numbers::{seconds, sized};
@@ -340,12 +339,6 @@ impl Deployed<'_> {
         let has_orphans = workload.health.iter().any(|it| it.leaves_orphans());
         let init = !container.has_own_init && (workload.init || has_orphans);
         let no_setuid = (!container.allows_setuid).then_some("no-new-privileges:true");
-        let options = map([
-            // The log driver reads `m` as a million bytes.
-            ("max-size", format!("{}m", LOG_FILE.bytes() / 1_000_000)),
-            ("max-file", LOG_FILES.to_string()),
-        ]);
-        let logging = map([("driver", "json-file")]).with("options", options);
         let mut service = Node::empty_map()
             .with("image", workload.image.to_string())
             .with_some("build", self.build())
@@ -382,7 +375,7 @@ impl Deployed<'_> {
             .with("mem_limit", bytes(workload.resources.memory))
             .with_some("shm_size", workload.resources.shared_memory.map(bytes))
             .with("ulimits", map([("nofile", workload.resources.open_files)]))
-            .with("logging", logging)
+            .with("logging", self.logging())
             .with("labels", self.labels())
     }
 

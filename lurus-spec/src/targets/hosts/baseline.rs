@@ -145,6 +145,8 @@ fn unit(plan: &Plan) -> String {
          [Unit]\n\
          # No container listens before the firewall is loaded.\n\
          After=nftables.service systemd-sysctl.service chrony.service\n\
+         # Without its data disk, Docker would start stores on empty volumes.\n\
+         RequiresMountsFor=/var/lib/docker/volumes\n\
          \n\
          [Service]\n\
          # Leases and certificates need the right time, but a host without a time server still has to boot.\n\

@@ -98,7 +98,7 @@ impl<'a> Firewall<'a> {
         let accept = |from: Sources, to: Option<Ip>, what: Packets| Accept {
             over: &[],
             from,
-            to,
+            to: to.map(|ip| ip.addr().into()),
             what,
         };
         let callers = self.time_servers.callers(&host.name);
@@ -135,7 +135,7 @@ impl<'a> Firewall<'a> {
                 None => sections.push(section),
             }
         }
-        if let Some(public) = &host.public {
+        for public in self.plan.inventory.bound_addresses(&host.name) {
             for (workload, member) in members {
                 let mut open: BTreeMap<(&Sources, bool), BTreeSet<Port>> = BTreeMap::new();
                 for name in &self.public[&workload.name] {
@@ -146,12 +146,17 @@ impl<'a> Firewall<'a> {
                         }
                     }
                 }
+                // Networks of callers are IPv4.
+                open.retain(|(from, _), _| public.is_ipv4() || from.are_everyone());
                 let rules = open.into_iter().map(|((from, datagrams), ports)| {
                     let what = match datagrams {
                         true => Packets::Udp(ports),
                         false => Packets::Tcp(ports),
                     };
-                    accept(from.clone(), Some(public.value), what)
+                    Accept {
+                        to: Some(public),
+                        ..accept(from.clone(), None, what)
+                    }
                 });
                 let rules: Vec<Accept> = rules.collect();
                 if !rules.is_empty() {

@@ -6,10 +6,11 @@
 mod admission;
 mod baseline;
 mod check;
-mod differences;
+pub(crate) mod differences;
 mod firewall;
 mod images;
 mod inside;
+pub(crate) mod journal;
 mod layout;
 mod machine;
 mod migration;

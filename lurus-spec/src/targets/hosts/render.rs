@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::file_tree::{File, FileTree, TreePath};
 use crate::literal::{HostName, Name};
+use crate::model::public::bracketed;
 use crate::plan::ir::Plan;
 use crate::plan::{Cost, Index, Member, Symbol, Text, Workload};
 use crate::targets::clients::{CLIENTS, clients};
@@ -148,8 +149,10 @@ pub(super) fn fill(index: &Index<'_>, member: &Member, symbol: &Symbol) -> Strin
         Symbol::OwnBind if is_inside() => "0.0.0.0".to_owned(),
         Symbol::OwnAddress | Symbol::OwnIp | Symbol::OwnBind => member.address.to_string(),
         Symbol::IfPublic(before, after) => {
-            let public = index.public(&member.host);
-            public.map_or_else(String::new, |ip| format!("{before}{ip}{after}"))
+            let addresses = index.inventory.bound_addresses(&member.host).into_iter();
+            addresses
+                .flat_map(|ip| [before.clone(), bracketed(ip), after.clone()])
+                .collect()
         }
         Symbol::OwnPort(name) => port(member, name),
         Symbol::FirstElse(first, others) => if member.index == 1 { first } else { others }.clone(),

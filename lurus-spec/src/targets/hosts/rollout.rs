@@ -99,6 +99,8 @@ struct Common {
     /// The formats for its own architecture, and for that of an image.
     engine_architecture: &'static str,
     image_architecture: &'static str,
+    /// The format for the folder of its data.
+    data_root: &'static str,
     /// How many images of each repository stay.
     kept: usize,
 }
@@ -202,6 +204,7 @@ fn common(plan: &Plan, names: &str) -> Common {
         id: "{{.Id}}",
         engine_architecture: "{{.Server.Arch}}",
         image_architecture: "{{.Architecture}}",
+        data_root: "{{.DockerRootDir}}",
         kept: KEPT_IMAGES,
         states: Container::STATES,
         ready: ready_pattern(),

@@ -10,7 +10,7 @@ use crate::literal::HostName;
 use crate::plan::{KernelSetting, Member, Plan, Symbol, Workload};
 use crate::targets::hosts::machine::{Machine, Machines};
 use crate::targets::hosts::time_servers::TimeServers;
-use crate::targets::hosts::{Hosts, baseline, differences, inside, names, rollout, task};
+use crate::targets::hosts::{Hosts, baseline, differences, inside, journal, names, rollout, task};
 use crate::targets::{BookStep, copied};
 use crate::yaml::{Node, document, map, seq};
 
@@ -21,7 +21,7 @@ pub(super) fn trees(
     fill: &dyn Fn(&Member, &Symbol) -> String,
 ) -> impl FnMut(&HostName, &Machine<'_>) -> FileTree {
     let project = plan.identity().project();
-    let in_common = baseline::files(plan);
+    let in_common = [baseline::files(plan).into(), journal::files(plan)].concat();
     let kernel = format!("etc/sysctl.d/60-{project}.conf");
     let mut wanted = wanted(plan);
     let usual = settings(plan, BTreeMap::new());

@@ -78,7 +78,7 @@ pub(super) fn render(plan: &Plan, nodes: &Nodes<'_>, host: &Host) -> String {
             &plan.inventory,
         )
         .pods]))),
-        to,
+        to: to.map(|ip| ip.addr().into()),
         what: Packets::Tcp(BTreeSet::from([port])),
     };
     let hosts = Callers::hosts(all);
@@ -134,7 +134,7 @@ pub(super) fn render(plan: &Plan, nodes: &Nodes<'_>, host: &Host) -> String {
             let of_hosts = Accept {
                 over: &[],
                 from: from.clone(),
-                to,
+                to: to.map(|ip| ip.addr().into()),
                 what: tcp(&[*port]),
             };
             [of_hosts, from_pods(to, *port)]

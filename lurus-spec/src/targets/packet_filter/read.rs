@@ -81,7 +81,7 @@ mod tests {
                 let accept = Accept {
                     over: interfaces,
                     from: (&callers).into(),
-                    to: Some(Ip::new(10, 0, 1, 13)),
+                    to: Some([10, 0, 1, 13].into()),
                     what: Packets::Tcp(["80", "443"].map(|port| port.parse().unwrap()).into()),
                 };
                 let expected = networks.iter().flat_map(|&from| {

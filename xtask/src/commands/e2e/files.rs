@@ -8,6 +8,7 @@ use std::fmt;
 
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
+use lurus_spec::__private::Statements;
 use lurus_spec::component::Cluster;
 use lurus_spec::plan::Plan;
 use lurus_spec::targets::hosts::quoted;
@@ -63,6 +64,10 @@ impl Files {
     pub fn clusters(&self, name: Option<&str>) -> Result<Vec<Cluster>, Refusal> {
         let mut clusters = description::clusters(&self.0, name).map_err(Refusal)?;
         clusters.retain(|cluster| name.is_some() || cluster.is_for(&Local));
+        // The hosts of the test have no systemd.
+        for cluster in &mut clusters {
+            Statements::of(&mut cluster.inventory).journal = None;
+        }
         Ok(clusters)
     }
 

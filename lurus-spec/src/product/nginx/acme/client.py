@@ -1,18 +1,21 @@
 """Runs certbot when a certificate is due, and hands the result to Nginx. The certificate in use stays until there is a better one.
 
-    client.py serve    answers challenges and Prometheus, and renews
-    client.py order    orders what is due now, and prints a warning for what it does not get
+    client.py serve        answers challenges and Prometheus, and renews
+    client.py order        orders what is due, and prints a warning for what it does not get
+    client.py order now    also if this host cannot reach the names, or would wait longer after a failure
 """
 
 import fcntl
 import hashlib
 import http.client
 import http.server
+import ipaddress
 import json
 import os
 import random
 import re
 import socket
+import ssl
 import subprocess
 import sys
 import threading
@@ -24,16 +27,28 @@ from served import PLACEHOLDER, PROVIDED, Served, placeholder, read, replace
 SETTINGS = json.loads(Path(__file__).with_name("settings.json").read_text())
 DIRECTORY: str = SETTINGS["directory"]
 CHALLENGES = "/.well-known/acme-challenge/"
+MARKER = CHALLENGES + "marker"
+# A status of Cloudflare's own.
+INVALID_ORIGIN_CERTIFICATE = 526
 EXAMPLE = re.compile(r"(^|\.)example(\.(com|net|org))?$")
 HOUR = 3600
 
 
-def is_ours(name: str, address: str) -> bool | None:
-    """Whether this edge answers for the name at that address; None if nothing answers."""
-    connection = http.client.HTTPConnection(address, 80, timeout=6)
+def ask(name: str, address: str, tls: bool = False) -> tuple[int, bool] | None:
+    """The status that the CA would get at that address, and whether it comes from this edge; None if nothing answers."""
+    connection = http.client.HTTPConnection(address, 443 if tls else 80, timeout=6)
     try:
-        connection.request("GET", CHALLENGES + "marker", headers={"Host": name})
-        return bool(connection.getresponse().read(200) == SETTINGS["marker"].encode())
+        connection.connect()
+        if tls:
+            # The CA does not verify this certificate either.
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+            connection.sock = context.wrap_socket(connection.sock, server_hostname=name)
+        connection.request("GET", MARKER, headers={"Host": name, "User-Agent": "lurus-acme"})
+        answer = connection.getresponse()
+        if not tls and answer.getheader("Location") in (f"https://{name}{MARKER}", f"https://{name}:443{MARKER}"):
+            return ask(name, address, tls=True) or (answer.status, False)
+        return answer.status, answer.read(200) == SETTINGS["marker"].encode()
     except (OSError, http.client.HTTPException):
         return None
     finally:
@@ -44,15 +59,19 @@ def obstacle(name: str) -> tuple[str, bool] | None:
     """Why the CA could not validate the name, and whether that is certain. Failed validations count against its limits."""
     if EXAMPLE.search(name) and ("root" not in SETTINGS or "letsencrypt.org" in DIRECTORY):
         return f"{name} is an example, for which no CA is asked: write your own domain in spec/", True
-    advice = f"point its A records to {SETTINGS['records']}, and the certificate follows by itself"
+    advice = f"point {SETTINGS['records']}, and the certificate follows by itself"
     try:
         addresses = sorted({str(found[4][0]) for found in socket.getaddrinfo(name, 80, type=socket.SOCK_STREAM)})
     except OSError:
         return f"{name} is not in the DNS: {advice}", True
-    answers = {address: is_ours(name, address) for address in addresses}
-    if others := [address for address, answer in answers.items() if answer is False]:
+    # A host that is named like the site finds itself in /etc/hosts, which says nothing about the DNS.
+    addresses = [address for address in addresses if not ipaddress.ip_address(address).is_loopback]
+    answers = {address: answer for address in addresses if (answer := ask(name, address))}
+    if any(status == INVALID_ORIGIN_CERTIFICATE for status, _ in answers.values()):
+        return f"the CDN of {name} refuses this edge's certificate: exempt {CHALLENGES} from its redirect to HTTPS", False
+    if others := [address for address, (_, is_ours) in answers.items() if not is_ours]:
         return f"another server answers for {name} at {', '.join(others)}: {advice}", False
-    if not any(answers.values()):
+    if addresses and not answers:
         return f"port 80 of {name} is closed at {', '.join(addresses)}: open it, or {advice}", False
     return None
 
@@ -99,22 +118,23 @@ class Certificate:
         reasons = re.findall(r"Detail: (.*)", run.stdout) or errors
         return f"the order has failed: {' '.join(reasons)[:400]}" if run.returncode else ""
 
-    def order(self, served: Served) -> str:
+    def order(self, served: Served, insists: bool) -> str:
         """Runs certbot unless that is too soon or hopeless. Returns what stands in the way."""
         record, now = self.state / "attempt.json", time.time()
         last = json.loads(read(record) or "null") or {"time": now, "failures": -1, "why": ""}
         replace(record, json.dumps(last))
         waited = now - last["time"]
+        insists = insists and (last["failures"] < 0 or waited > HOUR / 4)
         if not served.is_due(DIRECTORY, self.names):
             # certbot also renews early if the CA asks for that, as before a revocation.
             if waited < 12 * HOUR or not (self.state / "live").exists():
                 return ""
         elif found := next(filter(None, map(obstacle, self.names)), None):
             # Behind NAT or a CDN, the CA may get through where this host does not.
-            if found[1] or waited < (6 if last["failures"] > 0 else 1) * HOUR:
+            if found[1] or (not insists and waited < (6 if last["failures"] > 0 else 1) * HOUR):
                 return found[0]
         # Let's Encrypt allows five failures an hour, and pauses a name after 1,152 in a row.
-        elif last["failures"] >= 0:
+        elif last["failures"] >= 0 and not insists:
             pause = {1: 60, 2: 600}.get(last["failures"], HOUR if last["failures"] < 100 else 6 * HOUR)
             if waited < min(pause, (served.ends - served.begins) / 25):
                 return str(last["why"])
@@ -125,10 +145,10 @@ class Certificate:
         replace(record, json.dumps(attempt | {"why": why} | ({} if why else {"failures": 0})))
         return why
 
-    def tend(self) -> tuple[Served, str]:
+    def tend(self, insists: bool = False) -> tuple[Served, str]:
         with open("/tmp/lock", "w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
-            why = self.order(self.install())
+            why = self.order(self.install(), insists)
             served = self.install()
             kind = served.origin if served.origin in (PLACEHOLDER, PROVIDED) else "former"
             problem = f"the {kind} certificate {self.name} is served, because {why}\n" if why else ""
@@ -143,7 +163,7 @@ class Answer(http.server.BaseHTTPRequestHandler):
         body = ""
         if self.path == "/metrics":
             body = "".join(f'acme_certificate_due{{certificate="{one.name}"}} {int(bool(read(one.folder / "problem")))}\n' for one in ALL)
-        elif self.path == CHALLENGES + "marker":
+        elif self.path == MARKER:
             body = SETTINGS["marker"]
         elif re.fullmatch(re.escape(CHALLENGES) + "[A-Za-z0-9_-]{1,200}", self.path):
             body = read(Path("/tmp" + self.path))
@@ -171,7 +191,7 @@ def serve() -> None:
 ALL = [Certificate(name, names) for name, names in SETTINGS["certificates"].items()]
 if sys.argv[1:] == ["serve"]:
     serve()
-elif sys.argv[1:] == ["order"]:
-    print("".join(f"warning: {problem}" for _, problem in (one.tend() for one in ALL) if problem), end="")
+elif sys.argv[1:] in (["order"], ["order", "now"]):
+    print("".join(f"warning: {problem}" for _, problem in (one.tend("now" in sys.argv) for one in ALL) if problem), end="")
 else:
     sys.exit(__doc__)

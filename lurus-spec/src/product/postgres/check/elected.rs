@@ -21,7 +21,7 @@ pub(super) const MEMBERS: Rule = Rule {
     code: "L0205",
     ensures: "Ensure PostgreSQL members run on different hosts, with enough of them to replace a lost primary.",
     explain: r"When the primary is lost, a member on another host replaces it. A single member cannot be replaced, and
-two members on one host are lost together. A development cluster may have one member.
+two members on one host are lost together. A cluster `.without_failover()` may have one member.
 
 With `.synchronous_strict(true)`, writes stop while no second member confirms them. With two members, losing either one
 stops all writes, so the database is less available than with a single member. Use three members, or leave
@@ -149,14 +149,14 @@ fn members_of(view: &View<'_>, patroni: &Patroni, group: &Group, report: &mut Re
                 .help("place every member on a different host"),
         );
     }
-    if placed.len() == 1 && !view.site.development {
+    if placed.len() == 1 && !view.cluster.allows_one_member() {
         report.push(
             MEMBERS
                 .error(format!(
                     "`{name}` has only one member, so nothing can replace it"
                 ))
                 .primary(first.origin.clone(), "placed on one host")
-                .help("place it on 2 or more hosts, or write `.development()` on the cluster"),
+                .help("place it on 2 or more hosts, or write `.without_failover()` on the cluster"),
         );
     }
     if let Some(strict) = patroni.synchronous_strict.as_ref().filter(|set| set.value)

@@ -31,7 +31,8 @@ const SECRET: &str = "switchover-password";
 
 /// A platform moves its own address of the primary, and cannot be told to wait.
 pub(super) fn pauses_clients(patroni: &Patroni, site: &Site<'_>) -> bool {
-    patroni.meta.hosts().len() > 1 && !site.does(PlatformService::Balancing)
+    (patroni.meta.hosts().len() > 1 || site.described.may_grow())
+        && !site.does(PlatformService::Balancing)
 }
 
 pub(super) fn secret(patroni: &Patroni, site: &Site<'_>) -> Option<SecretDeclaration> {

@@ -1,0 +1,23 @@
+//! Settings of a whole cluster. `Cluster` and `Plan` cannot get fields, so the inventory, which both have, carries these.
+
+use super::{Inventory, NetworkRef, Setting};
+use crate::literal::Size;
+use crate::report::Origin;
+
+/// Each field has a setter of its name on `Cluster`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Statements {
+    /// The size of each host's journal, if members log to it.
+    pub journal: Option<Setting<Size>>,
+    pub(crate) without_failover: Option<Origin>,
+    pub(crate) disposable: Option<Origin>,
+    pub(crate) trusts_public: Vec<Setting<NetworkRef>>,
+}
+
+impl Statements {
+    /// Those of the cluster that has this inventory.
+    pub fn of(inventory: &mut Inventory) -> &mut Self {
+        &mut inventory.statements
+    }
+}
