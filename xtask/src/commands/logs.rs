@@ -1,16 +1,23 @@
 //! `logs`: prints the logs of members, each line with the name of its member.
 
+mod journal;
+
 use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::process::{Command, Stdio};
 use std::sync::mpsc::{self, SyncSender};
 use std::thread;
 
 use clap::Args;
+use jiff::{Timestamp, ZonedDateTime};
+use lurus_spec::__private::journal_tag;
+use lurus_spec::plan::{Kind, Member, Workload};
 use lurus_spec::targets::Access;
 
 use crate::members::{Running, Where, named};
 use crate::outcome::{Failure, Verdict};
+use crate::procedure::time;
 use crate::remote::each;
+use crate::target::On;
 use crate::terminal::{WARNING, eprint, print};
 use crate::workspace::Workspace;
 
@@ -20,6 +27,7 @@ use crate::workspace::Workspace;
 Examples:
   cargo xtask logs shop web                 the last lines of each instance
   cargo xtask logs shop web edge --follow   and new ones, until Ctrl-C
+  cargo xtask logs shop web --since '2h ago'   with `.journal(…)`, also of earlier releases
   cargo xtask logs shop pg-2 --lines 500 --on k3s
 
 Each line begins with the name of its member. The exit code is 1 if a log could not be read.")]
@@ -35,6 +43,15 @@ pub(crate) struct Arguments {
     /// How many earlier lines of each member
     #[arg(long, short = 'n', value_name = "COUNT", default_value_t = 50)]
     lines: u32,
+    /// All lines from this time on, such as `2h`, "2 days ago" or "14:05 UTC"
+    #[arg(long, value_name = "TIME", conflicts_with = "lines", value_parser = since)]
+    since: Option<Timestamp>,
+}
+
+fn since(text: &str) -> Result<Timestamp, String> {
+    let now = ZonedDateTime::now();
+    let time = time::past(&format!("{text} ago"), &now).or_else(|_| time::past(text, &now));
+    time.map(|(time, _)| time)
 }
 
 /// The log of one member.
@@ -43,41 +60,85 @@ struct Log<'a> {
     /// What each of its lines begins with.
     prefix: String,
     line: String,
+    /// Whether that prints entries of the journal, and not text.
+    is_journal: bool,
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
     let cluster = Running::open(workspace, &arguments.place)?;
-    let mut members = Vec::new();
+    let mut members: Vec<(&Workload, &Member)> = Vec::new();
     for name in &arguments.names {
-        for (_, member) in named(&cluster.plan, name)? {
-            if !members.contains(&member) {
-                members.push(member);
+        for (workload, member) in named(&cluster.plan, name)? {
+            if members.iter().all(|(_, known)| *known != member) {
+                members.push((workload, member));
             }
         }
     }
-    let lengths = members.iter().map(|member| member.name.as_str().len());
+    let lengths = members.iter().map(|(_, member)| member.name.as_str().len());
     let width = lengths.max().unwrap_or(0);
-    let access = Access::Log {
-        lines: arguments.lines,
-        follow: arguments.follow,
-    };
-    let logs = members.iter().map(|member| {
-        let (name, on) = (member.name.as_str(), cluster.on);
-        let Some(line) = on.target().access(&cluster.plan, member, access) else {
-            let on = on.name();
-            return Err(Failure::Usage(format!("{name} keeps no log on {on}")));
-        };
-        Ok(Log {
-            member: name,
-            prefix: format!("{name:width$} | "),
-            line: format!("exec 2>&1\n{line}"),
-        })
-    });
+    let logs = members
+        .iter()
+        .map(|(workload, member)| log_of(&cluster, arguments, workload, member, width));
     let logs: Vec<Log<'_>> = logs.collect::<Result<_, Failure>>()?;
-    match arguments.follow {
-        true => follow(&cluster, &logs),
-        false => dump(&cluster, &logs),
+    let mut both = members.iter().zip(&logs);
+    if arguments.since.is_some()
+        && both.any(|((workload, _), log)| workload.kind == Kind::Service && !log.is_journal)
+    {
+        eprint(&format!(
+            "{WARNING}warning:{WARNING:#} these logs begin with the current containers; on hosts, `.journal(\"2GiB\")` on the cluster keeps them across releases\n"
+        ));
     }
+    if arguments.follow {
+        return relay(&cluster, &logs, true).map(Verdict::fine_if);
+    }
+    if arguments.since.is_none() {
+        return dump(&cluster, &logs);
+    }
+    // One at a time, because each may be larger than this machine's memory.
+    let mut unread = Vec::new();
+    for log in logs.chunks(1) {
+        unread.extend((!relay(&cluster, log, false)?).then_some(log[0].member));
+    }
+    verdict(&cluster, &unread)
+}
+
+fn log_of<'a>(
+    cluster: &Running,
+    arguments: &Arguments,
+    workload: &Workload,
+    member: &'a Member,
+    width: usize,
+) -> Result<Log<'a>, Failure> {
+    let (plan, on, name) = (&cluster.plan, cluster.on, member.name.as_str());
+    let Arguments { since, follow, .. } = *arguments;
+    let tag = journal_tag(plan, workload, member).filter(|_| on == On::Hosts);
+    let is_journal = tag.is_some() && since.is_some();
+    let last = |lines| {
+        let line = on
+            .target()
+            .access(plan, member, Access::Log { lines, follow });
+        line.ok_or_else(|| Failure::Usage(format!("{name} keeps no log on {}", on.name())))
+    };
+    let line = match (since, tag) {
+        (None, _) => last(arguments.lines)?,
+        (Some(time), Some(tag)) => journal::line(member.host.as_str(), &tag, time, follow),
+        (Some(time), None) => {
+            let option = match on {
+                On::K3s => format!("--since-time={}", time.strftime("%FT%TZ")),
+                On::Hosts if matches!(workload.kind, Kind::Scheduled(_)) => {
+                    format!("--since=@{}", time.as_second())
+                }
+                On::Hosts | On::Local => format!("--since={}", time.as_second()),
+            };
+            format!("{} {option}", last(i32::MAX.unsigned_abs())?)
+        }
+    };
+    Ok(Log {
+        member: name,
+        prefix: format!("{name:width$} | "),
+        line: format!("exec 2>&1\n{line}"),
+        is_journal,
+    })
 }
 
 /// Prints the logs, member by member.
@@ -91,6 +152,10 @@ fn dump(cluster: &Running, logs: &[Log<'_>]) -> Result<Verdict, Failure> {
         }
         unread.extend((!output.status.success()).then_some(log.member));
     }
+    verdict(cluster, &unread)
+}
+
+fn verdict(cluster: &Running, unread: &[&str]) -> Result<Verdict, Failure> {
     match unread.is_empty() {
         true => Ok(Verdict::Fine),
         false => Err(Failure::Machine(format!(
@@ -107,14 +172,15 @@ enum Event {
     End(io::Result<bool>),
 }
 
-/// Prints the lines of all logs as they arrive.
-fn follow(cluster: &Running, logs: &[Log<'_>]) -> Result<Verdict, Failure> {
+/// Prints the lines of all logs as they arrive, and returns whether all could be read.
+fn relay(cluster: &Running, logs: &[Log<'_>], follows: bool) -> Result<bool, Failure> {
     let (sender, events) = mpsc::sync_channel(1024);
     for (at, log) in logs.iter().enumerate() {
         let (shell, sender) = (cluster.shell(&log.line), sender.clone());
+        let reader = log.is_journal.then(journal::Reader::default);
         // Not scoped: a silent log must not keep the command alive after its reader has left.
         thread::spawn(move || {
-            let end = Event::End(stream(shell, at, &sender));
+            let end = Event::End(stream(shell, reader, at, &sender));
             let _ = sender.send((at, end));
         });
     }
@@ -127,6 +193,7 @@ fn follow(cluster: &Running, logs: &[Log<'_>]) -> Result<Verdict, Failure> {
                 Err(error) if error.kind() == io::ErrorKind::BrokenPipe => break,
                 written => written?,
             },
+            Event::End(succeeded) if !follows => is_fine &= succeeded?,
             Event::End(succeeded) => {
                 is_fine &= succeeded?;
                 eprint(&format!(
@@ -135,16 +202,28 @@ fn follow(cluster: &Running, logs: &[Log<'_>]) -> Result<Verdict, Failure> {
             }
         }
     }
-    Ok(Verdict::fine_if(is_fine))
+    Ok(is_fine)
 }
 
 /// Sends the lines that a shell prints, and returns whether it succeeded.
-fn stream(mut shell: Command, at: usize, sender: &SyncSender<(usize, Event)>) -> io::Result<bool> {
+fn stream(
+    mut shell: Command,
+    mut reader: Option<journal::Reader>,
+    at: usize,
+    sender: &SyncSender<(usize, Event)>,
+) -> io::Result<bool> {
     let mut child = shell.stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;
     let output = child.stdout.take().expect("it is piped");
     for line in BufReader::new(output).split(b'\n').map_while(Result::ok) {
         let line = String::from_utf8_lossy(&line).into_owned();
-        if sender.send((at, Event::Line(line))).is_err() {
+        let lines = match &mut reader {
+            Some(reader) => reader.lines(&line),
+            None => vec![line],
+        };
+        if lines
+            .into_iter()
+            .any(|line| sender.send((at, Event::Line(line))).is_err())
+        {
             break;
         }
     }
