@@ -22,6 +22,7 @@ use crate::deploy::runtime::{Runtime, restart_time};
 use crate::deploy::stage::{Stage, Step, StepKind};
 use crate::deploy::watch::{Alerts, Watch};
 use crate::out_of_service::Purpose;
+use crate::remote::Root;
 use crate::target::On;
 
 /// What is known of a cluster before one of its hosts is taken out.
@@ -33,6 +34,8 @@ pub(crate) struct Maintenance<'a> {
     pub(crate) alerts: Option<Alerts>,
     /// Whether a host is taken out although the cluster is not healthy, or a switchover fails.
     pub(crate) anyway: bool,
+    /// Whether a host installs its updates before it reboots.
+    pub(crate) updates: bool,
 }
 
 impl Maintenance<'_> {
@@ -52,10 +55,12 @@ impl Maintenance<'_> {
         });
         let mut stages = vec![
             self.healthy_before(due.first().copied()),
+            self.update(&due, "download"),
             Stage::of(remember.collect()),
         ];
         for (at, host) in due.iter().enumerate() {
             if host.out == Some(Purpose::Maintenance) {
+                stages.push(self.update(&[host], "install"));
                 stages.push(self.reboot(host));
                 continue;
             }
@@ -64,6 +69,7 @@ impl Maintenance<'_> {
             }
             if !host.has_rebooted() {
                 stages.extend(self.take_out(host, Purpose::Reboot));
+                stages.push(self.update(&[host], "install"));
                 stages.push(self.reboot(host));
             }
             stages.push(Stage::of(vec![self.put_back(host)]));
@@ -202,6 +208,21 @@ impl Maintenance<'_> {
             lines.extend(self.docker("stop", host, &own));
         }
         lines
+    }
+
+    /// Downloads come before any host is taken out, so that a broken package source costs no downtime.
+    fn update(&self, hosts: &[&HostState], word: &str) -> Stage {
+        let log = format!("/var/log/{}-update.log", self.plan().identity().project());
+        let steps = hosts.iter().filter(|_| self.updates).map(|host| {
+            let line =
+                Root(&host.name).script(include_str!("maintenance/update.sh"), &[word, &log]);
+            Step::new(
+                StepKind::Change,
+                format!("{} {word}s its updates", host.name),
+                vec![line],
+            )
+        });
+        Stage::of(steps.collect())
     }
 
     /// The exit code of ssh does not tell whether a host has rebooted. Its boot ID does.

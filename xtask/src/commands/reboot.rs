@@ -23,8 +23,8 @@ use crate::workspace::Workspace;
     override_usage = "cargo xtask reboot [OPTIONS] <CLUSTER> <HOST...|--all|--needed>", after_help = "\
 Examples:
   cargo xtask reboot shop node-2
-  cargo xtask reboot shop --needed --plan   which hosts have updates, and what would be unavailable
-  cargo xtask reboot shop --all --yes
+  cargo xtask reboot shop --needed --plan   which hosts need one, and what would be unavailable
+  cargo xtask reboot shop --all --update    install updates on the way
 
 For each host: all checks pass, primaries move away, members stop, the host reboots, members start,
 and all checks pass again. After an interruption, run the same command: it skips the hosts that are
@@ -41,6 +41,9 @@ pub(crate) struct Reboot {
     /// The hosts that have /run/reboot-required, or a kernel that was installed since they booted
     #[arg(long, group = "which")]
     needed: bool,
+    /// Install the updates of each host with apt, while it is out of service
+    #[arg(long)]
+    update: bool,
     /// Begin although the cluster is not healthy, and go on if a switchover fails
     #[arg(long)]
     anyway: bool,
@@ -92,9 +95,9 @@ pub(crate) fn reboot(workspace: &Workspace, arguments: &Reboot) -> Result<Verdic
             host.name
         ))?;
     }
-    let stages = survey
-        .maintenance(&*runtime, arguments.anyway)?
-        .reboots(&chosen);
+    let mut maintenance = survey.maintenance(&*runtime, arguments.anyway)?;
+    maintenance.updates = arguments.update;
+    let stages = maintenance.reboots(&chosen);
     let advice = "fix the cause and run the command again: it skips the hosts that are done";
     survey.run(&arguments.consent, ["reboot", "rebooted", advice], &stages)
 }
@@ -243,6 +246,7 @@ impl<'a> Survey<'a> {
             leaders: leaders(target, plan, &shell, anyway || is_resumed, |_, _| true)?,
             alerts: Alerts::now(target, plan, &shell, |_, _| true),
             anyway,
+            updates: false,
         })
     }
 

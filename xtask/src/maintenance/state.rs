@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use lurus_spec::__private::NEEDS_REBOOT;
 use lurus_spec::ir::Plan;
 use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::k3s::K3s;
@@ -85,7 +86,6 @@ impl HostState {
     }
 }
 
-/// Debian writes `reboot-required` only with unattended-upgrades installed, so a kernel that is newer than the boot counts too.
 fn script(plan: &Plan, on: On) -> String {
     let (out, marked) = (Hosts::maintenance_mark(plan), Hosts::reboot_mark(plan));
     let container = r#"container {{.Names}} {{.State}} {{.Label "com.docker.compose.project"}} {{.Label "com.docker.compose.service"}}"#;
@@ -96,8 +96,8 @@ fn script(plan: &Plan, on: On) -> String {
     format!(
         r#"[ ! -e {out} ] || echo "out $(cat {out})"
 [ ! -e {marked} ] || echo "marked $(cat {marked}) $(cat {BOOT_ID})"
-kernels=$(find /boot -maxdepth 1 -name 'vmlinuz-*' -newerct "@$(sed -n 's/^btime //p' /proc/stat)" 2>/dev/null) || true
-if [ -e /run/reboot-required ] || [ -n "$kernels" ]; then echo needed; fi
+{NEEDS_REBOOT}
+! needs_reboot || echo needed
 {containers}"#
     )
 }

@@ -25,6 +25,7 @@ fn reboots(on: On, answers: [&str; 3]) -> Vec<Step> {
         leaders: ["pg-1".to_owned()].into(),
         alerts: None,
         anyway: false,
+        updates: true,
     };
     let stages = maintenance.reboots(&hosts.iter().collect::<Vec<_>>());
     stages.into_iter().flat_map(|stage| stage.steps).collect()
@@ -135,4 +136,17 @@ fn containers_of_others_are_told_apart() {
     let host = HostState::read(&plan(On::Hosts), "node-1".to_owned(), answer);
     assert_eq!(Vec::from_iter(host.containers), ["pg-1"]);
     assert_eq!(host.foreign, ["own", "d"]);
+}
+
+#[test]
+fn updates_are_downloaded_first_and_installed_while_a_host_is_out() {
+    in_order(
+        &reboots(On::Hosts, [""; 3]),
+        &[
+            "node-1 downloads its updates",
+            "the members on node-2 stop",
+            "node-2 installs its updates",
+            "node-2 reboots",
+        ],
+    );
 }
