@@ -72,6 +72,7 @@ mod platform;
 mod port;
 mod postgres;
 mod private;
+mod production;
 mod prometheus;
 mod recovery;
 mod redis;
@@ -133,6 +134,7 @@ const CASES: &[(&str, Case)] = &[
     ("L0217", Case::Described(recovery::l0217)),
     ("L0218", Case::Described(recovery::l0218)),
     ("L0221", Case::Described(clickhouse::l0221)),
+    ("L0222", Case::Described(production::l0222)),
     ("L0301", Case::Described(port::l0301)),
     ("L0302", Case::Described(redis_cluster::l0302)),
     ("L0303", Case::Described(port::l0303)),
@@ -190,6 +192,7 @@ const CASES: &[(&str, Case)] = &[
     ("L0705", Case::Described(encryption::l0705)),
     ("L0706", Case::Described(encryption::l0706)),
     ("L0707", Case::Described(nginx::l0707)),
+    ("L0708", Case::Described(private::l0708)),
     ("L0710", Case::Described(etcd::l0710)),
     ("L0801", Case::Described(patroni::l0801)),
     ("L0802", Case::Described(redis_cluster::l0802)),

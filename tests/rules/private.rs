@@ -39,3 +39,18 @@ pub(crate) fn l0703() -> Cluster {
     cluster.add(Sketch::new("inside").on([NODE_1]).port("http", 8080));
     cluster
 }
+
+pub(crate) fn l0708() -> Cluster {
+    l0703().trusts(NetworkRef::new("outside"))
+}
+
+#[test]
+fn a_public_range_is_trusted_only_by_a_statement_of_its_own() {
+    let cluster = l0703().trusts_public(NetworkRef::new("outside"));
+    assert!(
+        lurus_spec::check::check(&cluster)
+            .unwrap()
+            .warnings
+            .is_empty()
+    );
+}

@@ -42,7 +42,7 @@ const CASES: &[(&str, &[Edit], &[Edit])] = &[
         &[(MEMORY, PASSWORD)],
         &[(BEFORE_WEB, r#"«cluster.secret("smtp-pass")»; @"#), (PASSWORD, r#"«.env("SMTP_PASS", secret!("smtp-pass"))»"#)],
     ),
-    ("L1215", &[(PORT, "@.replicas(2)")], &[(PORT, r#"@«.env("PORT", Own::port("http"))»"#)]),
+    ("L1215", &[(r#".env("PORT", Own::port("http"))"#, ".replicas(2)")], &[(PORT, r#"@«.env("PORT", Own::port("http"))»"#)]),
     ("L1215", &[(PORT, "@.replicas(2)")], &[(PORT, r#"@«.fixed_port("http", 8000)»"#)]),
     ("L1221", &[API, (PORT, r#"@.env("A", "http://api")"#)], &[(r#""http://api""#, "«api.url()»")]),
     ("L1221", &[(PORT, r#"@.env("PGHOST", "pg-1")"#)], &[(r#""pg-1""#, "«pg.primary().host()»")]),

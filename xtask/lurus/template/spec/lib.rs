@@ -11,9 +11,12 @@ use inventory::{images, production, production::networks, staging};
 pub fn clusters() -> Vec<Cluster> {
     let production = Cluster::new("shop", production::inventory())
         .network(networks::LAN)
+        // Only your own servers may be on it: requests behind the edge travel in plaintext.
         .trusts(networks::LAN);
-    let staging =
-        Cluster::new("shop-staging", staging::inventory()).network(staging::networks::LAN);
+    let staging = Cluster::new("shop-staging", staging::inventory())
+        .network(staging::networks::LAN)
+        // Its data may be lost: it gets no backups, and `cargo xtask copy` may overwrite it.
+        .disposable();
     vec![
         system(production, &production::hosts::ALL, "shop.example.com"),
         system(staging, &staging::hosts::ALL, "staging.shop.example.com"),
@@ -25,11 +28,15 @@ pub fn clusters() -> Vec<Cluster> {
 pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Cluster {
     // Fewer files to review: no Chinese runbook, and no copies of the services' variables for outside programs.
     let cluster = cluster.book(Language::English).without_connection_files();
+    // Logs outlive releases and reboots, up to this size on each host.
+    let cluster = cluster.journal("2GiB");
     // PostgreSQL, etcd and Redis accept only TLS. `cargo xtask secrets` creates the certificates.
     let mut cluster = cluster.encryption(Encryption::Required);
 
     // `on()` is all hosts, and `on().take(2)` the first two. Unlike the name of a host, this fits both clusters.
     let on = || hosts.iter().copied();
+    // Production on one server. To grow, add two hosts to the inventory.
+    let is_alone = hosts.len() == 1 && !cluster.development;
     // This allows `"https://" + domain`.
     let domain = Domain::new(domain);
 
@@ -55,10 +62,13 @@ pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Clus
     let web = cluster.add(
         Service::new("web", images::WEB)
             .on(on())
+            // A second instance serves while the first is replaced.
+            .replicas(if is_alone { 2 } else { 1 })
             // An instance is killed above this limit. Rails, Django and Java usually need 1GiB.
             .memory("256MiB")
             .port("http", 8000)
-            .command(["busybox", "httpd", "-f", "-p", "8000", "-h", "/www"])
+            .env("PORT", Own::port("http"))
+            .command(["sh", "-c", "exec busybox httpd -f -p $PORT -h /www"])
             .file("/www/index.html", "It runs.\n")
             .env("DATABASE_URL", pg.primary().dsn("app"))
             .env("REDIS_URL", cache.url().optional())
@@ -84,17 +94,20 @@ pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Clus
     );
     let node_exporter = cluster.add(NodeExporter::new("node-exporter").on(on()));
 
-    if hosts.len() == 1 {
-        return cluster.development();
+    if cluster.development {
+        return cluster;
     }
     // PostgreSQL backups and WAL archiving. Point-in-time recovery covers the last two weeks.
     let backups = cluster.add(
         Backups::new("backups")
-            .on(on().skip(2).take(1))
+            .on(data().last())
             .of(&pg)
-            .disk("30GiB")
+            .disk(if is_alone { "26GiB" } else { "30GiB" })
             .passphrase_stored("the password manager of the team"),
     );
+    if is_alone {
+        return cluster.without_failover();
+    }
     // The compiler checks both claims. If any one host fails, everything except the cache keeps working, and new backups wait.
     // If the PostgreSQL data is lost, a restore loses at most a minute (RPO) and takes at most half an hour (RTO).
     cluster
