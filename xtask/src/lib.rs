@@ -24,6 +24,7 @@ mod members;
 mod neighbours;
 mod out_of_service;
 mod outcome;
+mod outside;
 mod pin_file;
 mod ports;
 mod procedure;

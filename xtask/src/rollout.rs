@@ -17,6 +17,7 @@ mod check;
 mod compare;
 mod departures;
 mod encryption;
+mod exposure;
 mod facts;
 mod former;
 mod kubernetes;
@@ -121,7 +122,7 @@ impl Rollout<'_> {
         self.check_procedures(options, hosts)?;
         self.check_commits(options, hosts)?;
         self.check_hosts(&observed, options)?;
-        self.warn_of_small_hosts(hosts);
+        self.warn_of_hosts(options.on, hosts);
         let passes = self.plan_passes(options, hosts)?;
         if passes.is_empty() {
             return self.apply(options, &observed);

@@ -37,7 +37,7 @@ if [ ! -e "$HOME/host" ]; then echo no route >&2; exit 255; fi
 while [ "$1" != node-1 ]; do shift; done
 shift
 mkdir -p "$HOME/tools"
-for tool in df docker getent hostname k3s nft nproc sudo systemctl unshare; do
+for tool in df docker getent hostname ip k3s nft nproc sshd sudo systemctl unshare; do
     [ -e "$HOME/tools/$tool" ] || ln -sf "$HOME/ssh" "$HOME/tools/$tool"
 done
 PATH=$HOME/tools:$PATH

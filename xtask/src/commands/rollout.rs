@@ -2,6 +2,7 @@
 
 use camino::Utf8PathBuf;
 use clap::Args;
+use lurus_spec::__private::undeclared_risk;
 use lurus_spec::literal::HostName;
 
 use crate::commit::Checkout;
@@ -9,8 +10,10 @@ use crate::deploy::runner::Shell;
 use crate::deploy::session::Consent;
 use crate::description::{self, Warnings};
 use crate::outcome::{Failure, Verdict};
+use crate::outside;
 use crate::rollout::{Extent, Options, Pass, Rollout, local, must_be_committed, saved_images};
 use crate::target::On;
+use crate::terminal::{WARNING, eprint, print};
 use crate::workspace::Workspace;
 
 /// Deploy the committed files to running or fresh hosts, while clients keep working
@@ -107,6 +110,12 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             )));
         };
         on.announce(cluster);
+        for risk in description::clusters(workspace, Some(cluster))?
+            .iter()
+            .filter_map(undeclared_risk)
+        {
+            eprint(&format!("{WARNING}warning:{WARNING:#} {risk}\n"));
+        }
         let images = arguments.images.as_deref();
         let images = images.map(|folder| saved_images(folder, cluster, plan));
         let rollout = Rollout {
@@ -127,6 +136,11 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             rollout.with_secrets(&options, |rollout| {
                 rollout.run(&options, &|between| between.plans[target].clone())
             })?;
+            if *on == On::Hosts && consent.plan.is_none() {
+                print(&outside::report(plan, |host| {
+                    arguments.without.iter().any(|down| down == host)
+                }))?;
+            }
         }
     }
     Ok(Verdict::Fine)

@@ -14,9 +14,10 @@ use crate::deploy::runner::Shell;
 use crate::description::{self, Warnings};
 use crate::drift::{self, Finding, Kind, Reach, text};
 use crate::outcome::{Failure, Verdict};
+use crate::outside;
 use crate::secrets::{self, Scope, Scratch};
 use crate::target::On;
-use crate::terminal::{GOOD, count, print};
+use crate::terminal::{GOOD, count, eprint, print};
 use crate::vitals::{Vitals, table};
 use crate::workspace::Workspace;
 
@@ -30,11 +31,12 @@ Examples:
 
 First come dead hosts, an unfinished rollout, restore or rotation, and what does not serve. On
 hosts, firing alerts follow, and a table: primaries, versions, backups, disks and certificates.
+The site is requested from this machine, at the addresses of the inventory.
 Last comes drift: containers, images, files, secrets, firewall rules, Kubernetes objects, and what
 products report themselves. Below each finding is the command that helps. Nothing is changed.
 
 The exit code is 0 if all is as described, 1 if something differs, and 2 if nothing is known to
-differ, but not everything could be compared. Alerts do not change it.")]
+differ, but not everything could be compared. Alerts and that request do not change it.")]
 pub(crate) struct Arguments {
     /// The cluster's name [default: every cluster]
     cluster: Option<String>,
@@ -195,13 +197,23 @@ impl Report<'_> {
             .partition(|one| one.kind <= Kind::NotReady);
         self.findings(causes.clone())?;
         if on == On::Hosts {
-            let vitals = &Vitals::ask(plan, &reach);
+            let (vitals, site) = &thread::scope(|scope| {
+                let site = scope.spawn(|| outside::report(plan, |host| reach.dead.contains(host)));
+                (
+                    Vitals::ask(plan, &reach),
+                    site.join().unwrap_or_else(|panic| resume_unwind(panic)),
+                )
+            });
             self.findings(vitals.causes(&[causes, rest.clone()].concat()))?;
             // They would keep the questions below waiting.
             drift
                 .running
                 .retain(|member| !vitals.is_unresponsive(member));
             self.prose(&table::text(vitals))?;
+            match self.format {
+                Format::Human => print(site)?,
+                Format::Json => eprint(site),
+            }
             if rest.iter().any(|finding| finding.kind == Kind::Differs) {
                 rest.splice(..0, behind(clone, vitals));
             }

@@ -16,6 +16,7 @@ use lurus_spec::targets::encryption;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::capacity::Capacity;
+use super::exposure::Exposure;
 use crate::deploy::history::History;
 use crate::deploy::runner::Shell;
 use crate::deploy::runtime::READINESS;
@@ -31,6 +32,9 @@ pub(super) struct HostFacts {
     /// Why root cannot be had; empty if it can.
     pub(super) sudo: String,
     pub(super) addresses: Vec<String>,
+    pub(super) exposure: Exposure,
+    /// For each certificate that it orders itself, whether browsers can accept the one that it serves.
+    pub(super) served: BTreeMap<String, bool>,
     /// The address from which ssh came, and the port at which it came in.
     pub(super) connection: Option<(IpAddr, u16)>,
     /// Its processor, as `uname -m` names it.
@@ -260,6 +264,12 @@ impl HostFacts {
                 [from, _, _, port] => from.parse().ok().zip(port.parse().ok()),
                 _ => None,
             },
+            exposure: Exposure::read(part("interfaces"), part("sshd")),
+            served: part("served")
+                .lines()
+                .filter_map(|line| line.split_once(' '))
+                .map(|(name, state)| (name.to_owned(), state == "valid"))
+                .collect(),
             machine: part("machine").to_owned(),
             marks: part("marks").lines().map(str::to_owned).collect(),
             elsewhere: part("elsewhere")

@@ -25,6 +25,8 @@ files() (
 look() {
     say connection; echo "$1"
     say addresses; hostname -I
+    say interfaces; ip -o address show scope global 2>/dev/null | awk '!/ temporary / { sub("/.*", "", $4); print $4 }'
+    say sshd; sshd -T 2>/dev/null | grep -iE '^((password|kbdinteractive)authentication|authenticationmethods) '
     say machine; uname -m
     say engine; docker version --format '{{.Server.Version}}' 2>&1
     say compose; docker compose version --short 2>/dev/null
@@ -63,6 +65,12 @@ look() {
     say certificates
     # Until a rollout is done, members may not have read the newer ones.
     ({ cd "$before/provided" || cd "$folder/provided"; } && find . -name '*.crt' -exec sha256sum {} +) 2>/dev/null
+    say served
+    for file in "$folder"/provided/*/served.pem; do
+        [ -e "$file" ] || continue
+        name=$(basename "${file%/*}")
+        if ! grep -qx '# self-signed' "$file" && openssl x509 -checkend 0 -in "$file" >/dev/null 2>&1; then echo "$name valid"; else echo "$name unusable"; fi
+    done
     say unsettled
     [ ! -d "$before" ] || for copy in "$folder" "$state/attempted"; do
         (cd "$copy/provided" && find . -name tls.crt -exec sha256sum {} +) 2>/dev/null

@@ -11,7 +11,7 @@ use super::lists::ListChange;
 use super::moving::Moving;
 use super::observe::Observed;
 use super::roles::Roles;
-use super::steps::{Known, stages};
+use super::steps::{Known, share_certificates, stages};
 use super::{Rollout, certificates, membership, order};
 use crate::changes::Action;
 use crate::deploy::runtime::serves;
@@ -102,6 +102,7 @@ impl Rollout<'_> {
         all.extend(stages(plan, &concerned, &actions, &known));
         all.extend(lists.iter().filter_map(ListChange::readdress));
         all.extend([
+            share_certificates(plan, &hosts, &actions),
             self.put_back(observed, &change),
             self.keep_out_again(observed, &change),
             self.caught_up(observed),

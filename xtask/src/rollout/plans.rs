@@ -16,7 +16,7 @@ use tempfile::TempDir;
 use super::*;
 use crate::Spec;
 use crate::deploy::session::listing;
-use crate::fixture::template::{TEMPLATE, assert_plan, edited, shell};
+use crate::fixture::template::{TEMPLATE, assert_plan, edited, placed, shell};
 use crate::sync::{Mode, sync};
 
 /// A description with its generated files.
@@ -250,7 +250,7 @@ fn a_release() {
         let local = before.local_range(&lan).unwrap().clone();
         let after = Inventory::new(networks, hosts, images.collect());
         cluster.inventory = after.with_local_range(lan, local);
-        cluster
+        cluster.journal("2GiB")
     });
     let (before, after) = (Commit::of(&TEMPLATE), Commit::of(&release));
     let mut hosts = before.deployed();
@@ -282,5 +282,35 @@ fn each_pass_to_tls_and_back() {
             let plan = after.plan(&before.deployed(), &[]);
             assert_plan(&format!("tls-{from}-to-{to}"), &plan);
         }
+    }
+}
+
+#[test]
+fn one_host_releases_and_grows() {
+    let hosts = [("node-1", 11), ("node-2", 12), ("node-3", 13)];
+    let descriptions = [
+        placed(&hosts[..1], 1),
+        placed(&hosts[..1], 2),
+        placed(&hosts, 1),
+    ];
+    let [alone, release, grown] = descriptions.each_ref().map(Commit::of);
+    assert_plan("release-on-one-host", &release.plan(&alone.deployed(), &[]));
+    assert_plan(
+        "grow-from-one-host",
+        &grown.plan(&grown.finds(alone.deployed()), &[]),
+    );
+}
+
+#[test]
+fn an_edge_with_a_placeholder_gets_the_certificate_of_a_peer() {
+    let commit = Commit::of(&TEMPLATE);
+    for (valid, copies) in [(0, 0), (1, 2), (2, 1), (3, 0)] {
+        let mut observed = commit.deployed();
+        for (place, facts) in observed.hosts.values_mut().enumerate() {
+            facts.served = [("web".to_owned(), place < valid)].into();
+        }
+        let (_, stages) = commit.stages(&observed, &[]).unwrap();
+        let lines = stages.iter().flat_map(|stage| &stage.steps[0].lines);
+        assert_eq!(lines.count(), copies, "with {valid} valid certificates");
     }
 }

@@ -12,7 +12,7 @@ use super::facts::HostFacts;
 use super::lists::{self, ListChange};
 use super::observe::Observed;
 use super::problems::{self, problems};
-use super::{Extent, Options, Rollout, certificates, refuse};
+use super::{Extent, Options, Rollout, certificates, exposure, refuse};
 use crate::commit::uncommitted;
 use crate::deploy::history::missing_commits;
 use crate::deploy::{journal, lock};
@@ -55,12 +55,15 @@ impl Rollout<'_> {
     }
 
     /// Only a warning: the cluster may have run on these hosts for years, and this release may be urgent.
-    pub(super) fn warn_of_small_hosts(&self, hosts: &BTreeMap<String, HostFacts>) {
-        for host in self.plan.inventory.hosts() {
-            let facts = hosts.get(host.name.as_str());
-            if let Some(text) = facts.and_then(|facts| facts.capacity.shortfall(host)) {
-                eprint(&format!("{WARNING}warning:{WARNING:#} {text}\n"));
-            }
+    pub(super) fn warn_of_hosts(&self, on: On, hosts: &BTreeMap<String, HostFacts>) {
+        let described = self.plan.inventory.hosts().iter();
+        let small =
+            described.filter_map(|host| hosts.get(host.name.as_str())?.capacity.shortfall(host));
+        let unserved = exposure::unserved(self.plan, hosts)
+            .into_iter()
+            .filter(|_| on == On::Hosts);
+        for text in small.chain(unserved).chain(exposure::passwords(hosts)) {
+            eprint(&format!("{WARNING}warning:{WARNING:#} {text}\n"));
         }
     }
 
@@ -129,6 +132,9 @@ impl Rollout<'_> {
             self.check_sole_owners(options, observed)?;
         }
         let mut found = Vec::new();
+        if options.on == On::Hosts && !anyway {
+            found.extend(exposure::missing(self.plan, hosts));
+        }
         let mut locks = BTreeSet::new();
         for (host, facts) in hosts {
             let secrets = self.unchanged_secrets(host, facts)?;

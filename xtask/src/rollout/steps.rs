@@ -17,6 +17,7 @@ use lurus_spec::plan::{Kind, Member, Workload};
 use lurus_spec::record::{NAME, Record};
 use lurus_spec::targets::hosts::Hosts;
 
+pub(super) use self::issued::share_certificates;
 use super::departures::group_of;
 use super::facts::HostFacts;
 use super::lists::ListChange;

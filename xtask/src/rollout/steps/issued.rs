@@ -1,18 +1,20 @@
 //! The stages for certificates that the hosts order themselves.
 
+use lurus_spec::ir::Plan;
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Content, Issuer};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
-use super::Builder;
+use super::{Builder, FactsByHost};
+use crate::changes::Action;
 use crate::deploy::stage::{Stage, Step, StepKind};
 use crate::remote::Root;
 
 impl Builder<'_, '_> {
     /// Gives each host that begins to order certificates one to serve meanwhile: its own, or else that of another host.
     pub(super) fn seed_certificates(&mut self, component: &Name) {
-        let (plan, home) = (self.plan, Hosts::folder(self.plan));
+        let plan = self.plan;
         let mut stage = Stage::default();
         for (workload, member) in plan
             .members()
@@ -38,24 +40,10 @@ impl Builder<'_, '_> {
             if sources.is_empty() {
                 continue;
             }
-            let lines = issuer.certificates.iter().map(|name| {
-                let folder = format!("{home}/provided/{name}");
-                let on = |host, word| {
-                    Root(host).script(
-                        include_str!("issued.sh"),
-                        &[word, &folder, Issuer::FILE, Content::CHAIN, Content::KEY],
-                    )
-                };
-                let commands = Vec::from_iter(
-                    [on(member.host.as_str(), "write")]
-                        .into_iter()
-                        .chain(sources.iter().map(|host| on(host, "read"))),
-                );
-                format!(
-                    "fed_by_first {}",
-                    quoted(&Vec::from_iter(commands.iter().map(String::as_str)))
-                )
-            });
+            let lines = issuer
+                .certificates
+                .iter()
+                .map(|name| copy(plan, name, &sources, member.host.as_str(), "write"));
             stage.steps.push(Step::new(
                 StepKind::Change,
                 format!("{} gets the certificates in use", member.host),
@@ -87,4 +75,56 @@ impl Builder<'_, '_> {
         let stage = Stage::of(steps.collect());
         self.stages.push(stage);
     }
+}
+
+/// Gives an edge that the CA has refused the certificate of a peer: after orders, and whenever a rollout finds such an edge.
+pub(in crate::rollout) fn share_certificates(
+    plan: &Plan,
+    hosts: &FactsByHost<'_>,
+    actions: &[Action<'_>],
+) -> Stage {
+    let mut lines = Vec::new();
+    for workload in &plan.workloads {
+        let has_ordered = actions
+            .iter()
+            .any(|action| matches!(action, Action::Start(own, ..) if **own == workload.component));
+        let edges = workload.members.iter().map(|member| member.host.as_str());
+        let edges = edges.filter(|host| hosts.contains_key(host));
+        for name in plan
+            .details_of(workload)
+            .issuer
+            .iter()
+            .flat_map(|issuer| &issuer.certificates)
+        {
+            let is_valid = |host: &str| hosts[host].served.get(name.as_str()) == Some(&true);
+            for host in edges.clone().filter(|host| !is_valid(host)) {
+                let sources = Vec::from_iter(
+                    edges
+                        .clone()
+                        .filter(|peer| *peer != host && (has_ordered || is_valid(peer))),
+                );
+                lines.extend(
+                    (!sources.is_empty()).then(|| copy(plan, name, &sources, host, "offer")),
+                );
+            }
+        }
+    }
+    Stage::alone(
+        "edges without a certificate get that of a peer, if one has it".to_owned(),
+        lines,
+    )
+}
+
+/// The line that passes the first valid certificate of `sources` to a word of `issued.sh` on a host.
+fn copy(plan: &Plan, name: &Name, sources: &[&str], to: &str, word: &str) -> String {
+    let folder = format!("{}/provided/{name}", Hosts::folder(plan));
+    let on = |host, word| {
+        Root(host).script(
+            include_str!("issued.sh"),
+            &[word, &folder, Issuer::FILE, Content::CHAIN, Content::KEY],
+        )
+    };
+    let mut words = vec!["fed_by_first".to_owned(), on(to, word)];
+    words.extend(sources.iter().map(|host| on(host, "read")));
+    quoted(&Vec::from_iter(words.iter().map(String::as_str)))
 }
