@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/hosts.sh
 . tests/rollout/hosts.sh
 
-scenarios=(fresh_hosts renewal_with_dead_host replaced_host refusing_ca from_provided)
+scenarios=(fresh_hosts renewal_with_dead_host replaced_host refusing_ca from_provided behind_cdn named_like_the_site refused_edge)
 program=shop-edited package=tests/shop domain=shop.example.com pebble=ghcr.io/letsencrypt/pebble:2.10.0
 programs() { copy_programs shop shop-edited; }
 rolled_out() { says "rolled out:" lurus rollout shop --yes; }
@@ -121,13 +121,44 @@ from_provided() {
     before=$(on node-1 docker inspect --format '{{.State.StartedAt}}' lurus-shop-edge-1-1)
     start_load 1 2 3
     describe VARIANT=acme
-    says "point its A records to 10.0.0.11, 10.0.0.12 and 10.0.0.13" lurus rollout shop --yes
+    says "point its A records to the public addresses" lurus rollout shop --yes
     has_issued 0 || fail "the CA was asked although the DNS points elsewhere"
     records 10.0.0.1{1,2,3}
     for number in 1 2 3; do eventually request "$number" root; done
     stop_load 0
     has_issued 3 || fail "the CA has not issued three certificates"
     [ "$(on node-1 docker inspect --format '{{.State.StartedAt}}' lurus-shop-edge-1-1)" = "$before" ] || fail "the edge has restarted"
+}
+
+# begins_again NUMBER: this edge loses its certificate, and orders one.
+begins_again() {
+    on "node-$1" docker exec "lurus-shop-edge-acme-$1-1" flock /tmp/lock sh -c 'rm -rf /etc/tls/web/certbot/*/* /etc/tls/web/served.pem /etc/tls/web/tls.*'
+    on "node-$1" docker exec "lurus-shop-edge-acme-$1-1" python3 /etc/acme/client.py order
+}
+
+behind_cdn() {
+    rm -rf "$work"/generated/shop/{,hosts/*/}provided/web
+    start_ca 86400
+    "${laptop[@]}" setsid --fork python3 tests/rollout/application/cdn.py 10.0.0.1 10.0.0.12 "$work"/ca.{crt,key} >"$work/cdn.log" 2>&1
+    records 10.0.0.1
+    eventually "${laptop[@]}" curl --silent --noproxy '*' http://10.0.0.1/
+    begins_again 1
+    request 1 root
+}
+
+named_like_the_site() {
+    on node-3 sh -c "echo 127.0.1.1 $domain >>/etc/hosts; docker restart lurus-shop-edge-acme-3-1"
+    begins_again 3
+    request 3 root
+}
+
+refused_edge() {
+    start_ca 86400 "$domain"
+    says "the order has failed" begins_again 2
+    if request 2; then fail "a placeholder is trusted"; fi
+    rolled_out
+    request 2
+    says "nothing to do" lurus rollout shop --yes
 }
 
 run_scenarios "$@"

@@ -6,6 +6,8 @@
 #   up [OPTION…] NAME=ADDRESS…  boots new hosts on one /24 network. They have the images that this machine's Docker had at the first `up`.
 #       --docker                with Docker, nftables and curl installed
 #       --data-root FOLDER      the same, with Docker's data in this folder
+#       --rented                for all hosts of a set: as at a provider. ADDRESS is a /32 behind a router, with an MTU of 1450. The laptop reaches
+#                               only a second interface, with 203.0.113.N/32 and 2001:db8::N for the same last number. sshd accepts passwords
 #       --ssh-port PORT         sshd listens on this port only
 #       --laptop ADDRESS        with the first `up`: the address of `laptop`, instead of .1
 #   exec NAME COMMAND…          runs a command on a host, as root and without ssh
@@ -29,7 +31,7 @@ self=$(realpath "$0")
 set_name=lurus-machines-${MACHINES:-default}
 # Beside /var/lib/docker, because hard links do not cross file systems.
 state=/var/lib/$set_name
-image=$(realpath --canonicalize-missing "${CARGO_TARGET_DIR:-${self%/*}/../../target}")/machines/trixie-1
+image=$(realpath --canonicalize-missing "${CARGO_TARGET_DIR:-${self%/*}/../../target}")/machines/trixie-2
 cgroup=$(findmnt --noheadings --first-only --types cgroup2 --output TARGET)/$set_name
 # With cgroup v1, each session on a host would otherwise get as much CPU time as a whole other test.
 cpu_v1=/sys/fs/cgroup/cpu/$set_name
@@ -39,7 +41,7 @@ unprivileged=(setpriv --bounding-set "-sys_time,-sys_module,-sys_rawio,-syslog,-
 shared=/dev/shared
 
 # What apt can install on a host. Recommended packages are left out, which halves the time of installing Docker.
-available=(docker.io docker-cli docker-compose ca-certificates chrony curl keepalived nftables openssl systemd-timesyncd)
+available=(docker.io docker-cli docker-compose ca-certificates chrony curl keepalived nftables openssl rsyslog systemd-timesyncd wireguard-go wireguard-tools)
 preinstalled=(docker.io docker-cli docker-compose curl nftables)
 
 fail() { echo "machines.sh: $*" >&2; exit 1; }
@@ -202,12 +204,31 @@ END
     sed --in-place 's|"hosts-only/|"|g' "$state/images/image/overlay2/repositories.json"
 }
 
+# The laptop is the router of the public addresses. That of the private ones has a namespace of its own.
+make_provider() {
+    local space
+    touch "$state/rented"
+    ip netns add "$set_name-private"
+    ip -netns "$set_name-private" link add switch up address 02:00:00:00:00:01 mtu 1450 type bridge
+    ip -netns "$set_name-private" address add "$1/24" dev switch
+    ip -netns "$set_name" address add 2001:db8::1/64 dev switch nodad
+    for space in "$set_name"{,-private}; do
+        ip netns exec "$space" sysctl --quiet net.ipv4.ip_forward=1 net.ipv4.conf.{all,switch}.send_redirects=0
+    done
+}
+
 # A new network namespace for each boot, so that no firewall rule survives one.
 plug() {
-    local address
+    local address peer
     address=$(<"$state/hosts/$1/address")
     ip netns add "$set_name.$1"
-    ip -netns "$set_name" link add "$1" up master switch type veth peer eth0 netns "$set_name.$1" address "$(printf '02:00:00:00:00:%02x' "${address##*.}")"
+    peer=(netns "$set_name.$1" address "$(printf '02:00:00:00:00:%02x' "${address##*.}")")
+    if [ -e "$state/rented" ]; then
+        ip -netns "$set_name-private" link add "$1" up mtu 1450 master switch type veth peer eth0 mtu 1450 "${peer[@]}"
+        ip -netns "$set_name" link add "$1" up mtu 1450 master switch type veth peer eth1 mtu 1450 "${peer[@]}"
+    else
+        ip -netns "$set_name" link add "$1" up master switch type veth peer eth0 "${peer[@]}"
+    fi
 }
 
 make_disk() {
@@ -219,7 +240,16 @@ make_disk() {
     echo "$1" >"$etc/hostname"
     tr -d - </proc/sys/kernel/random/uuid >"$etc/machine-id"
     printf '%s\n' '127.0.0.1 localhost' "127.0.1.1 $1" >"$etc/hosts"
-    printf '%s\n' '[Match]' Name=eth0 '[Network]' "Address=$address/24" "Gateway=${address%.*}.1" LinkLocalAddressing=no >"$etc/systemd/network/eth0.network"
+    if [ -e "$state/rented" ]; then
+        printf '%s\n' '[Match]' Name=eth0 '[Network]' "Address=$address/32" LinkLocalAddressing=no \
+            '[Route]' "Destination=${address%.*}.0/24" "Gateway=${address%.*}.1" GatewayOnLink=yes >"$etc/systemd/network/eth0.network"
+        address=203.0.113.${address##*.}
+        printf '%s\n' '[Match]' Name=eth1 '[Network]' "Address=$address/32" "Address=2001:db8::${address##*.}/64" IPv6AcceptRA=no \
+            '[Route]' Gateway=203.0.113.1 GatewayOnLink=yes >"$etc/systemd/network/eth1.network"
+    else
+        printf '%s\n' '[Match]' Name=eth0 '[Network]' "Address=$address/24" "Gateway=${address%.*}.1" LinkLocalAddressing=no >"$etc/systemd/network/eth0.network"
+        echo 'PasswordAuthentication no' >"$etc/ssh/sshd_config.d/keys.conf"
+    fi
     # Compressing an image would cost half a minute of CPU time, on a network that is only memory.
     printf '%s\n' "Port $port" 'Compression no' >"$etc/ssh/sshd_config.d/test.conf"
     if [ "$(<"$host/data-root")" != /var/lib/docker ]; then
@@ -249,6 +279,7 @@ become_systemd() {
     mount --types tmpfs --options mode=755 tmpfs dev
     cp --archive /dev/{full,null,random,tty,urandom,zero} dev/
     mkdir dev/shm
+    [ ! -e /dev/net/tun ] || cp --archive --parents /dev/net/tun .
     mount --mkdir --bind --read-only "$image/packages" ".$shared/packages"
     mount --mkdir --bind --read-only "$state/images/overlay2" ".$shared/layers"
     mount --mkdir --types devpts --options newinstance,ptmxmode=666,mode=620,gid=5 devpts dev/pts
@@ -327,6 +358,7 @@ install_host() {
 # The cable goes first: a host without power closes no connection.
 power_off() {
     ip -netns "$set_name" link delete "$1" 2>/dev/null || true
+    ip -netns "$set_name-private" link delete "$1" 2>/dev/null || true
     clear_group "$1"
     ip netns delete "$set_name.$1" 2>/dev/null || true
 }
@@ -349,11 +381,12 @@ replace() {
 }
 
 up() {
-    local docker="" data_root=/var/lib/docker port=22 laptop="" one host
+    local docker="" data_root=/var/lib/docker port=22 laptop="" rented="" router one host
     while true; do
         case ${1:-} in
             --docker) docker=yes ;;
             --data-root) docker=yes data_root=$2 && shift ;;
+            --rented) rented=yes laptop=203.0.113.1 ;;
             --ssh-port) port=$2 && shift ;;
             --laptop) laptop=$2 && shift ;;
             [a-z]*=*) break ;;
@@ -362,7 +395,11 @@ up() {
         shift
     done
     build_image
-    [ -e "$state" ] || make_network "${laptop:-$(cut -d = -f 2 <<<"${1%.*}").1}"
+    if [ ! -e "$state" ]; then
+        router=$(cut -d = -f 2 <<<"${1%.*}").1
+        make_network "${laptop:-$router}"
+        [ -z "$rented" ] || make_provider "$router"
+    fi
     for one; do
         host=$state/hosts/${one%=*}
         mkdir "$host"
@@ -417,6 +454,7 @@ down() {
     clear_group clients
     all power_off "${hosts[@]##*/}"
     ip netns delete "$set_name" 2>/dev/null || true
+    ip netns delete "$set_name-private" 2>/dev/null || true
     [ ! -d "$cgroup" ] || rmdir "$cgroup"
     remove "$state"
 }

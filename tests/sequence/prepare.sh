@@ -15,9 +15,9 @@ for program in "$work"/bin/{current,released}; do
     [ -e "$program" ] || continue
     rm -rf "$clone/generated"
     env --chdir "$clone" "CARGO_MANIFEST_DIR=$clone" "$program" gen
-    docker build --quiet --tag "$(pinned patroni)" "$clone"/generated/shop/hosts/node-1/build/patroni*
+    docker build --quiet --tag "$(pinned patroni)" "$clone"/generated/shop/hosts/node-1/build/patroni
     for tag in "${@:2}"; do docker build --quiet --build-arg "BASE=$(pinned patroni)" --tag "$tag" tests/sequence/application; done
-    get_images "$clone"/generated/shop/hosts/node-{1,3}
+    get_images "$clone"/generated/shop/hosts/node-[13]
 done
 
 mkdir -p "$provided"

@@ -43,15 +43,26 @@ impl Settings {
     /// An empty cluster on the hosts that have this key.
     fn cluster(self, name: &'static str, key: &str) -> Cluster {
         let hosts = self.pairs(key).map(|(name, address)| {
-            Host::new(name.parse().unwrap(), 4, size!("8GiB"), size!("100GiB"))
+            let host = Host::new(name.parse().unwrap(), 4, size!("8GiB"), size!("100GiB"))
                 .at(name!("lan"), address.parse().unwrap())
-                .disk_kind(DiskKind::Ssd)
+                .disk_kind(DiskKind::Ssd);
+            match self.pairs("public").find(|(own, _)| *own == name) {
+                Some((_, public)) => host.public(public.parse().unwrap()),
+                None => host,
+            }
         });
         let images = self
             .pairs("image")
             .map(|(name, image)| ImagePin::new(name.parse().unwrap(), image.parse().unwrap()));
         let networks = shop::inventory::production::inventory().networks().to_vec();
         let inventory = Inventory::new(networks, hosts.collect(), images.collect());
+        // Not in the last release.
+        let inventory = self
+            .pairs("ipv6")
+            .fold(inventory, |inventory, (host, address)| {
+                inventory.with_public_ipv6(host.parse().unwrap(), address.parse().unwrap())
+            });
+
         Cluster::new(name, inventory).network(LAN).trusts(LAN)
     }
 }
@@ -83,7 +94,9 @@ fn production(settings: Settings) -> Cluster {
             .on(hosts.clone())
             // The image is built on that of PostgreSQL.
             .anonymous_volume("/var/lib/postgresql")
+            .replicas(if hosts.len() == 1 { 2 } else { 1 })
             .port("http", 8000)
+            .env("PORT", Own::port("http"))
             .env("DATABASE_URL", database.clone())
             .env("RELEASE", release)
             .migrate(["python3", "/ledger.py", "migrate"])

@@ -6,6 +6,7 @@
 //! | `provided` | its certificate is provided |
 //! | `load` | its certificate is provided, its hosts have `CORES`, and its application is fast |
 //! | `pooled` | only PostgreSQL and its proxies, with PgBouncer |
+//! | `rented` | only the edge and an application, on two hosts with public addresses |
 //! | `stores` | it is the staging cluster, with only PostgreSQL, etcd and Redis |
 //! | `full` | it also has PgBouncer, Redis Cluster, NATS and a virtual IP |
 
@@ -50,6 +51,7 @@ pub(crate) fn cluster(variant: &str) -> Cluster {
         host.cores = variable("CORES").unwrap_or(host.cores);
     }
     shop.inventory = Inventory::new(before.networks().to_vec(), hosts, images.collect());
+    shop = shop.journal("2GiB");
     let pool = PgBouncer::new("pool")
         .on(ALL)
         .postgres(&Patroni::new("pg").reference());
@@ -84,6 +86,7 @@ pub(crate) fn cluster(variant: &str) -> Cluster {
                 edge.serves(VirtualHost::new("shop.example.com").route("/", web.reference().http()))
             });
         }
+        "rented" => shop = rented(shop),
         "pooled" => {
             shop.components
                 .retain(|own| ["etcd", "patroni", "haproxy"].contains(&own.kind()));
@@ -122,6 +125,45 @@ pub(crate) fn cluster(variant: &str) -> Cluster {
         }
         other => panic!("there is no variant {other}"),
     }
+    shop
+}
+
+/// The edge and the application on two hosts. `PUBLIC` is the beginning of their public addresses, and `RELEASE` what the application logs.
+fn rented(shop: Cluster) -> Cluster {
+    let (before, on) = (&shop.inventory, || ALL.into_iter().take(2));
+    let hosts = (11..).zip(&before.hosts()[..2]).map(|(number, host)| {
+        let host = host.clone().open_port("51820/udp".parse().unwrap());
+        let host = host.with_ssh_address(format!("2001:db8::{number}").parse().unwrap());
+        match variable::<String>("PUBLIC") {
+            Some(prefix) => host.public(format!("{prefix}.{number}").parse().unwrap()),
+            None => host,
+        }
+    });
+    let inventory = Inventory::new(
+        before.networks().to_vec(),
+        hosts.collect(),
+        before.images().to_vec(),
+    );
+    let lan = NetworkRef::new("lan");
+    let mut shop = Cluster::new("shop", inventory)
+        .network(lan)
+        .trusts(lan)
+        .journal("64MiB");
+    let program =
+        "echo release $RELEASE; seq 300000 >/tmp/index.html; exec busybox httpd -f -p 8000 -h /tmp";
+    let web = Service::new("web", ImageRef::new("web"))
+        .on(on())
+        .port("http", 8000)
+        .env("RELEASE", variable::<String>("RELEASE").unwrap_or_default());
+    let web = shop.add(
+        web.command(["sh", "-c", program])
+            .readiness(Check::http("/")),
+    );
+    let edge = Nginx::new("edge")
+        .on(on())
+        .acme(Certificate::new("web").covers("shop.example.com"));
+    shop.add(edge.serves(VirtualHost::new("shop.example.com").route("/", web.http())));
+    shop.add(NodeExporter::new("node-exporter").on(on()));
     shop
 }
 

@@ -5,6 +5,7 @@
 
 mod advice;
 mod examples;
+mod providers;
 
 use std::collections::BTreeMap;
 use std::fs;

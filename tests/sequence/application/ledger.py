@@ -61,6 +61,8 @@ class Handler(BaseHTTPRequestHandler):
         kind, _, key = self.path[1:].partition("/")
         if RELEASE.startswith("bad") or os.path.exists("/tmp/unready"):
             self.answer(503, f"release {RELEASE} is not ready")
+        elif kind == "client":
+            self.answer(200, self.headers["X-Forwarded-For"])
         elif kind == "stream":
             self.answer(200, "data: tick\n" * 6, pause=0.5)
         elif kind in ("kept", "new"):
@@ -82,6 +84,7 @@ class Handler(BaseHTTPRequestHandler):
 if sys.argv[1:] == ["migrate"]:
     connect().cursor().execute(f"{SCHEMA}; INSERT INTO migrations SELECT %s EXCEPT TABLE migrations", [RELEASE])
 else:
+    print(f"release {RELEASE} starts", flush=True)
     signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
     ThreadingHTTPServer.request_queue_size = 128
-    ThreadingHTTPServer(("", 8000), Handler).serve_forever()
+    ThreadingHTTPServer(("", int(os.environ["PORT"])), Handler).serve_forever()

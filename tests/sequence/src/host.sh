@@ -14,7 +14,7 @@ firewall() { if [ -x /usr/sbin/nft ]; then { nft --stateless list table inet lur
 snapshot() {
     printf 'boot\t%s\n' "$(</proc/sys/kernel/random/boot_id)"
     printf 'chrony\t%s\n' "$(systemctl show --value --property InvocationID chrony)"
-    checksums /opt/lurus/shop /etc/hosts /etc/nftables.conf /etc/systemd/system
+    checksums /opt/lurus/shop /etc/chrony/conf.d /etc/hosts /etc/nftables.conf /etc/systemd/system
     firewall
     has_docker || return 0
     # A member that keeps crashing starts by itself.

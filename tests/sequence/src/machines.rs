@@ -13,6 +13,10 @@ use serde::{Deserialize, Serialize};
 pub(crate) struct Host(pub(crate) u8);
 
 impl Host {
+    pub(crate) fn ipv6(self) -> String {
+        format!("2001:db8::{}", 10 + self.0)
+    }
+
     pub(crate) fn address(self) -> String {
         format!("10.0.0.{}", 10 + self.0)
     }
@@ -32,6 +36,7 @@ pub(crate) struct Machines {
     name: String,
     /// The repository of Lurus.
     pub(crate) sources: PathBuf,
+    pub(crate) is_rented: bool,
     pub(crate) created: BTreeSet<Host>,
     pub(crate) running: BTreeSet<Host>,
 }
@@ -41,9 +46,18 @@ impl Machines {
         Ok(Self {
             name: std::env::var("MACHINES").unwrap_or_else(|_| "sequence".to_owned()),
             sources: std::env::current_dir()?,
+            is_rented: false,
             created: BTreeSet::new(),
             running: BTreeSet::new(),
         })
+    }
+
+    /// The IPv4 address at which the laptop reaches a host.
+    pub(crate) fn entrance(&self, host: Host) -> String {
+        match self.is_rented {
+            true => format!("203.0.113.{}", 10 + host.0),
+            false => host.address(),
+        }
     }
 
     /// A path in the folder of this run.
@@ -61,8 +75,10 @@ impl Machines {
     /// Boots these hosts with empty disks.
     pub(crate) fn install(&mut self, hosts: &[Host]) -> Result<()> {
         for &host in hosts {
+            let named = format!("{host}={}", host.address());
             output(&mut match self.created.insert(host) {
-                true => self.command(&["up", "--docker", &format!("{host}={}", host.address())]),
+                true if self.is_rented => self.command(&["up", "--docker", "--rented", &named]),
+                true => self.command(&["up", "--docker", &named]),
                 false => self.command(&["replace", &host.to_string()]),
             })?;
             self.running.insert(host);

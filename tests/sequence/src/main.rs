@@ -113,7 +113,7 @@ fn run(list: &str, options: &Options) -> Result<()> {
     }
     let first = &steps[0].operation;
     let site = match first.is_start() {
-        true => Site::create(*first == Operation::StartReleased),
+        true => Site::create(first),
         false => Site::load(),
     };
     let result = site.and_then(|mut site| run_steps(&mut site, &steps));

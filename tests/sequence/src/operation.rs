@@ -50,7 +50,7 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
         Operation::Options => next.options += 1,
         Operation::Revert => next = site.previous.clone().context("nothing has changed yet")?,
         Operation::Grow => {
-            ensure!(next.hosts.len() == 3, "the cluster has grown already");
+            ensure!(next.hosts.len() <= 3, "the cluster has grown already");
             next.hosts.extend([Host(unused), Host(unused + 1)]);
         }
         Operation::Shrink => {
@@ -94,7 +94,11 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
         Operation::Restore { scope } => return restore(*scope),
         Operation::Copy => return copy(site),
         // A start and a rebuild have run before there could be clients.
-        Operation::Idle | Operation::Start | Operation::StartReleased | Operation::Rebuild => {
+        Operation::Idle
+        | Operation::Start
+        | Operation::StartReleased
+        | Operation::StartRented
+        | Operation::Rebuild => {
             return Ok(Intent::default());
         }
     }
@@ -125,7 +129,7 @@ fn reboot(site: &Site, host: &str) -> Result<Intent> {
     }
     Ok(Intent {
         hosts,
-        ..Intent::typing("reboot shop --needed")
+        ..Intent::typing("reboot shop --needed --update")
     })
 }
 

@@ -69,7 +69,7 @@ impl Clients {
             .arg(machines.path("bin/sequence"))
             .arg("clients")
             .arg(machines.path("tls.crt"))
-            .args(edges.iter().map(|host| host.address()))
+            .args(edges.iter().take(3).map(|host| machines.entrance(*host)))
             .stdin(Stdio::piped())
             .stdout(File::create(&log)?)
             .spawn()?;

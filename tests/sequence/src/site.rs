@@ -14,6 +14,7 @@ use crate::description::{Description, STAGING_ADDRESS, TAGS, application};
 use crate::machines::{Facts, Host, Machines, output};
 use crate::output::Outcome;
 use crate::requests::now;
+use crate::step::Operation;
 
 pub(crate) const ROLLOUT: &str = "cargo xtask rollout shop --yes";
 pub(crate) const STATUS: &str = "cargo xtask status shop --on hosts";
@@ -38,13 +39,17 @@ pub(crate) struct Site {
 }
 
 impl Site {
-    /// Three empty hosts, and a repository with sealed secrets.
-    pub(crate) fn create(is_released: bool) -> Result<Self> {
-        let hosts = [1, 2, 3].map(Host);
+    /// Empty hosts, and a repository with sealed secrets.
+    pub(crate) fn create(start: &Operation) -> Result<Self> {
+        let (is_released, is_rented) = (
+            *start == Operation::StartReleased,
+            *start == Operation::StartRented,
+        );
+        let hosts = Vec::from_iter((1..=if is_rented { 1 } else { 3 }).map(Host));
         let mut site = Self {
             machines: Machines::new()?,
             description: Description {
-                hosts: hosts.into(),
+                hosts: hosts.clone(),
                 has_released_template: is_released,
                 ..Description::default()
             },
@@ -56,6 +61,7 @@ impl Site {
             first_state: None,
             history: Vec::new(),
         };
+        site.machines.is_rented = is_rented;
         site.machines.remove_all()?;
         site.copy_programs()?;
         site.write_description()?;
@@ -138,6 +144,19 @@ impl Site {
 
     fn write_description(&self) -> Result<()> {
         let mut text = self.description.text();
+        for &host in self
+            .description
+            .hosts
+            .iter()
+            .take(3)
+            .filter(|_| self.machines.is_rented)
+        {
+            text += &format!(
+                "public {host} {}\nipv6 {host} {}\n",
+                self.machines.entrance(host),
+                host.ipv6()
+            );
+        }
         if self.has_staging {
             text += &format!("staging staging {STAGING_ADDRESS}\n");
         }

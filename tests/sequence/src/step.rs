@@ -18,6 +18,8 @@ pub(crate) enum Operation {
     Start,
     /// The same with the last release of Lurus
     StartReleased,
+    /// Deploy it onto one host, which has a public and a private interface, as all later ones
+    StartRented,
     /// Roll out this version of Lurus, from a clone that has only a key
     Upgrade,
     /// Release the application, with a migration
@@ -197,7 +199,7 @@ impl Operation {
     }
 
     pub(crate) fn is_start(&self) -> bool {
-        matches!(self, Self::Start | Self::StartReleased)
+        matches!(self, Self::Start | Self::StartReleased | Self::StartRented)
     }
 
     fn admits(&self, disturbance: &Disturbance, moment: &Moment) -> Result<()> {

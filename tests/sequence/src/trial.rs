@@ -4,6 +4,7 @@ mod checks;
 mod disturbance;
 mod effects;
 mod majority;
+mod rented;
 mod terminal;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -64,7 +65,7 @@ pub(crate) fn run(site: &mut Site, step: &Step) -> Result<String> {
         rebuild::run(site)?;
     }
     let mut trial = Trial {
-        clients: Clients::start(&site.machines, &site.description.hosts[..3])?,
+        clients: Clients::start(&site.machines, &site.description.hosts)?,
         before: Before {
             time: now(),
             description: site.description.clone(),

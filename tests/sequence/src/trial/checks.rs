@@ -10,6 +10,9 @@ use crate::output::{Outcome, is_preparation, names, verb};
 use crate::requests::{Request, aftermath, now};
 use crate::site::{ROLLOUT, STATUS, eventually};
 
+/// chrony cannot reload this file.
+const CHRONY: &str = "file /etc/chrony/conf.d/60-lurus-shop.conf";
+
 impl Trial<'_> {
     /// Notes each check that fails, and returns the figures of the step.
     pub(super) fn check(&mut self, got_out: bool) -> Result<String> {
@@ -21,6 +24,8 @@ impl Trial<'_> {
             self.note("restarts", self.restarts());
             self.note("description", self.runs_as_described());
             self.note("secrets", self.secrets());
+            self.note("outside", self.is_reached_from_outside());
+            self.note("logs", self.logs_are_kept());
             self.note("operation", self.had_its_effect());
         }
         if self.commands.last().is_none_or(Outcome::succeeded) {
@@ -197,7 +202,9 @@ impl Trial<'_> {
                     if !named.contains(member) && !is_restored {
                         surprises.push(member.to_owned());
                     }
-                } else if ["boot", "chrony"].contains(&key) {
+                } else if key == "boot"
+                    || key == "chrony" && facts.get(CHRONY) == after[host].get(CHRONY)
+                {
                     surprises.push(format!("{key} of {host}"));
                 }
             }

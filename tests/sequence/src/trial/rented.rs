@@ -1,0 +1,55 @@
+//! What only hosts with public addresses and a journal can show.
+
+use anyhow::{Result, ensure};
+
+use super::Trial;
+use crate::site::STATUS;
+use crate::step::Operation;
+
+impl Trial<'_> {
+    pub(super) fn is_reached_from_outside(&self) -> Result<()> {
+        let site = &self.site;
+        if !site.machines.is_rented {
+            return Ok(());
+        }
+        let status = site.read(STATUS)?.text;
+        let answers = status
+            .lines()
+            .find(|line| line.contains(" answers 200 at "))
+            .unwrap_or_default();
+        for &host in site.description.hosts.iter().take(3) {
+            let (ipv4, ipv6) = (site.machines.entrance(host), host.ipv6());
+            ensure!(
+                answers.contains(&ipv4) && answers.contains(&ipv6),
+                "`status` says:\n{status}"
+            );
+            let curl = |to: &str| {
+                site.read(&format!("curl -sS -m 30 --noproxy '*' --cacert ../tls.crt --connect-to '::{to}:' https://shop.example.com/client"))
+            };
+            let seen = curl(&format!("[{ipv6}]"))?.text;
+            ensure!(
+                seen == "2001:db8::1",
+                "over IPv6, the application sees {seen}"
+            );
+            ensure!(
+                !curl(&host.address())?.succeeded(),
+                "the laptop reaches the private network"
+            );
+        }
+        Ok(())
+    }
+
+    /// The container of a release that was rolled back is gone, and its log is not.
+    pub(super) fn logs_are_kept(&self) -> Result<()> {
+        if self.step.operation != Operation::BadRelease
+            || self.fault.has_struck
+            || self.site.description.has_released_template
+        {
+            return Ok(());
+        }
+        let log = self.site.must("cargo xtask logs shop web --since 1h")?;
+        let line = format!("release bad-{} starts", self.site.history.len());
+        ensure!(log.contains(&line), "`{line}` is not in:\n{log}");
+        Ok(())
+    }
+}
