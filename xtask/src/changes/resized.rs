@@ -3,9 +3,10 @@
 
 use std::collections::BTreeMap;
 
+use lurus_spec::__private::{member_list, recorded};
 use lurus_spec::ir::{Compiled, Plan};
-use lurus_spec::plan::{Cost, Workload};
-use lurus_spec::record::{NAME, Record};
+use lurus_spec::plan::{Cost, Steps, Workload};
+use lurus_spec::record::{NAME, Record, Subject};
 use lurus_spec::targets::Kept;
 
 use super::effect::{Line, line, ranges};
@@ -34,6 +35,7 @@ pub(super) fn resized(record: &Record, plan: &Plan, before: &mut Kept, after: &K
         if new.len() < workload.members.len()
             && let Some(cost) = record.joined(workload)
         {
+            let cost = first_peers(record, plan, workload).unwrap_or(cost);
             let of_cost = steps.entry((cost, " (new)")).or_default();
             of_cost.extend(new.values().copied().map(name));
         }
@@ -50,6 +52,14 @@ pub(super) fn resized(record: &Record, plan: &Plan, before: &mut Kept, after: &K
     lines
         .map(|((cost, because), members)| line(&cost, &ranges(&members), because))
         .collect()
+}
+
+/// A cluster without failover is meant to get a majority of new members at once. On Docker, `rollout` joins them and `up` refuses them.
+fn first_peers(record: &Record, plan: &Plan, workload: &Workload) -> Option<Cost> {
+    member_list(&plan.details, &workload.name)?;
+    let was_alone = !recorded(record, &Subject::Cluster, "without_failover").is_empty();
+    let says = "on hosts, `rollout` joins one member at a time; started together by Compose, they would form a second, empty cluster";
+    (was_alone && plan.own_network.is_none()).then(|| Cost::Steps(Steps::renewed(says.into())))
 }
 
 /// The volumes that only these files have, each with the number of the member of a workload that owns it, where that member is not
@@ -142,6 +152,12 @@ mod tests {
         };
         assert_eq!(of("node-1, node-2"), ["procedure: etcd-3 (new)"]);
         assert_eq!(of("node-1"), ["danger: etcd-3 (new)"]);
+        let alone = "etcd on = \"node-1\"\ncluster without_failover = \"true\"";
+        let said = [("etcd on = \"node-1, node-2, node-3\"", alone)];
+        assert_eq!(
+            steps(&said, &[], &["etcd-3"]).0,
+            ["procedure: etcd-3 (new)"]
+        );
     }
 
     #[test]

@@ -25,7 +25,7 @@ use crate::workspace::Workspace;
 #[derive(Args)]
 #[command(after_help = "\
 Examples:
-  cargo xtask status shop                  on the local Docker host
+  cargo xtask status shop --on local       on the local Docker host
   cargo xtask status shop --on hosts       on its hosts, by ssh
   cargo xtask status shop --on k3s         on Kubernetes, by kubectl
 

@@ -1,5 +1,6 @@
 //! Starts, changes and stops a generated cluster on the local Docker.
 
+mod growth;
 mod migrations;
 mod rolling;
 mod settle;
@@ -171,6 +172,7 @@ fn start(
         .iter()
         .filter_map(|compiled| compiled.plans.get(Local.name()))
     {
+        growth::check(plan, &project.answer("docker volume ls --quiet")?.out)?;
         let mut shell = Shell::new(&workspace.root, plan);
         shell.prelude += &format!("time_limit={}\n", options.timeout);
         let mut stages = vec![
