@@ -12,15 +12,19 @@ use crate::changes::Action;
 
 /// Lets running members learn the new addresses before anything restarts: a switchover may choose a member that has moved. With
 /// `fences`, the firewalls shut the old addresses out then, in case a host that seems dead is only cut off.
-pub(super) fn reloads_first(actions: &mut [Action<'_>], fences: bool) {
+///
+/// The `carried` components start next. Replicas that are cloned while the backup repository is down lack the WAL that the primary
+/// still has to archive, and a switchover to one of them would leave a gap.
+pub(super) fn reloads_first(actions: &mut [Action<'_>], fences: bool, carried: &[&Name]) {
     actions.sort_by_key(|action| match action {
         Action::OpenFirewall(_) | Action::System { .. } | Action::Move(_) => 0,
         Action::Reload(..) => 1,
         Action::CloseFirewall(_) if fences => 2,
+Action::Start(component, ..) if carried.contains(component) => 3,
         Action::Start(..)
         | Action::Exchange(..)
         | Action::Configure(..)
-        | Action::CloseFirewall(_) => 3,
+        | Action::CloseFirewall(_) => 4,
     });
 }
 
