@@ -130,6 +130,12 @@ impl Drop for Server {
     }
 }
 
+fn tested(rows: u32, compared: u32) -> Result<String, String> {
+    Ok(format!(
+        "{rows} rows, {compared} of them compared with their checksums\n{rows}"
+    ))
+}
+
 #[track_caller]
 fn refused(outcome: Result<String, String>, why: &str) {
     let said = outcome.expect_err("it is refused");
@@ -154,7 +160,7 @@ fn what_was_copied_comes_back() {
     refused(server.copies("restore"), "`events` holds 100000 rows");
     server.ask("DROP DATABASE logs SYNC");
     server.create();
-    assert_eq!(server.copies("try"), things);
+    assert_eq!(server.copies("try"), tested(100_001, 100_001));
     assert_eq!(server.copies("restore"), things);
     assert_eq!(server.ask(SUM), before);
 }
@@ -200,4 +206,60 @@ fn a_table_comes_back_and_the_others_stay() {
     assert_eq!(server.ask("SELECT count() FROM logs.seen"), "0");
     server.ask(FILL[0]);
     assert_eq!(server.ask("SELECT sum(n) FROM logs.seen"), "100000");
+}
+
+#[test]
+#[ignore = "needs chdb; .ci/run has it"]
+fn every_stored_column_is_restored_and_compared() {
+    let server = Server::start();
+    server.create();
+    server.ask(
+        "CREATE TABLE logs.a (n UInt64, text String, raw String EPHEMERAL, size UInt64 MATERIALIZED length(raw),
+            `at random` UInt64 MATERIALIZED rand64(), twice ALIAS n * 2, maybe Nullable(Float64), tags Map(LowCardinality(String), UInt8),
+            pair Tuple(a UInt8, b String), nest Nested(x UInt8), document JSON(max_dynamic_paths = 2),
+            users AggregateFunction(uniqExact, UInt64)) ENGINE = MergeTree ORDER BY n",
+    );
+    server.ask(
+        r#"INSERT INTO logs.a (n, text, raw, maybe, tags, pair, nest.x, document, users)
+        SELECT number, 'needle', 'hello', nullIf(number % 3, 1) / 0, map('k', 1), (1, 'b'), [1, 2],
+            concat('{"k', toString(number % 7), '": [1, "a"], "z": 1.5}'), arrayReduce('uniqExactState', range(number)) FROM numbers(200)"#,
+    );
+    let all = "SELECT * EXCEPT users, size, `at random`, finalizeAggregation(users) FROM logs.a ORDER BY n";
+    let before = server.ask(all);
+    server.copies("copy").unwrap();
+    assert_eq!(server.copies("try"), tested(200, 200));
+    for restore in ["restore", "restore a"] {
+        server.ask("DROP TABLE logs.a SYNC");
+        server.copies(restore).unwrap();
+        assert_eq!(server.ask(all), before, "{restore}");
+    }
+
+    let path = server.folder.path().join("0.native");
+    let mut bytes = fs::read(&path).unwrap();
+    let at = bytes.windows(6).position(|text| text == b"needle").unwrap();
+    bytes[at] = b'N';
+    fs::write(path, bytes).unwrap();
+    refused(server.copies("try"), "1 of 200 rows differ");
+}
+
+#[test]
+#[ignore = "needs chdb; .ci/run has it"]
+fn a_backup_of_release_0_4_is_restored() {
+    let server = Server::start();
+    server.create();
+    let list = r#"[{"name": "a", "table": true, "rows": 2, "file": "0.native", "columns": [["n", "UInt8"]],
+        "definition": "CREATE TABLE logs.a (n UInt8, m UInt8 MATERIALIZED n + 1) ENGINE = MergeTree ORDER BY n"}]"#;
+    fs::write(server.folder.path().join("tables.json"), list).unwrap();
+    // One column and two rows, then the column's name, type and values.
+    fs::write(
+        server.folder.path().join("0.native"),
+        b"\x01\x02\x01n\x05UInt8\x03\x07",
+    )
+    .unwrap();
+    assert_eq!(server.copies("try"), tested(2, 0));
+    server.copies("restore").unwrap();
+    assert_eq!(
+        server.ask("SELECT n, m FROM logs.a ORDER BY n"),
+        "3\t4\n7\t8"
+    );
 }

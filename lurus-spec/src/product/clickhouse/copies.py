@@ -7,6 +7,8 @@ but a view takes the restored rows of a table that has no partitions (`Log`, `Me
 
 Reads CLICKHOUSE_SERVER (HOST:PORT of HTTP), CLICKHOUSE_USER, CLICKHOUSE_PASSWORD and CLICKHOUSE_DATABASE; for TLS also
 CLICKHOUSE_AUTHORITY, a file. Each table is of one moment, but tables are copied one after another.
+
+The server sends a checksum with each row. A restore test computes it again from the values that it has loaded.
 """
 
 import contextlib
@@ -26,6 +28,8 @@ import uuid
 DATABASE = os.environ["CLICKHOUSE_DATABASE"]
 DRILL = f"{DATABASE}_drill"
 LIST = "tables.json"
+CHECKSUM = "_backup_checksum"  # a further column in the files
+SKIPS_COLUMNS = 23  # Earlier releases cannot load a file that has more columns than its table.
 EMPTY = "it has to be empty first, as the chapter `The data of … is lost or wrong` of the runbook describes"
 NAME = r"(\w+|`([^`\\]|\\.)*`)"
 # A view whose rows are in a table of their own, which is copied by itself.
@@ -66,6 +70,10 @@ def number(query):
     return int(ask(query).read())
 
 
+def version():
+    return ask("SELECT version()").read().decode().strip()
+
+
 def quoted(name):
     return "`" + name.replace("\\", "\\\\").replace("`", "\\`") + "`"
 
@@ -93,8 +101,12 @@ def copy():
     for at, (name, engine, definition) in enumerate(known):
         about = {"name": name, "table": is_table(engine), "definition": definition, "rows": None}
         if is_table(engine) or engine == "MaterializedView" and not ELSEWHERE.match(definition):
-            about |= {"file": f"{at}.native", "columns": columns(name)}
-            about["rows"] = save(name, about["file"])
+            about |= {"file": f"{at}.native", "columns": columns(name), "version": version()}
+            selected = names(about)
+            if int(about["version"].split(".")[0]) >= SKIPS_COLUMNS:
+                about["checksum"] = checksum(about["columns"])
+                selected.append(f"{about['checksum']} AS {CHECKSUM}")
+            about["rows"] = save(name, ", ".join(selected), about["file"])
         copied.append(about)
     with open(LIST, "w") as file:
         json.dump(copied, file)
@@ -102,16 +114,26 @@ def copy():
 
 
 def columns(name):
-    """Names and types of the columns that can be written."""
-    meta = json.load(ask(f"SELECT * FROM {table(name)} LIMIT 0 FORMAT JSON"))["meta"]
-    return [(column["name"], column["type"]) for column in meta]
+    """Names and types of the columns that are stored. `SELECT *` would leave out the MATERIALIZED ones."""
+    described = json.load(ask(f"DESCRIBE TABLE {table(name)} FORMAT JSONCompact"))["data"]
+    return [(column, kind) for column, kind, default, *_ in described if default not in ("ALIAS", "EPHEMERAL")]
 
 
-def save(name, path):
+def names(about):
+    return [quoted(name) for name, _ in about["columns"]]
+
+
+def checksum(stored):
+    """An expression over the values of a row. It leaves out the types whose text may change when they are loaded."""
+    stable = [quoted(name) for name, kind in stored if not re.search(r"\b(AggregateFunction|Object)\(", kind)]
+    return f"toUInt32(cityHash64(toString(tuple({', '.join(stable) or 0}))))"
+
+
+def save(name, selected, path):
     """Writes all rows to a file, and returns how many."""
     query, broken = str(uuid.uuid4()), None
     with open(path, "wb") as file:
-        rows = ask(f"SELECT * FROM {table(name)} FORMAT Native", query_id=query, log_queries=1, max_threads=1)
+        rows = ask(f"SELECT {selected} FROM {table(name)} FORMAT Native", query_id=query, log_queries=1, max_threads=1)
         try:
             shutil.copyfileobj(rows, file)
         except http.client.IncompleteRead as error:
@@ -138,37 +160,55 @@ def copied():
         return json.load(file)
 
 
-def load(about, into):
+def load(about, into, *more_columns):
     """Writes the rows of a copy into a table."""
     known = ask(
         """SELECT name FROM system.settings
         WHERE name IN ('async_insert', 'max_partitions_per_insert_block')"""
     )
-    without = dict.fromkeys(known.read().decode().split(), 0)
-    names = ", ".join(quoted(name) for name, _ in about["columns"])
+    settings = dict.fromkeys(known.read().decode().split(), 0)
+    settings |= {"insert_allow_materialized_columns": 1, "input_format_skip_unknown_fields": 1}
+    inserted = ", ".join([*names(about), *more_columns])
     with open(about["file"], "rb") as file:
-        ask(f"INSERT INTO {into} ({names}) FORMAT Native", file, **without).read()
+        ask(f"INSERT INTO {into} ({inserted}) FORMAT Native", file, **settings).read()
 
 
 def attempt():
-    """The server reads all rows and counts them, but keeps none: this needs no room on its disk."""
-    things = 0
-    rows, counts = table("rows", DRILL), table("counts", DRILL)
-    ask(f"DROP DATABASE IF EXISTS {quoted(DRILL)}").read()
+    """The server reads all rows and checks them, but keeps none: this needs no room on its disk."""
+    things = compared = 0
     try:
         for about in copied():
             if not about["rows"]:
                 continue
-            ask(f"CREATE DATABASE {quoted(DRILL)}").read()
-            types = ", ".join(f"{quoted(name)} {kind}" for name, kind in about["columns"])
-            ask(f"CREATE TABLE {rows} ({types}) ENGINE = Null").read()
-            ask(f"CREATE MATERIALIZED VIEW {counts} ENGINE = Log AS SELECT count() AS n FROM {rows}").read()
-            load(about, rows)
-            things += number(f"SELECT sum(n) FROM {counts}")
-            ask(f"DROP DATABASE {quoted(DRILL)}").read()
+            # Another release may print the same value differently, which must not prevent a restore.
+            is_comparable = "checksum" in about and about["version"] == version()
+            rows, changed = read_back(about, is_comparable)
+            if rows != about["rows"]:
+                raise Refused(f"the backup of {about['name']} has {rows} rows instead of {about['rows']}")
+            if changed:
+                raise Refused(f"the backup of {about['name']} is corrupt: {changed} of {rows} rows differ from their checksums")
+            things += rows
+            compared += rows if is_comparable else 0
     finally:
         ask(f"DROP DATABASE IF EXISTS {quoted(DRILL)}").read()
+    print(f"{things} rows, {compared} of them compared with their checksums")
     return things
+
+
+def read_back(about, is_comparable):
+    """Returns how many rows a file has, and how many of them differ from their checksums."""
+    rows, counts = table("rows", DRILL), table("counts", DRILL)
+    types = ", ".join(f"{quoted(name)} {kind}" for name, kind in about["columns"])
+    differs, more_columns = (f"{about['checksum']} != {CHECKSUM}", [CHECKSUM]) if is_comparable else ("0", [])
+    ask(f"DROP DATABASE IF EXISTS {quoted(DRILL)}").read()
+    ask(f"CREATE DATABASE {quoted(DRILL)}").read()
+    ask(f"CREATE TABLE {rows} ({types}, {CHECKSUM} UInt32) ENGINE = Null").read()
+    ask(
+        f"""CREATE MATERIALIZED VIEW {counts} ENGINE = Log
+        AS SELECT count() AS _backup_rows, countIf({differs}) AS _backup_changed FROM {rows}"""
+    ).read()
+    load(about, rows, *more_columns)
+    return number(f"SELECT sum(_backup_rows) FROM {counts}"), number(f"SELECT sum(_backup_changed) FROM {counts}")
 
 
 def restore(pattern=None):
