@@ -160,6 +160,12 @@ fn keys_come_back_and_newer_ones_stay() {
     assert_eq!(ask("get user:1"), "new");
     assert_eq!(ask("ttl session:1"), "-1");
     assert_ne!(ask("ttl session:2"), "-1");
+
+    store
+        .run(&["env", "LC_ALL=C", "sed", "-i", "s/old/odd/", "shard-1.rdb"])
+        .unwrap();
+    let why = store.copies(&["try"]).unwrap_err();
+    assert!(why.contains("Wrong RDB checksum"), "{why}");
 }
 
 #[test]
@@ -255,4 +261,11 @@ fn a_stream_comes_back_and_newer_messages_stay() {
     assert_eq!(store.copies(&["restore", "KV_*"]), number(1));
     let values = store.talk("print(last('KV_set', '$KV.set.a'), last('KV_set', '$KV.set.b'))");
     assert_eq!(values, "b2xk bmV3");
+
+    // A byte changes on the server's disk, in a block that is full.
+    store.talk("stream('ROT', max_bytes=2**20 * 64); put('rot.a', 'first', 'needle', *['x' * 10000] * 2000)");
+    store.talk("file = open('data/jetstream/$G/streams/ROT/msgs/1.blk', 'r+b'); file.seek(file.read().index(b'needle')); file.write(b'N'); file.close()");
+    store.copies(&["copy"]).unwrap();
+    let why = store.copies(&["try"]).unwrap_err();
+    assert!(why.contains("ROT is corrupt"), "{why}");
 }
