@@ -13,12 +13,15 @@ use super::temporary_login::TemporaryLogin;
 use super::{PortName, Text};
 use crate::literal::Name;
 use crate::literal::SecretName;
+use crate::report::Origin;
 
 /// Additions to a [`Plan`](super::Plan) and its parts. Authors write those as struct literals, so they cannot get new fields.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Details {
     workloads: BTreeMap<Name, WorkloadDetails>,
+    /// Where the details of each workload were first asked for.
+    pub(crate) origins: BTreeMap<Name, Origin>,
     /// By the names of the components.
     automations: BTreeMap<Name, Vec<Automation>>,
     /// What hosts try every 30 seconds, and when `status` asks.
@@ -135,7 +138,9 @@ impl Details {
     }
 
     /// The details of a workload, for its component to set.
+    #[track_caller]
     pub fn workload_mut(&mut self, name: &Name) -> &mut WorkloadDetails {
+        self.origins.entry(name.clone()).or_insert(Origin::caller());
         self.workloads.entry(name.clone()).or_default()
     }
 }
