@@ -15,9 +15,11 @@ use lurus_spec::targets::TARGETS;
 use lurus_spec::{Compiled, compile};
 use serde_json::Value as Json;
 
+mod details;
 mod manual;
 mod memcached;
 mod object_store;
+mod pinger;
 mod secure_cache;
 mod worker;
 

@@ -16,10 +16,11 @@ const WRITTEN: [&str; 6] = [
 ];
 
 const MANUAL: &str = "../docs/own-component.md";
-const SHOWN: [&str; 5] = [
+const SHOWN: [&str; 6] = [
     "user_component/memcached.rs",
     "user_component/object_store.rs",
     "user_component/object_store.conf.hbs",
+    "user_component/pinger.rs",
     "user_component/secure_cache.rs",
     "user_component/worker.rs",
 ];

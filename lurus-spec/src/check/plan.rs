@@ -3,6 +3,7 @@
 //! In: a [`Plan`]. Out: findings, at the places that the plan's origins name. The rules do not know any product or target;
 //! each target reports the settings that it cannot express.
 
+pub(crate) mod details;
 mod disk;
 mod files;
 mod kept;

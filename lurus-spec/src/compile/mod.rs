@@ -199,6 +199,10 @@ impl Pipeline<'_> {
 fn planned(checked: &Checked<'_>, target: &dyn Target) -> (Option<Plan>, Report) {
     let plan = lower_ir(checked, target);
     let mut report = check::plan::check(&plan);
+    check::plan::details::check(&plan, &mut report);
+    for component in &checked.components {
+        component.check_details(&plan, &plan.details, &mut report);
+    }
     report.extend(left_out(&checked.site, &checked.declarations));
     report.extend(target.check_ir(&plan));
     // Several components of one kind have the same rules.

@@ -17,7 +17,8 @@ pub struct Compiled {
     pub name: Name,
     /// Its files, relative to `generated/`.
     pub tree: FileTree,
-    /// Its plan for each target, by the target's name.
+    /// Its plan for each target, by the target's name. Plans have no [`Details`](crate::plan::Details), so rendering one
+    /// does not reproduce [`tree`](Self::tree).
     pub plans: BTreeMap<&'static str, Plan>,
     /// The settings of its description.
     pub record: Record,

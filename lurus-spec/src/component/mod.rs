@@ -33,9 +33,10 @@ use std::fmt;
 use crate::literal::Name;
 use crate::model::{ChangeCosts, Refused, Settings, Upgrade};
 use crate::plan::{
-    ClientAccess, Comparison, Details, Encrypted, HostService, PlatformService, Procedure,
+    ClientAccess, Comparison, Details, Encrypted, HostService, Plan, PlatformService, Procedure,
     Rotation, Workload,
 };
+use crate::report::Report;
 use crate::words::Words;
 
 pub use crate::former::component::*;
@@ -186,6 +187,10 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
 
     /// Adds what the structs of [`lower`](Component::lower) and the other methods have no field for.
     fn lower_details(&self, _lowering: &Lowering<'_>, _details: &mut Details) {}
+
+    /// Checks the plan of a target together with the details of all components, which a [`Check::Planned`] does not get. Make the
+    /// findings with one of its [`rules`](Component::rules), so that `explain` knows their code.
+    fn check_details(&self, _plan: &Plan, _details: &Details, _report: &mut Report) {}
 
     /// The services that run directly on the hosts.
     fn host_services(&self, _lowering: &Lowering<'_>) -> Vec<HostService> {

@@ -7,6 +7,12 @@ use hmac_sha256::Hash;
 use super::{ConfigDir, ConfigFile, Workload};
 use crate::literal::{AbsPath, Size};
 
+/// As in capabilities(7).
+pub(crate) const CAPABILITIES: &str = "AUDIT_CONTROL AUDIT_READ AUDIT_WRITE BLOCK_SUSPEND BPF CHECKPOINT_RESTORE CHOWN DAC_OVERRIDE DAC_READ_SEARCH \
+    FOWNER FSETID IPC_LOCK IPC_OWNER KILL LEASE LINUX_IMMUTABLE MAC_ADMIN MAC_OVERRIDE MKNOD NET_ADMIN NET_BIND_SERVICE NET_BROADCAST \
+    NET_RAW PERFMON SETFCAP SETGID SETPCAP SETUID SYSLOG SYS_ADMIN SYS_BOOT SYS_CHROOT SYS_MODULE SYS_NICE SYS_PACCT SYS_PTRACE \
+    SYS_RAWIO SYS_RESOURCE SYS_TIME SYS_TTY_CONFIG WAKE_ALARM";
+
 /// The settings of a workload's containers. The default changes nothing.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
@@ -81,6 +87,36 @@ impl FileMount {
 }
 
 impl Container {
+    /// Grants a Linux capability, such as `IPC_LOCK`. It takes effect for root, and for a program with that file capability.
+    pub fn add_capability(&mut self, name: &'static str) -> &mut Self {
+        self.capabilities
+            .insert(name.strip_prefix("CAP_").unwrap_or(name));
+        self
+    }
+
+    /// Mounts a single file at `path`, and leaves the image's files around it visible.
+    ///
+    /// The file has the same name in the [`ConfigDir`] whose `mount` is `directory`. That directory is then not mounted, so each
+    /// of its files needs such a call. A running container does not see a new version, so the file has to cost at least a restart.
+    pub fn mount_file(&mut self, directory: AbsPath, path: AbsPath) -> &mut Self {
+        self.files.push(FileMount {
+            directory,
+            path,
+            has_secrets: false,
+        });
+        self
+    }
+
+    /// Its Linux capabilities, without `CAP_`.
+    pub fn capabilities(&self) -> impl Iterator<Item = &str> {
+        self.capabilities.iter().copied()
+    }
+
+    /// The paths at which single files are mounted.
+    pub fn single_files(&self) -> impl Iterator<Item = &AbsPath> {
+        self.files.iter().map(|file| &file.path)
+    }
+
     /// The files of a directory that are mounted one by one; empty if it is mounted as a whole.
     pub(crate) fn files_in<'a>(
         &'a self,

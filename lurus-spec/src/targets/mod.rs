@@ -111,6 +111,9 @@ pub trait Target: Platform {
     }
 
     /// Writes the files of a plan that passed every check.
+    ///
+    /// A [`Plan`] has no [`Details`](crate::plan::Details), so **these files are incomplete**: among other things they lack entrypoints,
+    /// capabilities, single-file and host mounts, and probes. The files to deploy are in [`Compiled::tree`](crate::Compiled::tree).
     fn render(&self, plan: &Plan) -> FileTree;
 
     /// [`check`](Self::check), for a target that reads the details of a plan.

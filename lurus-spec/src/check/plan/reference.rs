@@ -31,7 +31,9 @@ port, or if the other workload has no member on the host. A secret in a file wou
 repository. A secret in a command is visible to everyone who lists processes.
 
 This is a mistake in the code of a component: compare the names of ports, request a stable address if the member's own
-IP address is used, and read secrets from environment variables.",
+IP address is used, and read secrets from environment variables.
+
+Likewise, `lower_details` can name only workloads and Linux capabilities that exist.",
     source: "the meaning of a plan: a secret appears in variables only",
     check: Check::Planned(symbols),
 };

@@ -20,6 +20,8 @@ Of two mounts at one path, one is hidden. A mount inside a directory that is mou
 one inside a volume leaves an empty directory that belongs to root in the volume. A tmpfs may contain mounts, because it
 is created first. Two configuration directories with the same base name would be one directory on the host.
 
+A directory is mounted either as a whole, or file by file. A container keeps a single file as it was at its start.
+
 This is a mistake in the code of a component, or an unlucky choice of two names: rename one component.",
     source: "the meaning of a volume in a plan; OCI runtime specification, mounts",
     check: Check::Planned(mounts),

@@ -6,15 +6,9 @@ use std::fmt;
 use crate::component::did_you_mean;
 use crate::literal::{AbsPath, Input, Refusal, Size};
 use crate::model::Setting;
-use crate::plan::{Container, HostMount, checked, has_token_characters};
+use crate::plan::{CAPABILITIES, Container, HostMount, checked, has_token_characters};
 use crate::product::service::{Arguments, Service, WordList};
 use crate::report::Origin;
-
-/// As in capabilities(7).
-const CAPABILITIES: &str = "AUDIT_CONTROL AUDIT_READ AUDIT_WRITE BLOCK_SUSPEND BPF CHECKPOINT_RESTORE CHOWN DAC_OVERRIDE DAC_READ_SEARCH \
-    FOWNER FSETID IPC_LOCK IPC_OWNER KILL LEASE LINUX_IMMUTABLE MAC_ADMIN MAC_OVERRIDE MKNOD NET_ADMIN NET_BIND_SERVICE NET_BROADCAST \
-    NET_RAW PERFMON SETFCAP SETGID SETPCAP SETUID SYSLOG SYS_ADMIN SYS_BOOT SYS_CHROOT SYS_MODULE SYS_NICE SYS_PACCT SYS_PTRACE \
-    SYS_RAWIO SYS_RESOURCE SYS_TIME SYS_TTY_CONFIG WAKE_ALARM";
 
 /// What root needs to prepare files, become another user and signal that user's processes.
 const TO_DROP_PRIVILEGES: [&str; 6] = [

@@ -1,0 +1,96 @@
+//! Checks the details of a plan, which a [`Check`](crate::component::Check) does not get. Its findings belong to other files' rules.
+
+use std::collections::BTreeSet;
+
+use crate::check::plan::broken;
+use crate::check::plan::reference::SYMBOLS;
+use crate::check::plan::storage::MOUNTS;
+use crate::component::did_you_mean;
+use crate::plan::{CAPABILITIES, Container, Cost, FileMount, Workload, ir};
+use crate::report::Report;
+
+pub(crate) fn check(plan: &ir::Plan, report: &mut Report) {
+    for (name, origin) in &plan.details.origins {
+        if plan.workload(name).is_none() {
+            let known = plan.workloads.iter().map(|workload| workload.name.as_str());
+            report.push(
+                SYMBOLS
+                    .warning(format!(
+                        "there are details of `{name}`, but no such workload"
+                    ))
+                    .primary(origin.clone(), "has no effect")
+                    .help(did_you_mean(
+                        name.as_str(),
+                        known,
+                        "name a workload that `lower` returns",
+                    )),
+            );
+        }
+    }
+    for workload in &plan.workloads {
+        let container = &plan.details_of(workload).container;
+        for name in container.capabilities() {
+            if !CAPABILITIES.split(' ').any(|known| known == name) {
+                let title = format!(
+                    "`{}` asks for `{name}`, which is no Linux capability",
+                    workload.name
+                );
+                let help = did_you_mean(
+                    name,
+                    CAPABILITIES.split(' '),
+                    "write a name such as `NET_RAW`",
+                );
+                report.push(broken(&SYMBOLS, workload, title).help(help));
+            }
+        }
+        single_files(workload, container, report);
+    }
+}
+
+fn single_files(workload: &Workload, container: &Container, report: &mut Report) {
+    let mut refuse = |problem: String, help: &str| {
+        let title = format!("`{}` {problem}", workload.name);
+        report.push(broken(&MOUNTS, workload, title).help(help.to_owned()));
+    };
+    let mut found = Vec::new();
+    for directory in &workload.config {
+        let mounted = container.files_in(directory);
+        for file in &directory.files {
+            if !mounted.is_empty() && mounted.iter().all(|(_, other)| other.name != file.name) {
+                refuse(
+                    format!(
+                        "mounts single files of {}, but not `{}`",
+                        directory.mount, file.name
+                    ),
+                    "call `mount_file` for it too, or move it to another `ConfigDir`",
+                );
+            }
+        }
+        found.extend(mounted);
+    }
+    let mut paths = BTreeSet::new();
+    for mount in &container.files {
+        let path = &mount.path;
+        if !paths.insert(path) {
+            refuse(
+                format!("mounts two files at {path}"),
+                "remove one call of `mount_file`",
+            );
+        }
+        match found.iter().find(|(other, _)| *other == mount) {
+            None => refuse(
+                format!("has no file to mount at {path}"),
+                &format!(
+                    "add a file `{}` to the `ConfigDir` at {} in its `config`",
+                    FileMount::stored_name(path),
+                    mount.directory
+                ),
+            ),
+            Some((_, file)) if file.cost < Cost::Restart => refuse(
+                format!("would not see a change of {path} while it runs"),
+                "give the file `Cost::Restart`, or mount its whole directory",
+            ),
+            Some(_) => {}
+        }
+    }
+}
