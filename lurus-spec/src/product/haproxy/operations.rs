@@ -19,6 +19,11 @@ pub(super) fn operations(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Proc
         let names = servers.iter().map(|server| &server.name);
         names.collect::<Vec<_>>()
     });
+    // Without a failover, each server is only in the backend of its role.
+    let described_primary = haproxy
+        .postgres
+        .as_ref()
+        .and_then(|set| lowering.endpoint(&set.value.primary())?.holder());
     let backends = backends(haproxy, lowering);
     let backends = backends.iter().map(|backend| {
         let servers = backend.servers.iter();
@@ -29,6 +34,7 @@ pub(super) fn operations(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Proc
         "first": first,
         "secrets_file": lowering.secrets_file(),
         "write": haproxy.write_port_or_default().value,
+        "described_primary": described_primary.is_some(),
         "databases": databases,
         "backends": backends.collect::<Vec<Value>>(),
     });

@@ -152,3 +152,23 @@ fn the_book_compares_standbys_before_it_promotes_one() {
     ];
     assert_eq!(promoting, [expected, expected]);
 }
+
+#[test]
+fn a_rollout_waits_only_for_servers_that_the_proxy_has() {
+    let mut cluster = crate::fixture::cluster().development();
+    let pg = cluster.add(Streaming::new("pg").on(NODES).database("orders"));
+    cluster.add(HaProxy::new("haproxy").on([NODES[0]]).postgres(&pg));
+    let page = file(&cluster, "book/hosts/components/haproxy.md");
+    let settings = file(
+        &cluster,
+        "hosts/node-1/config/haproxy-1/haproxy/haproxy.cfg",
+    );
+    for backend in ["postgres_rw", "postgres_ro"] {
+        let mut sections = settings.split("\nbackend ");
+        let section = sections
+            .find(|text| text.lines().next() == Some(backend))
+            .unwrap();
+        let awaited = page.matches(&format!("proxy=\"{backend}\",server")).count();
+        assert_eq!(awaited, section.matches(" server pg-").count(), "{backend}");
+    }
+}
