@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::book::picture::{Component, Host, Topology};
+use crate::component::observe::Observed;
 use crate::component::{Checked, Declaration, Declarations};
 use crate::file_tree::header;
 use crate::literal::{HostName, Name};
@@ -54,11 +55,10 @@ pub(super) fn topology(checked: &Checked<'_>, plan: &Plan) -> Topology {
         flows.extend(from.into_iter().copied().cycle().zip(to.copied()));
     }
     for (name, watched) in watched {
-        // A store that its proxies admit is no monitor.
-        if let Some(component) = drawn
-            .get_mut(name)
-            .filter(|_| !declarations[name].observers.is_empty())
-        {
+        // What observes only single endpoints, as a store does with its proxies, is no monitor.
+        let mut observers = declarations[name].observers.iter();
+        let is_monitor = observers.any(|observer| !matches!(observer.sees, Observed::Endpoint(_)));
+        if let Some(component) = drawn.get_mut(name).filter(|_| is_monitor) {
             component.watches = watched.len();
         }
     }

@@ -1,8 +1,36 @@
-//! The alert for probes from the clients' side.
+//! What the probes of several products share.
 
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+
+use crate::component::Lowering;
 use crate::component::observe::{Alert, Severity};
-use crate::literal::Duration;
-use crate::plan::ClientProbe;
+use crate::literal::{Duration, Name};
+use crate::plan::{ClientProbe, Text};
+
+/// Runs a command in one member of a component on each of its hosts. A second one would repeat the host's series.
+pub(super) fn on_each_host(
+    component: &Name,
+    lowering: &Lowering<'_>,
+    what: &str,
+    command: &[Text],
+) -> Vec<ClientProbe> {
+    let mut hosts = BTreeSet::new();
+    lowering
+        .members(component)
+        .iter()
+        .filter(|member| hosts.insert(&member.host))
+        .map(|member| ClientProbe {
+            component: component.clone(),
+            what: what.to_owned(),
+            member: member.clone(),
+            is_on_host: false,
+            command: command.to_vec(),
+        })
+        .collect()
+}
 
 /// Fires if a probe fails on every host that runs it. What fails on only one host has an alert of its own.
 pub(super) fn failing(name: &'static str, action: &str) -> Alert {

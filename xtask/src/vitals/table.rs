@@ -156,9 +156,12 @@ fn of_group(vitals: &Vitals<'_>, group: &Workload) -> Vec<String> {
             said.entry(line).or_default().push(name);
         }
     }
+    // A store keeps its row when none of its members answers.
+    let is_store = group.resizing.is_some()
+        || (!group.volumes.is_empty() && vitals.plan.details_of(group).summary.is_some());
     match (said.is_empty(), &group.leads) {
         (true, Some(_)) => vec![format!("no primary answers, {serving}")],
-        (true, None) => Vec::from_iter(group.resizing.is_some().then_some(serving)),
+        (true, None) => Vec::from_iter(is_store.then_some(serving)),
         (false, _) => said
             .iter()
             .map(|(line, members)| format!("{}: {line}", few(members)))

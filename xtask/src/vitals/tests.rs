@@ -71,3 +71,25 @@ fn causes_come_before_effects_and_silence_is_no_answer() {
         assert!(table.contains(row), "{row}\n{table}");
     }
 }
+
+#[test]
+fn a_store_that_is_down_keeps_its_row() {
+    let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
+    let vitals = Vitals::read(
+        &compiled.plans["hosts"],
+        [(
+            "node-3",
+            Ok("==> running 0\nhaproxy-3 haproxy:2.8\n".to_owned()),
+        )],
+    );
+    let table = table::text(&vitals);
+    for store in ["clickhouse", "consul", "etcd", "nats", "pg", "redis"] {
+        let row = table
+            .lines()
+            .find(|row| row.starts_with(&format!("  {store} ")));
+        assert!(
+            row.is_some_and(|row| row.contains(" 0 of ")),
+            "{store}\n{table}"
+        );
+    }
+}

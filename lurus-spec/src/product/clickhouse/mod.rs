@@ -10,6 +10,7 @@ mod lower;
 mod observe;
 mod operations;
 mod rotation;
+mod vitals;
 
 #[cfg(test)]
 mod tests;
@@ -20,7 +21,7 @@ use crate::component::{
 };
 use crate::literal::{Duration, Name, Port, Size};
 use crate::model::{Described, Encryption, Meta, Setting, Upgrade};
-use crate::plan::{ClientAccess, Encrypted, Procedure, Rotation, Workload};
+use crate::plan::{ClientAccess, Details, Encrypted, Procedure, Rotation, Workload};
 use crate::product::share::{HostShare, Smallest};
 use crate::product::{connected_to, never_back, probe};
 use crate::words::Words;
@@ -246,7 +247,7 @@ impl Component for ClickHouse {
             }],
             groups: vec![server, task],
             metrics: vec![observe::metrics(name)],
-            rule_groups: vec![observe::rules(name)],
+            rule_groups: vec![vitals::with_alert(observe::rules(name), site)],
             dashboards: vec![observe::dashboard(name)],
             secrets: vec![
                 secret(
@@ -294,6 +295,10 @@ impl Component for ClickHouse {
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
         lower::lower(self, lowering)
+    }
+
+    fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        vitals::describe(&self.meta.name.value, lowering, details);
     }
 
     fn operations(&self, lowering: &Lowering<'_>) -> Vec<Procedure> {

@@ -15,6 +15,7 @@ mod rotation;
 mod stream;
 mod sync;
 mod tls;
+mod vitals;
 
 #[cfg(test)]
 mod tests;
@@ -29,7 +30,7 @@ use crate::component::{
 };
 use crate::literal::{Duration, Name, Port, Size};
 use crate::model::{Described, Meta, Refused, Setting, Upgrade};
-use crate::plan::{ClientAccess, Comparison, Encrypted, Procedure, Rotation, Workload};
+use crate::plan::{ClientAccess, Comparison, Details, Encrypted, Procedure, Rotation, Workload};
 use crate::product::nats::leftover::LEFTOVERS;
 use crate::product::{never_back, probe};
 use crate::words::Words;
@@ -262,7 +263,7 @@ impl Component for Nats {
             metrics: watched.iter().map(|_| observe::metrics(meta)).collect(),
             rule_groups: watched
                 .iter()
-                .map(|_| observe::rules(name, meta.hosts().len()))
+                .map(|_| vitals::with_alert(observe::rules(name, meta.hosts().len()), site))
                 .collect(),
             dashboards: watched.iter().map(|_| observe::dashboard(name)).collect(),
             needs: of_task.chain(of_exporters).collect(),
@@ -309,6 +310,10 @@ impl Component for Nats {
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
         lower::lower(self, lowering)
+    }
+
+    fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        vitals::describe(self, lowering, details);
     }
 
     fn client_access(&self, lowering: &Lowering<'_>) -> Vec<ClientAccess> {

@@ -8,6 +8,7 @@ mod check;
 mod lower;
 mod observe;
 mod operations;
+mod probe;
 
 #[cfg(test)]
 mod tests;
@@ -163,6 +164,7 @@ impl Component for Streaming {
         let secrets = declaration.secrets.iter();
         declaration.in_data = secrets.map(|secret| secret.name.clone()).collect();
         archive::declare(&mut declaration, meta, site, name);
+        probe::declare(&mut declaration, self, site);
         let port = self.exporter_port_or_default();
         let exporters = postgres::exporters(meta, site, &self.exporter(), meta.hosts(), port);
         if let Some(exporters) = exporters {
@@ -229,6 +231,7 @@ impl Component for Streaming {
         );
         details.workload_mut(&self.meta.name.value).derived =
             self.sizes().on(&lowering.site).derived();
+        details.probes.extend(probe::all(self, lowering));
         operations::automate(self, lowering, details);
     }
 

@@ -8,8 +8,8 @@ use crate::component::{Lowering, TASK_MEMORY};
 use crate::literal::Duration;
 use crate::model::Encryption;
 use crate::plan::{
-    Body, ClientAccess, ConfigDir, ConfigFile, Console, Cost, Details, Health, Kind, Resources,
-    Steps, Stop, Symbol, Text, Workload, checked,
+    Body, ClientAccess, ConfigDir, ConfigFile, Console, Cost, Health, Kind, Resources, Steps, Stop,
+    Symbol, Text, Workload, checked,
 };
 use crate::product::inline_script;
 use crate::product::redis::cluster::{BUS, RedisCluster, growth, layout};
@@ -252,13 +252,4 @@ pub(super) fn client_access(redis: &RedisCluster, lowering: &Lowering<'_>) -> Ve
         contract.entry = contract.entry.with("tls", true);
     }
     vec![contract]
-}
-
-pub(super) fn describe(redis: &RedisCluster, lowering: &Lowering<'_>, details: &mut Details) {
-    let name = &redis.meta.name.value;
-    let state = lowering.site.encryption(name);
-    let port = Symbol::OwnPort(tls::port(state).into()).token();
-    details.workload_mut(name).summary = Some(server::summary(
-        &[&tls::client(state)[..], &["-p", &port]].concat(),
-    ));
 }

@@ -12,6 +12,7 @@ mod lower;
 mod observe;
 mod operations;
 mod placement;
+mod vitals;
 
 #[cfg(test)]
 mod tests;
@@ -363,7 +364,7 @@ impl Component for RedisCluster {
                 .collect(),
             rule_groups: watched
                 .iter()
-                .map(|_| observe::rules(name, count))
+                .map(|_| vitals::with_alert(observe::rules(name, count), site))
                 .collect(),
             dashboards: watched.iter().map(|_| observe::dashboard(name)).collect(),
             groups: groups.into_iter().chain(watched).collect(),
@@ -403,7 +404,7 @@ impl Component for RedisCluster {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
-        lower::describe(self, lowering, details);
+        vitals::describe(&self.meta.name.value, lowering, details);
     }
 
     fn client_access(&self, lowering: &Lowering<'_>) -> Vec<ClientAccess> {

@@ -1,0 +1,40 @@
+//! The probe of ClickHouse, its alert, and the row in `status`.
+
+use crate::component::observe::RuleGroup;
+use crate::component::{Lowering, Site};
+use crate::literal::Name;
+use crate::plan::{Details, Symbol, Tls};
+use crate::product::clickhouse::{DATABASE, used};
+use crate::product::{inline_script, probes};
+
+pub(super) fn describe(name: &Name, lowering: &Lowering<'_>, details: &mut Details) {
+    let state = lowering.site.encryption(name);
+    let (host, port) = (
+        Symbol::OwnAddress.token(),
+        Symbol::OwnPort(used(state).1.into()).token(),
+    );
+    let ca = if state.is_used() { Tls::AUTHORITY } else { "" };
+    let query =
+        |sql: &str| inline_script(include_str!("query.sh"), [host.as_str(), &port, ca, sql]);
+    let table = format!("{DATABASE}.events");
+    let count = format!("SELECT concat(toString(count()), ' rows in {table}') FROM {table}");
+    details.workload_mut(name).summary = Some(query(&count));
+    // Without a row, it adds no part and no line that nobody has logged.
+    let insert = query(&format!(
+        "INSERT INTO {table} SELECT * FROM {table} WHERE 0"
+    ));
+    details
+        .probes
+        .extend(probes::on_each_host(name, lowering, "an insert", &insert));
+}
+
+/// Adds the probe's alert, if hosts report their probes.
+pub(super) fn with_alert(group: RuleGroup, site: &Site<'_>) -> RuleGroup {
+    if !site.hosts_told {
+        return group;
+    }
+    let action = "Applications cannot store their logs. `cargo xtask status` prints the error that they get.";
+    group
+        .procedures(&[("ClickHouseInsertsFail", "inserts-fail")])
+        .alert(probes::failing("ClickHouseInsertsFail", action))
+}
