@@ -112,7 +112,12 @@ fn agents(
         (host.clone(), vec![registered])
     });
     let settings = Body::json(agent(consul, lowering, role));
-    let start = Body::Lines(include_str!("start.sh").into());
+    let mut start = include_str!("start.sh").to_owned();
+    if role == Role::Server && consul.ui.is_some() {
+        // The setting in the file was renamed in Consul 1.9, and the flag was not.
+        start = start.replace("exec consul agent", "exec consul agent -ui");
+    }
+    let start = Body::Lines(start.into());
     let key = Symbol::Secret(meta.secret("gossip-key"));
     let http = Symbol::OwnPort(HTTP.into());
     let own = format!("127.0.0.1:{http}");

@@ -15,6 +15,7 @@ mod lower;
 mod observe;
 mod operations;
 mod rotation;
+mod vitals;
 
 #[cfg(test)]
 mod tests;
@@ -27,7 +28,7 @@ use crate::component::{
 use crate::literal::{Name, Port, Size};
 use crate::model::{Described, Encryption, HostRef, Meta, Setting, Upgrade, VersionStep};
 use crate::plan::{
-    ClientAccess, Encrypted, PlatformService, PortName, Procedure, Rotation, Workload,
+    ClientAccess, Details, Encrypted, PlatformService, PortName, Procedure, Rotation, Workload,
 };
 use crate::product::{connected_to, never_back, probe};
 use crate::report::Origin;
@@ -54,6 +55,9 @@ pub struct Consul {
     /// The name of the data centre. It is part of the DNS names that Consul answers, and of its data.
     #[option(default_value = "dc1", cost = "data-danger")]
     datacenter: Option<Setting<Name>>,
+    /// Whether the servers serve Consul's web interface, at `/ui/` on the port of the API. Like the API, it has no login.
+    #[option(default = "false", cost = "restart", manual, call = ".ui()")]
+    ui: Option<Setting<bool>>,
     /// HTTP API port.
     #[option(default_value = "8500", cost = "recreate")]
     http_port: Option<Setting<Port>>,
@@ -109,6 +113,14 @@ impl Consul {
         let hosts = hosts.into_iter();
         self.agents
             .extend(hosts.map(|host| Setting::new(host, origin.clone())));
+        self
+    }
+
+    /// Serves Consul's web interface, which `cargo xtask tunnel` brings to your machine.
+    #[track_caller]
+    #[must_use]
+    pub fn ui(mut self) -> Self {
+        self.ui = Some(Setting::new(true, Origin::caller()));
         self
     }
 
@@ -189,7 +201,7 @@ impl Component for Consul {
             Words::new("a majority of Consul servers", "Consul 服务器的多数"),
             servers.member_names(),
         );
-        let mut rules = vec![observe::of_servers(name)];
+        let mut rules = vec![vitals::with_alert(observe::of_servers(name), site)];
         let (mut groups, mut endpoints, mut needs) = (
             vec![servers],
             vec![
@@ -296,6 +308,10 @@ impl Component for Consul {
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
         lower::lower(self, lowering)
+    }
+
+    fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        vitals::describe(&self.meta.name.value, lowering, details);
     }
 
     fn client_access(&self, lowering: &Lowering<'_>) -> Vec<ClientAccess> {

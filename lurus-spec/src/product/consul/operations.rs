@@ -15,6 +15,7 @@ pub(super) fn operations(consul: &Consul, lowering: &Lowering<'_>) -> Vec<Proced
     let data = json!({
         "first": first.name,
         "last": last.name,
+        "others": Vec::from_iter(servers[1..].iter().map(|server| &server.name)),
         "count": servers.len(),
         "spare": (servers.len() - 1) / 2,
     });
