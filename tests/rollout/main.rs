@@ -4,6 +4,8 @@
 //! know one cluster as it is described then.
 #![expect(deprecated, reason = "the names of release 0.1, which go on working")]
 
+mod probes;
+
 use std::process::ExitCode;
 
 use lurus_spec::literal::DiskKind;
@@ -24,6 +26,7 @@ const LAN: NetworkRef = NetworkRef::new("lan");
 const IMAGES: &str = concat!(
     include_str!("../../xtask/lurus/template/spec/images.toml"),
     "nats = \"nats:2.14.10-alpine\"\npgbouncer = \"edoburu/pgbouncer:v1.26.1-p0\"\n",
+    "consul = \"hashicorp/consul:2.1.0\"\nclickhouse = \"clickhouse/clickhouse-server:26.8.36.3-alpine\"\n",
     "k3s = \"rancher/k3s:v1.35.10-k3s1\"\n",
 );
 
@@ -38,6 +41,9 @@ fn cluster() -> Cluster {
     let stage = std::env::var("STAGE").unwrap_or_default();
     if let Some(state) = Encryption::named(&stage) {
         return stores().encryption(state);
+    }
+    if let Some(store) = stage.strip_prefix("probes-") {
+        return probes::cluster(store);
     }
     if let Some(stage) = stage.strip_prefix("pods-") {
         return pods(stage);
