@@ -274,7 +274,7 @@ fn every_critical_alert_leads_to_a_procedure_and_inhibition_names_real_alerts() 
                         .map(str::to_owned),
                 );
             }
-            if !path.contains("/prometheus-1/prometheus-rules/")
+            if !path.contains("-1/prometheus-rules/")
                 || path.contains("/own.")
                 || path.contains("promtool")
             {

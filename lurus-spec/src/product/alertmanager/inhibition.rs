@@ -9,7 +9,7 @@ const OF_HOST: [(&str, &str); 2] = [
 ];
 
 /// Causes, and what follows from them elsewhere. That a store has no primary or no quorum is always sent.
-const ELSEWHERE: [(&str, &str); 6] = [
+const ELSEWHERE: [(&str, &str); 11] = [
     (
         "HostDown",
         "AlertmanagerClusterSplit|ConsulUnhealthy|NATSClusterSizeChanged|RedisClusterNodesMissing|RedisMasterWithoutReplica|RedisMastersTogether|\
@@ -20,6 +20,14 @@ const ELSEWHERE: [(&str, &str); 6] = [
         "HAProxyNoPrimary|PostgresWritesFail|PgBouncerMaxWait",
     ),
     ("RedisNoMaster", "RedisWritesFail|RedisReplicaLinkDown"),
+    ("PostgresNoPrimary", "PostgresWritesFail"),
+    ("RedisClusterDown|RedisClusterSlotsLost", "RedisWritesFail"),
+    ("JetStreamNoMetaLeader", "JetStreamRequestsFail"),
+    (
+        "ClickHouseDown|ClickHouseInsertsRejected",
+        "ClickHouseInsertsFail",
+    ),
+    ("PrometheusDown", "FederationSourceDown"),
     ("EtcdMemberDown", "EtcdQuorumAtRisk"),
     ("NatsServerGone|NatsUnhealthy", "NATSClusterSizeChanged"),
     ("ServiceUnavailable|VipNoHolder", "EdgeRequestsFail"),

@@ -65,8 +65,8 @@ fn source(view: &View<'_>, report: &mut Report) {
 
 fn own(view: &View<'_>, report: &mut Report) {
     for (grafana, _) in view.all::<Grafana>() {
-        let datasource = grafana.datasource.as_ref();
-        let known = datasource.map(|set| set.value.name().as_str());
+        let sources = grafana.sources(view.cluster);
+        let known = Vec::from_iter(sources.iter().map(|source| source.name().as_str()));
         let mut names = BTreeSet::new();
         for dashboard in &grafana.dashboards {
             let name = &dashboard.value.name;
@@ -77,12 +77,12 @@ fn own(view: &View<'_>, report: &mut Report) {
                         .help("give one of them another name"),
                 );
             }
-            report.extend(unknown(dashboard, known));
+            report.extend(unknown(dashboard, &known));
         }
     }
 }
 
-fn unknown(own: &Setting<OwnDashboard>, known: Option<&str>) -> Option<Diagnostic> {
+fn unknown(own: &Setting<OwnDashboard>, known: &[&str]) -> Option<Diagnostic> {
     let OwnDashboard { name, text } = &own.value;
     let is_not = |what: &str, why: &str| {
         OWN.error(format!("dashboard `{name}` is not {what}"))
@@ -98,7 +98,7 @@ fn unknown(own: &Setting<OwnDashboard>, known: Option<&str>) -> Option<Diagnosti
     datasources(&json, &mut asked);
     let variables = variables(&json);
     let is_known = |asked: &str| {
-        Some(asked) == known
+        known.contains(&asked)
             // Built into Grafana.
             || matches!(asked, "grafana" | "-- Grafana --" | "-- Mixed --" | "-- Dashboard --")
             || variables.contains(asked)
@@ -111,7 +111,7 @@ fn unknown(own: &Setting<OwnDashboard>, known: Option<&str>) -> Option<Diagnosti
     let finding = OWN
         .error(format!("dashboard `{name}` uses unknown datasources"))
         .primary(own.origin.clone(), strange);
-    Some(match known {
+    Some(match known.first() {
         Some(known) => finding.help(format!("write `\"uid\": \"{known}\"` instead")),
         None => finding.help(
             "write `.datasource(&prometheus)`, and use the name of that Prometheus as the uid",

@@ -84,6 +84,11 @@ fn environment(grafana: &Grafana, lowering: &Lowering<'_>) -> BTreeMap<EnvName, 
     let older = older.then(|| ("GF_ALERTING_ENABLED", "false".to_owned()));
     let secret = |suffix| Symbol::Secret(meta.secret(suffix)).token();
     [
+        // Without it, the heap doubles between two garbage collections. The rest is for the program's code and its plugins.
+        (
+            "GOMEMLIMIT",
+            format!("{}B", meta.memory_or(MEMORY).bytes() / 4 * 3),
+        ),
         ("GF_SECURITY_ADMIN_USER", "admin".to_owned()),
         ("GF_SECURITY_ADMIN_PASSWORD", secret("admin-password")),
         // The default key is public.
@@ -114,24 +119,28 @@ fn environment(grafana: &Grafana, lowering: &Lowering<'_>) -> BTreeMap<EnvName, 
 /// The datasources: the Prometheus server on the instance's own host if it has one, otherwise every server. The first one is
 /// the default until a user selects another.
 fn datasources(grafana: &Grafana, lowering: &Lowering<'_>) -> Node {
-    let sources = grafana.datasource.iter().flat_map(|prometheus| {
-        let name = prometheus.value.name();
-        let addresses = lowering.addresses(&grafana.meta.name.value, &prometheus.value.queries());
-        (1..).zip(addresses).map(move |(index, address)| {
-            let uid = match index {
-                1 => name.to_string(),
-                _ => format!("{name}-{index}"),
-            };
-            map([("name", uid.clone()), ("uid", uid)])
-                .with("type", "prometheus")
-                .with("access", "proxy")
-                .with("orgId", Node::Int(1))
-                .with("url", format!("http://{address}"))
-                .with("isDefault", index == 1)
-                .with("editable", false)
-                .with("jsonData", map([("httpMethod", "POST")]))
-        })
-    });
+    let sources = grafana.sources(lowering.site.described);
+    let sources = sources
+        .iter()
+        .enumerate()
+        .flat_map(|(position, prometheus)| {
+            let name = prometheus.name();
+            let addresses = lowering.addresses(&grafana.meta.name.value, &prometheus.queries());
+            (1..).zip(addresses).map(move |(index, address)| {
+                let uid = match index {
+                    1 => name.to_string(),
+                    _ => format!("{name}-{index}"),
+                };
+                map([("name", uid.clone()), ("uid", uid)])
+                    .with("type", "prometheus")
+                    .with("access", "proxy")
+                    .with("orgId", Node::Int(1))
+                    .with("url", format!("http://{address}"))
+                    .with("isDefault", position == 0 && index == 1)
+                    .with("editable", false)
+                    .with("jsonData", map([("httpMethod", "POST")]))
+            })
+        });
     map([("apiVersion", Node::Int(1)), ("datasources", seq(sources))])
 }
 

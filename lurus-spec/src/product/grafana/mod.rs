@@ -1,4 +1,4 @@
-//! Grafana, with a dashboard for every component and one Prometheus as its datasource.
+//! Grafana, with a dashboard for every component and a Prometheus and its federations as datasources.
 //!
 //! Components declare their panels. This module writes them as dashboard files, which are not edited by hand. A team's own
 //! dashboards are files beside the description, and are checked against the same datasources and series. Instances are
@@ -20,14 +20,15 @@ mod tests;
 use std::collections::BTreeSet;
 use std::fmt;
 
+use crate::component::observe::{Observed, Observer};
 use crate::component::{
-    Component, Data, Declaration, Endpoint, EndpointRef, FreeText, Group, Lowering, Need, Reach,
-    SecretDeclaration, Site, Survival, TextPlace, place,
+    Cluster, Component, Data, Declaration, Endpoint, EndpointRef, FreeText, Group, Lowering, Need,
+    Reach, SecretDeclaration, Site, Survival, TextPlace, place,
 };
 use crate::literal::{Input, Name, Port, Size};
 use crate::model::{Meta, Setting, Upgrade};
 use crate::plan::{Procedure, Rotation, Workload};
-use crate::product::prometheus::PrometheusRef;
+use crate::product::prometheus::{PrometheusRef, federations_of};
 use crate::product::{never_back, probe};
 use crate::report::Origin;
 use crate::words::Words;
@@ -39,7 +40,8 @@ pub use check::RULES;
 #[component(kind = "grafana")]
 pub struct Grafana {
     meta: Meta,
-    /// The Prometheus that dashboards query. Its name is the uid of the datasource.
+    /// The Prometheus that dashboards query. Its name is the uid of the datasource. Each Prometheus that federates it
+    /// becomes a datasource too.
     #[option(
         default = "none",
         cost = "restart",
@@ -110,6 +112,14 @@ impl Grafana {
         self
     }
 
+    /// The default datasource, and then its federations.
+    fn sources(&self, cluster: &Cluster) -> Vec<PrometheusRef> {
+        let Some(set) = &self.datasource else {
+            return Vec::new();
+        };
+        [vec![set.value.clone()], federations_of(&set.value, cluster)].concat()
+    }
+
     /// The JSON of the author's dashboards.
     pub(in crate::product) fn texts(&self) -> impl Iterator<Item = FreeText> {
         let dashboards = self.dashboards.iter();
@@ -137,10 +147,21 @@ impl Component for Grafana {
         let secret = |suffix, english: &'static str, chinese: &'static str| {
             SecretDeclaration::new(meta, suffix, Words::new(english, chinese))
         };
+        // Not a need, because Grafana serves without it.
+        let observer = |federation: &PrometheusRef| Observer {
+            group: name.clone(),
+            sees: Observed::Endpoint(federation.queries()),
+        };
         Declaration {
             image: Some("grafana"),
             endpoints: vec![Endpoint::new(WEB, "http", name.clone(), WEB, Reach::Any)],
             needs: self.datasource.iter().map(need).collect(),
+            observers: self
+                .sources(site.described)
+                .iter()
+                .skip(1)
+                .map(observer)
+                .collect(),
             survival: vec![Survival::any(what, instances.member_names())],
             groups: vec![instances],
             metrics: vec![observe::metrics(name)],

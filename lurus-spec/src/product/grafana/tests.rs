@@ -7,6 +7,7 @@ use serde_json::Value;
 use crate::component::Cluster;
 use crate::fixture::{NODES, cluster, codes, file, plan};
 use crate::literal::SecretName;
+use crate::model::Described as _;
 use crate::plan::checked;
 use crate::product::grafana::Grafana;
 use crate::product::nats::Nats;
@@ -157,4 +158,29 @@ fn a_new_password_is_written_into_the_data() {
     let turns = |secret| &plan.rotations[&checked::<SecretName>(secret)].turns;
     assert_eq!(turns("grafana-admin-password").len(), 2);
     assert!(turns("grafana-secret-key").is_empty());
+}
+
+#[test]
+fn a_federation_is_a_second_datasource_where_it_runs() {
+    let mut cluster = watched(|grafana| grafana.dashboard("year", &asking("history")));
+    let source = Prometheus::new("prometheus").reference();
+    let history = cluster.add(
+        Prometheus::new("history")
+            .on([NODES[0]])
+            .port(9091)
+            .federating(&source),
+    );
+    cluster.omit(&history, "local");
+    let path = "config/grafana-1/datasources/lurus.yml";
+    let sources = file(&cluster, &format!("hosts/node-3/{path}"));
+    assert!(sources.contains("http://10.0.1.11:9091"), "{sources}");
+    // Grafana does not start with two.
+    assert_eq!(sources.matches("isDefault: true").count(), 1);
+    let flows = plan(&cluster, "hosts").flows;
+    assert!(
+        flows
+            .iter()
+            .any(|flow| (flow.from.as_str(), flow.to.as_str()) == ("grafana", "history"))
+    );
+    assert!(!file(&cluster, &format!("local/{path}")).contains("history"));
 }

@@ -45,8 +45,7 @@ notifies no one.
     let alertmanager = cluster.add(Alertmanager::new(…).receiver(…));
     cluster.add(Prometheus::new(…).alertmanager(&alertmanager));
 
-A Prometheus that only federates another one needs no Alertmanager, because the other one sends the alerts. A
-development cluster needs none either.",
+A Prometheus that federates another one uses that one's Alertmanager. A development cluster needs none.",
     source: "Prometheus 3.13, configuration: alerting",
     check: Check::Described(sends),
 };

@@ -126,9 +126,9 @@ pub(super) fn firing() -> Vec<Text> {
 }
 
 fn configuration(prometheus: &Prometheus, lowering: &Lowering<'_>, rule_files: Node) -> Node {
-    let alerting = prometheus.alertmanager.as_ref().map(|alertmanager| {
+    let alerting = prometheus.sends_to(&lowering.site).map(|alertmanager| {
         let addresses = lowering
-            .entry(&alertmanager.value.members())
+            .entry(&alertmanager.members())
             .map(|(group, port)| lowering.peers(group, port))
             .unwrap_or_default();
         let targets = seq(addresses.iter().map(ToString::to_string));

@@ -17,13 +17,15 @@ mod rules;
 #[cfg(test)]
 mod tests;
 
+use std::any::Any;
+
 use crate::component::observe::{Observed, Observer, WrittenRules};
 use crate::component::{
-    Component, Data, Declaration, Endpoint, EndpointRef, Group, Lowering, Need, Reach, Site,
-    Survival, place,
+    Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group, Lowering, Need, Reach,
+    Site, Survival, place,
 };
-use crate::literal::{Duration, Port, Size, Url};
-use crate::model::{Meta, RuleFile, Setting, Upgrade};
+use crate::literal::{Duration, Name, Port, Size, Url};
+use crate::model::{Described as _, Meta, RuleFile, Setting, Upgrade};
 use crate::plan::{ClientAccess, Details, Procedure, Workload};
 use crate::product::alertmanager::AlertmanagerRef;
 use crate::product::{never_back, probe};
@@ -39,7 +41,7 @@ pub struct Prometheus {
     meta: Meta,
     /// The Alertmanager that receives the alerts.
     #[option(
-        default = "nowhere",
+        default = "that of the Prometheus that it federates, or none",
         cost = "reload",
         manual,
         call = ".alertmanager(&alertmanager)"
@@ -138,6 +140,19 @@ impl Prometheus {
         self
     }
 
+    /// Its Alertmanager. A federation needs one too: when all its sources are down, nothing else can say so.
+    fn sends_to(&self, site: &Site<'_>) -> Option<AlertmanagerRef> {
+        let of_source = || {
+            let name = self.federating.as_ref()?.value.name();
+            let source = described(site.described).find(|other| other.meta.name.value == *name)?;
+            source.alertmanager.as_ref()
+        };
+        self.alertmanager
+            .as_ref()
+            .or_else(of_source)
+            .map(|set| set.value.clone())
+    }
+
     fn interval(&self) -> Duration {
         self.scrape_interval_or_default().value
     }
@@ -147,6 +162,42 @@ impl Prometheus {
             .as_ref()
             .map_or(Duration::secs(10).min(self.interval()), |set| set.value)
     }
+}
+
+fn described(cluster: &Cluster) -> impl Iterator<Item = &Prometheus> {
+    cluster
+        .components
+        .iter()
+        .filter_map(|component| (component.as_ref() as &dyn Any).downcast_ref())
+}
+
+/// Every Prometheus that federates this one.
+pub(in crate::product) fn federations_of(
+    source: &PrometheusRef,
+    cluster: &Cluster,
+) -> Vec<PrometheusRef> {
+    described(cluster)
+        .filter(|other| {
+            other
+                .federating
+                .as_ref()
+                .is_some_and(|set| set.value.name() == source.name())
+        })
+        .map(Prometheus::reference)
+        .collect()
+}
+
+/// The alert that a component evaluates itself if it is a federation, with its procedure. No declaration has it, because the
+/// sources evaluate all declared ones.
+pub(crate) fn federation_alert(
+    cluster: &Cluster,
+    component: &Name,
+) -> Option<(&'static str, &'static str)> {
+    described(cluster)
+        .any(|prometheus| {
+            prometheus.meta.name.value == *component && prometheus.federating.is_some()
+        })
+        .then_some((observe::SOURCE_DOWN, "source-down"))
 }
 
 impl Component for Prometheus {
@@ -159,10 +210,12 @@ impl Component for Prometheus {
             ready: Some(probe(WEB, "/-/ready")),
             ..Group::new(name.clone(), members)
         };
-        let alertmanager = self.alertmanager.iter();
-        let alerting = alertmanager.map(|set| Observed::Endpoint(set.value.members()));
+        let alertmanager = self.sends_to(site);
+        let alerting = alertmanager
+            .iter()
+            .map(|to| Observed::Endpoint(to.members()));
         let observed = alerting.chain(self.collects().then_some(Observed::Metrics));
-        let sends = self.alertmanager.is_some();
+        let sends = alertmanager.is_some();
         let files = self.rule_files.iter();
         let observer = |sees| Observer {
             group: name.clone(),

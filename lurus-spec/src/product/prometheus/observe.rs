@@ -153,20 +153,20 @@ fn delivery(group: RuleGroup) -> RuleGroup {
         )
 }
 
+pub(super) const SOURCE_DOWN: &str = "FederationSourceDown";
+
 /// The rules of a server that takes the aggregates of others, about those servers.
 pub(super) fn federation(name: &Name) -> RuleGroup {
     RuleGroup {
         name: name.clone(),
-        ..RuleGroup::of(&crate::plan::checked(jobs::FEDERATION))
-            .procedures(&[("FederationSourceDown", "server-fails")])
-            .alert(Alert::down(
-                "FederationSourceDown",
-                Severity::Critical,
-                "federation from {{ $labels.instance }} is failing",
-                "The Prometheus server {{ $labels.instance }}{{ with $labels.host }} on {{ . }}{{ \
+        ..RuleGroup::of(&crate::plan::checked(jobs::FEDERATION)).alert(Alert::down(
+            SOURCE_DOWN,
+            Severity::Critical,
+            "federation from {{ $labels.instance }} is failing",
+            "The Prometheus server {{ $labels.instance }}{{ with $labels.host }} on {{ . }}{{ \
                  end }} is not responding. If no other server of that Prometheus is left, no \
-                 alerts are sent.",
-            ))
+                 other alerts are sent.",
+        ))
     }
 }
 

@@ -11,10 +11,15 @@ pub(super) fn operations(prometheus: &Prometheus, lowering: &Lowering<'_>) -> Ve
     let [first, others @ ..] = servers.as_slice() else {
         return Vec::new();
     };
+    let sources = prometheus
+        .federating
+        .iter()
+        .flat_map(|source| lowering.peers(source.value.name(), WEB));
     let data = json!({
         "first": first,
         "others": others,
         "federates": prometheus.federating.is_some(),
+        "sources": Vec::from_iter(sources),
         "kept": prometheus.retention_or_default().value.to_string(),
     });
     runbook(

@@ -134,9 +134,12 @@ fn a_server_that_sends_alerts_nowhere_is_not_asked_whether_they_arrive() {
             .federating(&collecting),
     );
     assert!(rules(&cluster, "prometheus").contains("PrometheusNoAlertmanager"));
-    let overview = rules(&cluster, "overview");
-    assert!(!overview.contains("PrometheusNoAlertmanager"));
-    assert!(overview.contains("PrometheusConfigReloadFailed"));
+    assert!(rules(&cluster, "overview").contains("PrometheusNoAlertmanager"));
+    let mut alone = crate::fixture::cluster().development();
+    alone.add(Prometheus::new("prometheus").on([NODES[0]]));
+    let alone = rules(&alone, "prometheus");
+    assert!(!alone.contains("PrometheusNoAlertmanager"));
+    assert!(alone.contains("PrometheusConfigReloadFailed"));
 }
 
 #[test]
@@ -257,4 +260,33 @@ fn servers_have_the_authority_one_step_before_they_scrape_with_it() {
         (servers.tls.is_some(), jobs.matches("scheme: https").count())
     });
     assert_eq!(found, [(false, 0), (true, 0), (true, 1), (true, 1)]);
+}
+
+#[test]
+fn a_federation_alerts_through_the_alertmanager_of_its_source() {
+    let mut cluster = cluster().development();
+    let alertmanager = cluster.add(Alertmanager::new("alertmanager").on([NODES[0]]));
+    let source = cluster.add(
+        Prometheus::new("prometheus")
+            .on([NODES[1]])
+            .alertmanager(&alertmanager),
+    );
+    cluster.add(
+        Prometheus::new("history")
+            .on([NODES[2]])
+            .federating(&source),
+    );
+    let settings = file(
+        &cluster,
+        "hosts/node-3/config/history-1/prometheus/prometheus.yml",
+    );
+    assert!(settings.contains("10.0.1.11:9093"), "{settings}");
+    let flows = crate::fixture::plan(&cluster, "hosts").flows;
+    assert!(
+        flows
+            .iter()
+            .any(|flow| (flow.from.as_str(), flow.to.as_str()) == ("history", "alertmanager"))
+    );
+    let front = file(&cluster, "book/hosts/README.md");
+    assert!(front.contains("[FederationSourceDown](components/history.md#source-down)"));
 }
