@@ -27,7 +27,7 @@ is_released() { [[ $(git -C ~/shop.git log -1 --format=%s) == "Release $1" ]]; }
 on_github() {
     act "$1" --workflows "$template/$2.yml" --platform ubuntu-latest=-self-hosted --container-daemon-socket - --no-cache-server \
         --artifact-server-addr 127.0.0.1 --cache-server-addr 127.0.0.1 --action-offline-mode --local-repository "actions/cache@v4=$HOME/action" \
-        --secret LURUS_KEY=AGE-KEY --secret "DEPLOY_SSH_KEY=$(<~/key)" "${@:3}"
+        --local-repository "actions/upload-artifact@v4=$HOME/action" --secret LURUS_KEY=AGE-KEY --secret "DEPLOY_SSH_KEY=$(<~/key)" "${@:3}"
 }
 github() {
     mkdir -p ~/action/restore
@@ -73,6 +73,7 @@ END
 mkdir -p ~/bin ~/shop/{spec,generated}
 cat >~/bin/cargo <<END
 #!/bin/sh
+[ "\$1" != build ] || install -D /dev/null target/debug/xtask
 [ "\$1" = xtask ] || exit 0
 shift
 echo "\$*" >>$HOME/calls
@@ -83,6 +84,7 @@ chmod +x ~/bin/*
 cd ~/shop
 cp -r "$template"/{ci,renovate.json} .
 cp "$template/gitlab.yml" .gitlab-ci.yml
+cp "$template/gitignore" .gitignore
 touch spec/images.toml generated/file
 ssh-keygen -q -t ed25519 -N '' -f ~/key
 echo "node-1 $(<~/key.pub)" >>ci/known_hosts

@@ -154,6 +154,40 @@ fn autocrlf_changes_no_byte() {
     check("", scenario);
 }
 
+#[test]
+fn pull_requests_fold_copies_and_show_configuration() {
+    let scenario = r#"folded() { git check-attr --all "generated/shop/hosts/node-1/$1" | grep -c 'generated: set'; }
+        for attributes in gitattributes ../../../.gitattributes; do
+            cp "$TEMPLATE/$attributes" .gitattributes
+            for file in rollout.sh config/pg-1/pgbackrest/restore.py config/a/prometheus-rules/promtool.tests.yml config/a/grafana-dashboards/pg.json; do
+                [ "$(folded $file)" = 2 ]
+            done
+            for file in docker-compose.yml config/pg-1/patroni/contents.json config/a/prometheus-rules/pg.yml config/a/nats/streams.sh; do
+                [ "$(folded $file)" = 0 ]
+            done
+        done"#;
+    check("", scenario);
+}
+
+#[test]
+fn the_kept_program_runs_only_with_its_own_description() {
+    let cargo = r#"mkdir -p target/debug
+        printf '#!/bin/sh\necho "kept $*"\n' > target/debug/xtask"#;
+    let scenario = r#"unset CARGO_TARGET_DIR
+        ci/keep-program.sh
+        cd ../other
+        tar -xzf "../the runner/target/program.tar.gz" && export PATH="$PWD/target/program:$PATH"
+        [ "$(cargo xtask status shop)" = 'kept status shop' ]
+        fails cargo build
+        mkdir secrets && echo 2 | tee secrets/sealed spec/web > generated/shop/new
+        git add . && git commit -qm 'not deployed'
+        fails cargo xtask rollout shop
+        eval "$(tail -n 1 ../said)"
+        [ "$(cargo xtask status shop)" = 'kept status shop' ]
+        [ -e secrets/sealed ]"#;
+    check(cargo, scenario);
+}
+
 fn template(name: &str) -> String {
     std::fs::read_to_string(format!("{TEMPLATE}/{name}")).unwrap()
 }

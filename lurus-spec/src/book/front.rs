@@ -12,6 +12,7 @@ use crate::book::{Facts, Part, SEPARATOR};
 use crate::literal::Name;
 use crate::markdown::{Block, Markdown};
 use crate::plan::ProcedureKind;
+use crate::product::prometheus::federation_alert;
 
 pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>) -> Vec<Block> {
     let (facts, phrases) = (sheet.facts, sheet.phrases);
@@ -27,6 +28,9 @@ pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>) -> Vec<Block> {
         *links = Markdown::joined(all.into_iter().flatten(), SEPARATOR);
     }
     blocks.push(sentence(format!("{} {}", phrases.terms, phrases.typed)));
+    if part.target.is_production() {
+        blocks.push(sentence(phrases.without_build));
+    }
     let wrong = chapter(anchor(ProcedureKind::Failure), phrases.wrong);
     blocks.push(wrong);
     blocks.push(Block::Together(vec![
@@ -115,8 +119,10 @@ pub(super) fn alerts<'a>(
     let declared = checked.declarations.get(component);
     let declared = declared.filter(|_| checked.site.monitored).into_iter();
     let groups = declared.flat_map(|declared| &declared.rule_groups);
-    groups.flat_map(|group| {
+    let declared = groups.flat_map(|group| {
         let alerts = group.alerts.iter().map(|alert| alert.name.as_ref());
         alerts.map(|alert| (alert, group.procedure_of(alert)))
-    })
+    });
+    let undeclared = federation_alert(checked.cluster, component);
+    declared.chain(undeclared.map(|(alert, procedure)| (alert, Some(procedure))))
 }

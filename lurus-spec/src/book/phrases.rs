@@ -55,6 +55,8 @@ pub(super) struct Phrases {
     pub(super) front: fn(&str, &str) -> String,
     /// How to read the commands.
     pub(super) typed: &'static str,
+    /// How to run commands if there is no time or no way to build them.
+    pub(super) without_build: &'static str,
     /// The terms that an operator cannot know from other tools.
     pub(super) terms: &'static str,
     pub(super) wrong: &'static str,

@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use crate::source::Source;
 
 /// The files of a new repository, with their text for a repository named [`TEMPLATE`]. `tests/shop` builds it unchanged.
-const FILES: [(&str, &str); 22] = [
+const FILES: [(&str, &str); 24] = [
     (
         ".cargo/config.toml",
         include_str!("../template/cargo-config.toml"),
@@ -40,8 +40,16 @@ const FILES: [(&str, &str); 22] = [
     ("README.md", include_str!("../template/README.md")),
     ("build.rs", include_str!("../template/build.rs")),
     ("ci/deploy.sh", include_str!("../template/ci/deploy.sh")),
+    (
+        "ci/keep-program.sh",
+        include_str!("../template/ci/keep-program.sh"),
+    ),
     ("ci/known_hosts", include_str!("../template/ci/known_hosts")),
     ("ci/push.sh", include_str!("../template/ci/push.sh")),
+    (
+        "ci/run-program.sh",
+        include_str!("../template/ci/run-program.sh"),
+    ),
     ("renovate.json", include_str!("../template/renovate.json")),
     (TOOLCHAIN, include_str!("../template/toolchain.toml")),
     (

@@ -33,6 +33,14 @@ jobs:
           key: lurus-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml') }}
       - run: rustup toolchain install --no-self-update
       - run: command -v age || { sudo apt-get update && sudo apt-get install --yes age; }
+      # For emergencies. It comes before the rollout, which may cause one.
+      - run: ci/keep-program.sh
+      - uses: actions/upload-artifact@v4
+        continue-on-error: true # A full storage quota must not stop a deployment.
+        with:
+          name: program-${{ github.sha }}
+          path: target/program.tar.gz
+          overwrite: true
       - run: exec ci/deploy.sh "$CLUSTER"
         env:
           CLUSTER: ${{ inputs.environment == 'production' && 'shop' || 'shop-staging' }}

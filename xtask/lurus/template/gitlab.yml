@@ -98,6 +98,13 @@ release:
   timeout: 3h
   before_script:
     - command -v age || { apt-get update && apt-get install --yes age; }
+    - ci/keep-program.sh
+  # For emergencies, such as a rollout that has failed.
+  artifacts:
+    name: program-$CI_COMMIT_SHA
+    when: always
+    expire_in: 1 year
+    paths: [target/program.tar.gz]
 
 staging:
   extends: .deploy

@@ -39,6 +39,7 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
 
     front: |cluster, target| format!("{target} 上的 {cluster}"),
     typed: "所有命令均在仓库根目录下执行。大写单词（例如 `MEMBER_ID`）需要替换为实际值；输出中的 `…` 表示省略的内容。",
+    without_build: "**来不及编译？** 如果本集群由流水线部署，请把最近一次部署任务的 `program.tar.gz` 下载到仓库克隆中，然后运行 `tar -xzf program.tar.gz && export PATH=$PWD/target/program:$PATH`。",
     terms: "`spec/` 中的*描述*定义了本集群。*组件*是集群中有名称的一部分，例如一个数据库；*成员*是组件的一个实例；*存储*是保存数据的组件。",
     wrong: "故障排查",
     status: "以下命令列出未运行的成员以及配置漂移（与描述不符之处），并给出修复命令：",

@@ -43,6 +43,7 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
 
     front: |cluster, target| format!("{cluster} on {target}"),
     typed: "Run all commands in the root of the repository. Replace words in capitals, such as `MEMBER_ID`, with your own values. `…` in an output stands for omitted text.",
+    without_build: "**No time to build?** If a pipeline deploys this cluster, download `program.tar.gz` from its last deploy job into a clone, and run `tar -xzf program.tar.gz && export PATH=$PWD/target/program:$PATH`.",
     terms: "The *description* in `spec/` defines this cluster. A *component* is a named part of it, such as a database; a *member* is one instance of a component; a *store* is a component that holds data.",
     wrong: "Troubleshooting",
     status: "Start here. This command reports members that are down, and drift (anything that differs \
