@@ -224,7 +224,7 @@ fn start(
             progress.end();
             explain(&files, &containers, values, advisor.as_ref());
             return Err(Failure::Machine(format!(
-                "{cluster} is not up after {} s: {} not ready; it keeps running, and `cargo xtask status {cluster}` shows its state",
+                "{cluster} is not up after {} s: {} not ready; it keeps running, and `cargo xtask status {cluster} --on local` shows its state",
                 bound.as_secs(),
                 count(waiting.len(), "service")
             )));
