@@ -3,6 +3,7 @@
 mod base;
 mod daily;
 mod danger;
+mod default_target;
 mod laptop;
 mod local_secrets;
 mod place;

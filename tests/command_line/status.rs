@@ -22,7 +22,7 @@ fn check(docker: &str, code: i32, says: &str) {
 
 #[test]
 fn a_cluster_that_does_not_run_differs() {
-    let says = "not ready: nothing of small runs here; if it runs on its hosts, add `--on hosts`\n    cargo xtask up small\n";
+    let says = "not ready: nothing of small runs here; if it runs on its hosts, use `--on hosts`\n    cargo xtask up small\n";
     check("true", 1, says);
 }
 

@@ -55,7 +55,7 @@ compose_agrees() {
     expect 'add 10000' without_rust sh "$folder/secrets.sh"
     expect '' without_rust docker compose -f "$folder/docker-compose.distributed.yml" up --wait
     [ "$(owned ps | sort)" = "$before" ] || fail "Compose has recreated containers"
-    expect 'as described' lurus status shop-staging
+    expect 'as described' lurus status shop-staging --on local
 }
 
 range_added() {

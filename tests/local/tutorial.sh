@@ -52,12 +52,12 @@ rebuild() {
     before=$(containers)
     expect up: cargo xtask up shop --build
     [ "$(containers)" = "$before" ] || fail "a rebuild of the same Dockerfiles has recreated containers"
-    expect 'as described' cargo xtask status shop
+    expect 'as described' cargo xtask status shop --on local
     # This build has an attestation, so the same content gets a new ID.
     expect '' docker compose -f generated/shop/local/docker-compose.distributed.yml build
-    refuses 'runs an image that is not' cargo xtask status shop
+    refuses 'runs an image that is not' cargo xtask status shop --on local
     expect up: cargo xtask up shop
-    expect 'as described' cargo xtask status shop
+    expect 'as described' cargo xtask status shop --on local
 }
 
 # Leaves the builds to the colleague's Compose.
@@ -106,7 +106,7 @@ releases() {
     RELEASE=2
     types 5.
     expect 'release 2, migrations {1,2}' page
-    expect 'as described' cargo xtask status shop
+    expect 'as described' cargo xtask status shop --on local
 }
 
 colleague() {
@@ -129,7 +129,7 @@ colleague() {
     streams
     [ -z "$(git status --porcelain)" ] || fail "git does not ignore $(git status --porcelain)"
     # Compose takes no backup, so `status` may miss the first one.
-    cargo xtask status shop >"$work/said" 2>&1 || true
+    cargo xtask status shop --on local >"$work/said" 2>&1 || true
     if grep -v -e ^target: -e 'as described' -e 'no backup yet' "$work/said"; then fail "status does not accept what Compose has started"; fi
 }
 

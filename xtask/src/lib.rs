@@ -46,10 +46,11 @@ pub mod scheme;
 pub mod sync;
 pub mod tool;
 
+use std::ffi::OsString;
 use std::process::ExitCode;
 
 use camino::Utf8PathBuf;
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use lurus_spec::component::Cluster;
 
 pub use crate::again::start_over;
@@ -140,7 +141,7 @@ enum Command {
 /// Runs the command that the arguments of the process name. `tools` are those that are built into this program; others are
 /// built when a command needs them.
 pub fn run(spec: Spec, tools: &'static [Tool]) -> ExitCode {
-    dispatch(spec, tools, CommandLine::parse())
+    dispatch(spec, tools, std::env::args_os())
 }
 
 /// For the other crates of Lurus. It is not part of the API.
@@ -149,18 +150,32 @@ pub mod __private {
     use std::ffi::OsString;
     use std::process::ExitCode;
 
-    use clap::Parser as _;
-
-    use crate::{CommandLine, Spec, dispatch};
+    use crate::{Spec, dispatch};
 
     /// Like [`run`](crate::run), with these arguments. The first one stands for the program.
     pub fn run_from(spec: Spec, arguments: impl Iterator<Item = OsString>) -> ExitCode {
-        dispatch(spec, &[], CommandLine::parse_from(arguments))
+        dispatch(spec, &[], arguments)
     }
 }
 
-fn dispatch(spec: Spec, tools: &'static [Tool], line: CommandLine) -> ExitCode {
-    let CommandLine { generated, command } = line;
+fn parse(spec: Spec, arguments: impl Iterator<Item = OsString>) -> CommandLine {
+    let mut command = CommandLine::command();
+    // `--help` works without a repository. Every command reports that failure later.
+    if let Ok(workspace) = Workspace::new(spec, None)
+        && let Some(target) = workspace.default_target
+    {
+        command = target.make_default(command);
+    }
+    CommandLine::from_arg_matches(&command.get_matches_from(arguments))
+        .unwrap_or_else(|error| error.exit())
+}
+
+fn dispatch(
+    spec: Spec,
+    tools: &'static [Tool],
+    arguments: impl Iterator<Item = OsString>,
+) -> ExitCode {
+    let CommandLine { generated, command } = parse(spec, arguments);
     let workspace = Workspace::new(spec, generated).map(|new| Workspace { tools, ..new });
     if let Ok(workspace) = &workspace {
         alias::make_quiet(&workspace.root);

@@ -68,7 +68,7 @@ impl Running {
         })
     }
 
-    /// What to add to the failure of a command that may have been meant for `local`, which is the default of `up` and `status`.
+    /// What to add to the failure of a command that may have been meant for `local`.
     pub(crate) fn other_target(&self) -> &'static str {
         match self.on {
             On::Hosts => {

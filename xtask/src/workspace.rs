@@ -11,6 +11,7 @@ use lurus_spec::report::{Report, Style, render};
 
 use crate::Spec;
 use crate::outcome::Failure;
+use crate::target::On;
 use crate::terminal::eprint;
 use crate::tool::Tool;
 
@@ -22,6 +23,8 @@ pub(crate) struct Workspace {
     pub(crate) root: Utf8PathBuf,
     /// The directory of generated files, absolute.
     pub(crate) generated: Utf8PathBuf,
+    /// The default of `--on` for all commands, if the repository sets one.
+    pub(crate) default_target: Option<On>,
     /// The tools that are built into this program.
     pub(crate) tools: &'static [Tool],
     /// In a temporary copy, the directory of generated files that git has.
@@ -65,6 +68,7 @@ impl Workspace {
             spec,
             root: root.to_owned(),
             generated,
+            default_target: On::default_in(root)?,
             tools: &[],
             copy_of: None,
         })

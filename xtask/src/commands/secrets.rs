@@ -38,6 +38,8 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             first.option()
         )));
     }
+    // Without it, the corrected command would go to the default target.
+    let target = on.map_or_else(String::new, |on| format!(" --on {}", on.name()));
     let unreachable = match ignore_unreachable {
         true => Unreachable::Ignored,
         false => Unreachable::Refused,
@@ -54,7 +56,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             }
             if *yes {
                 return Err(Failure::Usage(format!(
-                    "`--yes` is for `cargo xtask secrets rotate {cluster}`"
+                    "`--yes` is for `cargo xtask secrets rotate {cluster}{target}`"
                 )));
             }
             create(workspace, cluster, *on, *allow_danger, unreachable)
@@ -83,7 +85,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
                 cluster,
                 names,
                 tls,
-                on.unwrap_or(On::Local),
+                on.or(workspace.default_target).unwrap_or(On::Local),
                 without,
                 &Consent::new(*plan, *yes),
             )
@@ -96,7 +98,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             let names = names.iter().filter(|name| *name != "rotate");
             let names: String = names.map(|name| format!(" {name}")).collect();
             Err(Failure::Usage(format!(
-                "to rotate secrets, run `cargo xtask secrets rotate {cluster}{names}`"
+                "to rotate secrets, run `cargo xtask secrets rotate {cluster}{names}{target}`"
             )))
         }
         [] => Err(Failure::Usage("name the cluster".to_owned())),

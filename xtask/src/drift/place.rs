@@ -162,7 +162,7 @@ impl Place<'_> {
         if containers.is_empty() && !stopped.is_empty() {
             let here = match self.host {
                 Some(_) => on,
-                None => " here; if it runs on its hosts, add `--on hosts`".to_owned(),
+                None => " here; if it runs on its hosts, use `--on hosts`".to_owned(),
             };
             let says = format!("nothing of {} runs{here}", plan.folder);
             return vec![finding(Kind::NotReady, says, start)];

@@ -1,8 +1,6 @@
 //! The command lines that messages recommend.
 
 use lurus_spec::literal::Name;
-use lurus_spec::plan::Platform as _;
-use lurus_spec::targets::local::Local;
 
 /// What stands before the target in [`stepwise_change`].
 pub(super) const ON: &str = " --on ";
@@ -13,10 +11,7 @@ pub(super) fn stepwise_change(cluster: &str, names: &[&str], target: &str) -> St
     for name in names {
         command += &format!(" {name}");
     }
-    if target != Local.name() {
-        command += &format!("{ON}{target}");
-    }
-    command
+    format!("{command}{ON}{target}")
 }
 
 /// The command that copies the secrets of a cluster from its hosts.

@@ -54,7 +54,7 @@ impl On {
     fn advice(self, cluster: &str) -> String {
         match self {
             On::Local => format!(
-                "`cargo xtask status {cluster}` says what to type; if the cluster runs on its hosts, add `--on hosts`"
+                "`cargo xtask status {cluster} --on local` says what to type; if the cluster runs on its hosts, use `--on hosts`"
             ),
             On::Hosts => format!("`cargo xtask status {cluster} --on hosts` says what to type"),
             On::K3s => format!("`cargo xtask status {cluster} --on k3s` says what to type"),

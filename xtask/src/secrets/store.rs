@@ -207,7 +207,11 @@ pub(super) fn olds(text: &str) -> BTreeMap<String, Old> {
         let [begin, middle] = OLD;
         let (command, pair) = line.strip_prefix(begin)?.split_once(middle)?;
         let (name, value) = pair.split_once('=')?;
-        let (value, command) = (value.to_owned(), command.to_owned());
+        let (value, mut command) = (value.to_owned(), command.to_owned());
+        // Until 0.4.0 that meant `local`, and now a repository may have another default.
+        if !command.contains(ON) {
+            command += &format!("{ON}{}", Local.name());
+        }
         Some((name.to_owned(), Old { value, command }))
     });
     lines.collect()

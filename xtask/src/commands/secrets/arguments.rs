@@ -94,7 +94,7 @@ enum Verb {
     override_usage = "cargo xtask secrets rotate [OPTIONS] <CLUSTER> [SECRET]...",
     after_help = "\
 Examples:
-  cargo xtask secrets rotate shop                              all generated secrets, on the local Docker
+  cargo xtask secrets rotate shop --on local                   all generated secrets, on the local Docker
   cargo xtask secrets rotate shop CACHE_PASSWORD --on hosts    one secret, on the hosts, by ssh
   cargo xtask secrets rotate shop --on k3s                     on Kubernetes, by kubectl
   cargo xtask secrets rotate shop --certificates --on hosts    renew the members' certificates
@@ -120,7 +120,7 @@ struct Rotate {
     /// The secrets to rotate [default: all generated ones]
     #[arg(value_name = "SECRET")]
     names: Vec<String>,
-    /// Where the cluster runs [default: local]
+    /// Where the cluster runs [default: `default-target` in Cargo.toml, or else local]
     #[arg(long, value_name = "TARGET", value_enum)]
     on: Option<On>,
     /// Give every member a new TLS key and certificate, and change no other secret

@@ -186,7 +186,7 @@ fn local_has_its_own_values_and_leaves_production_alone() {
         panic!("a running cluster would get the password all at once");
     };
     assert!(
-        why.contains("rotate shop NATS_APP_PASSWORD`") && !why.contains("fetch"),
+        why.contains("rotate shop NATS_APP_PASSWORD --on local`") && !why.contains("fetch"),
         "{why}"
     );
 }

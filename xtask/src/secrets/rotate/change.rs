@@ -89,7 +89,7 @@ pub(super) fn changes<'p>(
             }
             (None, Some(from)) if is_named => {
                 return Err(Failure::Machine(format!(
-                    "{name} comes from a third party ({from}): write the new value into {store}, and run the command again; if it is there already, `cargo xtask status {0}` shows whether the cluster has it",
+                    "{name} comes from a third party ({from}): write the new value into {store}, and run the command again; if it is there already, `cargo xtask status {0}` with the same `--on` shows whether the cluster has it",
                     plan.folder
                 )));
             }

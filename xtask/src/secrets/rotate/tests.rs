@@ -284,19 +284,22 @@ fn an_interrupted_change_goes_on_with_the_same_value() {
         panic!("nats-2 has failed");
     };
     assert!(why.contains("for new secrets: no room left"), "{why}");
-    let goes_on = "run `cargo xtask secrets rotate shop` to resume";
+    let goes_on = "run `cargo xtask secrets rotate shop --on local` to resume";
     assert!(why.contains(goes_on), "{why}");
     let (store, new) = (place.read(OWN), place.value(OWN));
     assert!(store.contains(&format!(
-        "`cargo xtask secrets rotate shop` has ended: {APP}={old}"
+        "`cargo xtask secrets rotate shop --on local` has ended: {APP}={old}"
     )));
     let named = unfinished(&place.workspace, &place.compiled, Scope::Local).unwrap();
-    assert_eq!(named[APP], "cargo xtask secrets rotate shop");
+    assert_eq!(named[APP], "cargo xtask secrets rotate shop --on local");
     // Nothing else starts in between.
     let Err(Failure::Machine(why)) = place.update() else {
         panic!("`up` would recreate all at once");
     };
-    assert!(why.contains("`cargo xtask secrets rotate shop`"), "{why}");
+    assert!(
+        why.contains("`cargo xtask secrets rotate shop --on local`"),
+        "{why}"
+    );
     let production = unfinished(&place.workspace, &place.compiled, Scope::Deployed);
     assert!(production.unwrap().is_empty());
 
@@ -643,7 +646,7 @@ fn a_local_rotation_that_an_earlier_release_began_is_resumed() {
     fs::remove_file(folder.join(OWN)).unwrap();
     let old = Old {
         value: place.value("local/.env"),
-        command: "cargo xtask secrets rotate shop".to_owned(),
+        command: "cargo xtask secrets rotate shop --on local".to_owned(),
     };
     let new = "the-new-local-password";
     fs::write(

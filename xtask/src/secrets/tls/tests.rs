@@ -243,7 +243,7 @@ fn an_authority_is_not_exchanged_under_running_members() {
     place.store(&Local).provide(now()).unwrap();
     place.sh(CURRENT, &of_team(99, ""));
     let why = place.refusal(now());
-    assert!(why.contains("rotate shop --ca`"), "{why}");
+    assert!(why.contains("rotate shop --ca --on local`"), "{why}");
 }
 
 /// As a plain `openssl req -x509` makes it: without a key usage.
@@ -270,7 +270,10 @@ fn such_a_ca_in_use_is_a_warning_and_can_be_replaced_by_a_strict_one() {
     let store = place.store(&Local);
     store.provide(now()).unwrap();
     let warning = store.laxity(now()).unwrap().unwrap();
-    assert!(warning.ends_with("rotate shop --ca`"), "{warning}");
+    assert!(
+        warning.ends_with("rotate shop --ca --on local`"),
+        "{warning}"
+    );
     store.prepare(Phase::Renew, now()).unwrap();
     place.sh(next, LAX);
     assert!(store.prepare(Phase::TrustBoth, now()).is_err());

@@ -112,11 +112,11 @@ fn an_interrupted_change_of_the_authority_is_named_and_goes_on_where_it_ended() 
     let trusted = || place.read(&format!("{OWN}/ca.crt"));
     let old = trusted();
     let (result, first) = rotate(&place, On::Local, Phase::TrustBoth, "restart pg-2");
-    assert!(why(result).contains("rotate shop --ca` to resume"));
+    assert!(why(result).contains("rotate shop --ca --on local` to resume"));
     let begun = unfinished(&place.workspace, &place.compiled, Scope::Local).unwrap();
     assert_eq!(
         begun.into_values().collect::<Vec<_>>(),
-        ["cargo xtask secrets rotate shop --ca"]
+        ["cargo xtask secrets rotate shop --ca --on local"]
     );
     assert!(why(rotate(&place, On::Local, Phase::Renew, "nothing").0).contains("first run"));
     place.store(&Local).provide(now()).unwrap();
@@ -279,7 +279,10 @@ fn a_weak_ca_is_reported_until_its_rotation() {
     let reported = || ending(&place.workspace, &Local, &place.compiled.plans["local"]).unwrap();
     let (why, command) = reported().unwrap();
     assert_eq!(why, "the CA on local is signed with SHA1");
-    assert!(command.ends_with("rotate shop --ca"), "{command}");
+    assert!(
+        command.ends_with("rotate shop --ca --on local"),
+        "{command}"
+    );
     rotate(&place, On::Local, Phase::TrustBoth, "nothing")
         .0
         .unwrap();

@@ -1,0 +1,66 @@
+//! A repository's default for `--on`. Scripts that fail take the place of ssh, Docker and kubectl.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt as _;
+
+use crate::place::Place;
+
+/// What a command prints to standard error in a repository with these settings.
+fn said(settings: &str, typed: &str) -> String {
+    let place = Place::fresh();
+    place.write("../spec/lib.rs", "");
+    place.write(
+        "../Cargo.toml",
+        &format!("[package.metadata.lurus]\n{settings}"),
+    );
+    for tool in ["../tools/ssh", "../tools/docker", "../tools/kubectl"] {
+        place.write(tool, "#!/bin/sh\nexit 1\n");
+        fs::set_permissions(place.path(tool), Permissions::from_mode(0o755)).unwrap();
+    }
+    let path = format!(
+        "{}:{}",
+        place.path("../tools").display(),
+        std::env::var("PATH").unwrap()
+    );
+    let output = place
+        .command(typed)
+        .env("PATH", path)
+        .env("CARGO_MANIFEST_DIR", place.root.path())
+        .output()
+        .unwrap();
+    String::from_utf8(output.stderr).unwrap()
+}
+
+#[test]
+fn all_commands_follow_it_and_differ_as_before_without_it() {
+    let hosts = "default-target = 'hosts'";
+    for (settings, typed, target) in [
+        ("", "status small", "small on local"),
+        ("", "secrets rotate small", "small on local"),
+        ("", "logs small nothing", "small on hosts"),
+        (hosts, "status small", "small on hosts"),
+        (hosts, "secrets rotate small", "small on hosts"),
+        (hosts, "secrets --yes rotate small", "small on hosts"),
+        (hosts, "status small --on local", "small on local"),
+        ("default-target = 'k3s'", "logs small nothing", "k3s"),
+    ] {
+        let said = said(settings, typed);
+        assert!(said.contains(target), "{settings}: {typed}: {said}");
+    }
+}
+
+#[test]
+fn a_wrong_setting_stops_the_command() {
+    for (settings, why) in [
+        ("default_target = 'hosts'", "Lurus has no such setting"),
+        ("default-target = 'host'", "there is no such target"),
+        ("default-target = 'local'", "`local` cannot be the default"),
+    ] {
+        let said = said(settings, "status small");
+        assert!(
+            said.contains(&format!("Cargo.toml: line 2: {why}")),
+            "{said}"
+        );
+        assert!(!said.contains("target: small"), "{said}");
+    }
+}
