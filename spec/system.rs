@@ -350,11 +350,14 @@ fn edge(cluster: &mut Cluster, layout: &Layout<'_>, applications: &Applications)
 
 /// The service catalogue, with the health of each instance. Nothing depends on it.
 fn discovery(cluster: &mut Cluster, layout: &Layout<'_>) {
-    cluster.add(
+    let consul = cluster.add(
         Consul::new("consul")
             .on(layout.nats.iter().copied())
-            .agents(layout.besides(layout.nats)),
+            .agents(layout.besides(layout.nats))
+            .ui(),
     );
+    // Kubernetes has its own service discovery.
+    cluster.omit(&consul, "k3s");
 }
 
 /// Monitoring components that nothing else depends on.
@@ -395,6 +398,8 @@ fn monitoring(cluster: &mut Cluster, layout: &Layout<'_>) -> Monitoring {
             .on(layout.monitoring.last().copied())
             // Port 3000 is new-api's.
             .port(3001)
+            // Grafana 12 can outgrow the default once dashboards are in use.
+            .memory("1GiB")
             .datasource(&prometheus),
     );
     let federation = cluster.add(
