@@ -1,6 +1,7 @@
 //! What people read: the README, the reference, the runbooks and their wording.
 
 mod book;
+mod example;
 mod readme;
 mod recovery;
 mod reference;
