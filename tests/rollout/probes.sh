@@ -92,6 +92,7 @@ nats() {
     eventually prints '\} 1$' probes
     signal node-3 STOP nats-3
     broken "JetStream: "
+    ! grep "is not there" "$work/said" || fail "status takes a stream that is unavailable for a deleted one"
     signal node-2 CONT nats-2
     signal node-3 CONT nats-3
     healthy "nats-.: meta leader"
