@@ -86,7 +86,7 @@ END
 get_images() {
     local folder compose image
     for folder; do
-        grep -oE '\$\{[A-Z0-9_]+' "$folder/docker-compose.yml" | sed 's/^..\(.*\)/\1=unused/' >"$work/unused.env"
+        { grep -oE '\$\{[A-Z0-9_]+' "$folder/docker-compose.yml" || true; } | sed 's/^..\(.*\)/\1=unused/' >"$work/unused.env"
         compose=(docker compose --env-file "$work/unused.env" --file "$folder/docker-compose.yml")
         "${compose[@]}" build --quiet
         for image in $("${compose[@]}" config --images); do

@@ -32,7 +32,12 @@ deploy() {
 status() { lurus status fresh --on hosts; }
 inside() { lurus exec fresh "$1" --on hosts -- "${@:2}" </dev/null; }
 probes() { on node-1 sh /opt/lurus/fresh/probes.sh; }
-prints() { [[ $("${@:2}" 2>&1 | tee /dev/stderr) =~ $1 ]]; }
+prints() {
+    local said
+    said=$("${@:2}" 2>&1) || true
+    echo "$said"
+    [[ $said =~ $1 ]]
+}
 
 # healthy ROW
 healthy() {
