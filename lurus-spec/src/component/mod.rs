@@ -33,9 +33,10 @@ use std::fmt;
 use crate::literal::Name;
 use crate::model::{ChangeCosts, Refused, Settings, Upgrade};
 use crate::plan::{
-    ClientAccess, Comparison, Details, Encrypted, HostService, PlatformService, Procedure,
+    ClientAccess, Comparison, Details, Encrypted, HostService, Plan, PlatformService, Procedure,
     Rotation, Workload,
 };
+use crate::report::Report;
 use crate::words::Words;
 
 pub use crate::former::component::*;
@@ -175,6 +176,12 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
         None
     }
 
+    /// The same for the backups that an intruder on the hosts cannot destroy, if its description claims that it survives one. Recovery
+    /// claims are then checked against this instead. Stores are still configured by [`Component::promises`].
+    fn promises_after_break_in(&self, _site: &Site<'_>, _store: &Name) -> Option<Promise> {
+        None
+    }
+
     /// Its routes as a built-in proxy, or its probes as an application.
     #[doc(hidden)]
     fn http_role(&self) -> Http {
@@ -186,6 +193,10 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
 
     /// Adds what the structs of [`lower`](Component::lower) and the other methods have no field for.
     fn lower_details(&self, _lowering: &Lowering<'_>, _details: &mut Details) {}
+
+    /// Checks the plan of a target together with the details of all components, which a [`Check::Planned`] does not get. Make the
+    /// findings with one of its [`rules`](Component::rules), so that `explain` knows their code.
+    fn check_details(&self, _plan: &Plan, _details: &Details, _report: &mut Report) {}
 
     /// The services that run directly on the hosts.
     fn host_services(&self, _lowering: &Lowering<'_>) -> Vec<HostService> {
