@@ -120,7 +120,23 @@ fn queries() -> Node {
         "Reads of pages with a wrong checksum.",
     )];
     let checksums = map([("query", Node::str(query)), ("metrics", seq(metrics))]);
-    map([("described", differences), ("pg_checksum", checksums)])
+    let query = "SELECT datname, counter, age FROM pg_database, \
+        LATERAL (VALUES ('transaction', age(datfrozenxid)), ('multixact', mxid_age(datminmxid))) AS oldest (counter, age)";
+    let metrics = [
+        column("datname", "LABEL", "The database."),
+        column("counter", "LABEL", "The kind of ID."),
+        column(
+            "age",
+            "GAUGE",
+            "IDs used since the oldest one that is not frozen.",
+        ),
+    ];
+    let wraparound = map([("query", Node::str(query)), ("metrics", seq(metrics))]);
+    map([
+        ("described", differences),
+        ("pg_checksum", checksums),
+        ("pg_wraparound", wraparound),
+    ])
 }
 
 /// A panel with lines over time, from one expression with its legend.
@@ -143,6 +159,20 @@ fn corrupt() -> Alert {
         .silent(&[(failures, "0x60")])
 }
 
+/// Autovacuum freezes at 200 or 400 million, and large installations raise that up to a billion. Replicas have the primary's ages.
+fn wraparound() -> Alert {
+    let age =
+        "pg_wraparound_age{$job,instance=\"a\",server=\"x\",datname=\"d\",counter=\"multixact\"}";
+    let expression = "max by (job, datname, counter) (pg_wraparound_age{$job}) > 1200000000";
+    Alert::new("PostgresWraparound", Severity::Critical, Duration::minutes(10), expression)
+        .says(
+            "database {{ $labels.datname }} is more than halfway to {{ $labels.counter }} ID wraparound",
+            "Vacuum is blocked or too slow, and writes fail at an age of 2.1 billion. Follow \"Transaction IDs are running out\" in the runbook.",
+        )
+        .fires(&[(age, "1300000000x60")], &[("job", "$name"), ("datname", "d"), ("counter", "multixact")])
+        .silent(&[(age, "1000000000x60")])
+}
+
 pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
     let one = |metric: &str, labels: &str| format!("{metric}{{$job,instance=\"a\"{labels}}}");
     let up = one("pg_up", "");
@@ -159,8 +189,9 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
     let read_only = one("pg_settings_default_transaction_read_only", ",server=\"x\"");
     let differs = "described_differences{$job,instance=\"a\",server=\"x\",what=\"w\"}";
     let database = [ONE, &[("datname", "d")]].concat();
-    RuleGroup::of(job).procedures(&[("PostgresDown", "no-connections"), ("PostgresSlotRetainsWal", "slot"), ("PostgresReplicationLag", "data-lost"), ("PostgresDiskFull", "disk-full"), ("PostgresCorrupt", "corrupt")])
+    RuleGroup::of(job).procedures(&[("PostgresDown", "no-connections"), ("PostgresSlotRetainsWal", "slot"), ("PostgresReplicationLag", "data-lost"), ("PostgresDiskFull", "disk-full"), ("PostgresCorrupt", "corrupt"), ("PostgresWraparound", "wraparound")])
         .alert(corrupt())
+        .alert(wraparound())
         .record(
             "job:pg_stat_activity_count:sum",
             "sum by (job) (pg_stat_activity_count{$job})",
