@@ -92,9 +92,12 @@ pub mod __private {
     pub use std::string::{String, ToString};
     pub use std::vec::Vec;
 
-    pub use crate::plan::details::{Derived, derived, member_list, past_server, temporary_login};
+    pub use crate::plan::details::{
+        Derived, derived, member_list, past_server, removal_guard, temporary_login,
+    };
     pub use crate::plan::member_list::{Entry, Listed, MemberList};
     pub use crate::plan::past_server::PastServer;
+    pub use crate::plan::removal_guard::RemovalGuard;
     pub use crate::plan::temporary_login::TemporaryLogin;
     pub use crate::record::resized::recorded;
     pub use crate::targets::local::machine::{CHECK_MACHINE, PORT_OFFSET, PORT_PREFIX};

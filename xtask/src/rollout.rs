@@ -33,6 +33,7 @@ mod plan;
 mod plans;
 mod preflight;
 mod problems;
+mod removal;
 mod roles;
 mod secrets;
 mod steps;
@@ -140,6 +141,15 @@ impl Rollout<'_> {
 
     /// The checked stages that bring hosts with Compose to today's files; none if they run with them.
     fn change_hosts(&self, options: &Options, observed: &Observed) -> Result<Vec<Stage>, Failure> {
+        let containers = observed.machines().flat_map(|(_, facts)| &facts.containers);
+        let present = containers.map(|made| made.container.service.as_str());
+        let shell = self.shell;
+        refuse(removal::refusals(
+            &Hosts,
+            self.plan,
+            &present.collect(),
+            |line| shell.ask(line),
+        ))?;
         // Whatever else has changed had a pass of its own, and the order of this one needs no person.
         let anyway = options.anyway || self.pass.moves() && options.consent.plan.is_none();
         let change = self.change(observed, anyway)?;

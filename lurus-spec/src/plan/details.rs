@@ -9,6 +9,7 @@ use super::automation::Automation;
 use super::container::Container;
 use super::member_list::MemberList;
 use super::past_server::PastServer;
+use super::removal_guard::RemovalGuard;
 use super::temporary_login::TemporaryLogin;
 use super::{PortName, Text};
 use crate::literal::Name;
@@ -44,6 +45,11 @@ pub fn member_list<'d>(details: &'d Details, workload: &Name) -> Option<&'d Memb
 /// How the recovered server of a workload is found.
 pub fn past_server<'d>(details: &'d Details, workload: &Name) -> Option<&'d PastServer> {
     details.workload(workload).past_server.as_ref()
+}
+
+/// What a workload is asked before other groups of its store are removed.
+pub fn removal_guard<'d>(details: &'d Details, workload: &Name) -> Option<&'d RemovalGuard> {
+    details.workload(workload).removal_guard.as_ref()
 }
 
 /// The values of a workload that follow from the inventory.
@@ -165,6 +171,7 @@ pub struct WorkloadDetails {
     pub secret_files: Vec<&'static str>,
     pub(crate) member_list: Option<MemberList>,
     pub(crate) past_server: Option<PastServer>,
+    pub(crate) removal_guard: Option<RemovalGuard>,
     pub(crate) derived: Vec<Derived>,
     /// A command that prints the active alerts as JSON: `data.alerts`, each with `state`, `labels` and `annotations`.
     #[doc(hidden)]

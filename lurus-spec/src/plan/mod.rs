@@ -89,6 +89,7 @@ mod platform_service;
 mod provided;
 mod recovery;
 mod remembered;
+pub(crate) mod removal_guard;
 mod resizing;
 mod role;
 mod rotation;

@@ -17,7 +17,7 @@ use lurus_spec::targets::local::Local;
 use crate::deploy::advice::{Advisor, oom_line};
 use crate::deploy::journal;
 use crate::deploy::runner::Shell;
-use crate::deploy::session::listing;
+use crate::deploy::session::{listing, refuse};
 use crate::deploy::{drain, image_check};
 use crate::description::{self, Description, Warnings, clusters};
 use crate::engine::{LocalProject, containers, last_health, last_lines};
@@ -25,6 +25,7 @@ use crate::neighbours;
 use crate::outcome::{Failure, Verdict};
 use crate::ports;
 use crate::rollout::encryption::{self, Pass};
+use crate::rollout::removal;
 use crate::secrets::{self, Absent, Scope, Scratch};
 use crate::target::On;
 use crate::terminal::{ERROR, GOOD, count, eprint, print};
@@ -173,6 +174,11 @@ fn start(
     {
         let mut shell = Shell::new(&workspace.root, plan);
         shell.prelude += &format!("time_limit={}\n", options.timeout);
+        let present = containers(&files)?;
+        let present = present.iter().map(|one| one.service.as_str()).collect();
+        refuse(removal::refusals(&Local, plan, &present, |line| {
+            shell.ask(line)
+        }))?;
         let mut stages = vec![
             image_check::on_local(plan, &project.file),
             pass.questions(&Local, plan),
