@@ -72,3 +72,9 @@ fn random_schemas_come_back_in_each_way() {
 fn a_backup_and_a_timeline_are_chosen_in_an_archive_of_any_age() {
     succeeds(Command::new("python3").arg("servers/restore/test_history.py"));
 }
+
+#[test]
+#[ignore = "needs Python; .ci/run has it"]
+fn the_groups_of_citus_get_one_restore_point() {
+    succeeds(Command::new("python3").arg("servers/restore/test_points.py"));
+}
