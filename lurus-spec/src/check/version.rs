@@ -9,7 +9,7 @@ use crate::component::{Check, Rule, View};
 use crate::literal::{Image, Name};
 use crate::model::{ImagePin, Setting};
 use crate::report::{Origin, Report};
-use crate::versions::{Fault, Need, Program, Version};
+use crate::versions::{Fault, Need, Program, Version, postgres, updated_postgres};
 
 pub(super) const NEEDS: Rule = Rule {
     code: "L0803",
@@ -173,6 +173,13 @@ fn faults(view: &View<'_>, report: &mut Report) {
     let mut runs = runs(view);
     runs.retain(|run| unmet(run).next().is_none());
     for run in runs {
+        // The fault of this image is that of its PostgreSQL, which the image that is built on it can update.
+        let built = view.site.inventory.image("citus");
+        let built = built.filter(|_| run.program.name == "Citus");
+        let update = built.and_then(|built| updated_postgres(&built.image));
+        if update.is_some_and(|release| postgres().faults_of(&release).all(|fault| !fault.warned)) {
+            continue;
+        }
         let fixed = |fault: &Fault| match fault.fixed_for(&run.version) {
             Some(release) => format!("fixed in {release}"),
             None => "no release of this image fixes this".to_owned(),
@@ -193,6 +200,12 @@ fn faults(view: &View<'_>, report: &mut Report) {
             .secondary(run.origin.clone(), format!("`{}` runs it", run.by));
         for fault in others {
             finding = finding.note(format!("it also {} ({})", fault.does, fixed(fault)));
+        }
+        if built.is_some() {
+            finding = finding.help(format!(
+                "end the tag of the image `citus` with the update for its major version, one of `-postgres{}`",
+                postgres().faults[0].fixed.join("`, `-postgres")
+            ));
         }
         if let Some(first) = run.program.first_good(&run.version) {
             let first = first.to_string();

@@ -254,6 +254,18 @@ impl Fault {
     }
 }
 
+/// The entry of PostgreSQL.
+pub(crate) fn postgres() -> &'static Program {
+    let found = PROGRAMS.iter().find(|program| program.name == "PostgreSQL");
+    found.expect("the table has it")
+}
+
+/// The release to which a built image updates the PostgreSQL of its base: 17.12 for the tag `4.1.5-citus14.1-postgres17.12`.
+pub(crate) fn updated_postgres(built: &Image) -> Option<Version> {
+    let (_, release) = built.tag().split_once("-postgres")?;
+    Version::parse(release).filter(|release| release.numbers.len() == 2)
+}
+
 /// A version of the table, which a test reads whole.
 fn known(text: &str) -> Version {
     Version::parse(text).expect("the table has versions only")

@@ -59,9 +59,9 @@ pub const PROGRAMS: &[Program] = &[
         lines: &[],
         needs: &[],
         faults: &[fault(
-            "contains PostgreSQL 16.10, which lets any user who can create a table execute code on the server (CVE-2026-6460)",
+            "contains a PostgreSQL that lets any user who can create a table execute code on the server (CVE-2026-6460)",
             &[],
-            "citusdata/docker: the newest image of 12.1 is built on PostgreSQL 16.10",
+            "citusdata/docker: the images up to 14.1.0 are built on PostgreSQL 16.10, 17.6 and 18.4, or older",
         )],
     },
     Program {

@@ -75,7 +75,7 @@ fn major(view: &View<'_>, server: &Server<'_>) -> Option<u64> {
         .image
         .filter(|_| server.contents.meta.image.is_none())?;
     let pin = view.site.inventory.image(base.image)?;
-    (base.major)(&pin.image.version())
+    base.major_of(&pin.image)
 }
 
 fn known_parameters(view: &View<'_>, report: &mut Report) {

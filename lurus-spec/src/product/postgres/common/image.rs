@@ -14,6 +14,7 @@ use crate::model::{ImagePin, Meta};
 use crate::plan::{Build, Workload, checked};
 use crate::product::postgres::common::extensions;
 use crate::template;
+use crate::versions::updated_postgres;
 
 /// The base of the image of Patroni.
 pub(in crate::product) const POSTGRES: Base = Base {
@@ -35,10 +36,11 @@ pub(in crate::product) const CITUS: Base = Base {
     server: "Citus",
     major: |version| match version {
         [12, 1, ..] => Some(16),
+        [14, 0..=2, ..] => Some(18),
         [] | [_, ..] => None,
     },
-    known: "Citus 12.1",
-    example: "citusdata/citus:12.1",
+    known: "Citus 12.1, or 14.0 to 14.2",
+    example: "citusdata/citus:14.1.0-pg17",
 };
 
 /// A server image that serves as the base of an image with Patroni.
@@ -71,9 +73,16 @@ const SERVER_DOCKERFILE: &str = concat!(
 const NEW_LAYOUT: u64 = 18;
 
 impl Base {
+    /// The major version of PostgreSQL in a supported image. Citus has variants for older ones, as in `14.1.0-pg17`.
+    pub(in crate::product::postgres) fn major_of(&self, image: &Image) -> Option<u64> {
+        let newest = (self.major)(&image.version())?;
+        let variant = after(image, OWN).filter(|_| self.image == CITUS.image);
+        Some(variant.unwrap_or(newest))
+    }
+
     fn has_new_layout(&self, site: &Site<'_>) -> bool {
         let pin = site.inventory.image(self.image);
-        let major = pin.and_then(|pin| (self.major)(&pin.image.version()));
+        let major = pin.and_then(|pin| self.major_of(&pin.image));
         major.is_some_and(|major| major >= NEW_LAYOUT)
     }
 }
@@ -177,9 +186,16 @@ fn on(base: &Base, site: &Site<'_>, name: fn(&ImagePin) -> &Image) -> Option<Rec
     let below = site.inventory.image(base.image)?;
     let built = &site.inventory.image(base.built)?.image;
     let backrest = backrest(built).map(|release| release.map(|part| part.to_string()).join("."));
-    let major = (base.major)(&below.image.version());
+    let major = base.major_of(&below.image);
     let packages = major.map(|major| packages(built, major));
-    let packages = packages.into_iter().flatten();
+    let update = updated_postgres(built).filter(|_| base.image == CITUS.image);
+    let update = major.zip(update).map(|(major, release)| {
+        ["postgresql", "postgresql-client"].map(|name| format!("{name}-{major}={release}-*[0-9]"))
+    });
+    let packages = packages
+        .into_iter()
+        .flatten()
+        .chain(update.into_iter().flatten());
     let (pinned, packages) = packages.partition(|package: &String| package.contains('='));
     Some(Recipe {
         server: base.server,

@@ -194,7 +194,7 @@ fn programs(servers: &Servers<'_>, site: &Site<'_>) -> Option<String> {
     let built = servers.patroni.meta.image.is_none();
     let base = site.inventory.image(servers.base.image);
     let base = base.filter(|_| built)?;
-    let major = (servers.base.major)(&base.image.version())?;
+    let major = servers.base.major_of(&base.image)?;
     Some(format!("/usr/lib/postgresql/{major}/bin"))
 }
 

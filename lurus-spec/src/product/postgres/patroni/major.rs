@@ -15,7 +15,7 @@ use crate::component::{Lowering, Site};
 use crate::literal::Name;
 use crate::model::{Upgrade, VersionStep};
 use crate::plan::{Body, ConfigFile, Cost, Details, Procedure, Steps, runbook};
-use crate::product::postgres::common::image::{Base, FROM, OWN, POSTGRES, after};
+use crate::product::postgres::common::image::{Base, CITUS, FROM, OWN, POSTGRES, after};
 use crate::product::postgres::patroni::Patroni;
 use crate::words::Words;
 use crate::yaml::{Node, map};
@@ -46,7 +46,7 @@ fn versions(patroni: &Patroni, base: &Base, site: &Site<'_>) -> Option<(u64, u64
     let built = &site.inventory.image(base.built)?.image;
     let below = &site.inventory.image(base.image)?.image;
     let former = after(built, FROM).filter(|_| patroni.meta.image.is_none())?;
-    Some(((base.major)(&below.version())?, former))
+    Some((base.major_of(below)?, former))
 }
 
 /// The words before the command of a member, which run it with the version of its data.
@@ -81,7 +81,14 @@ pub(super) fn tags(patroni: &Patroni, base: &Base, site: &Site<'_>) -> Option<No
 /// The cost of another folder of programs, which is that of another major version.
 pub(super) fn cost(patroni: &Patroni, base: &Base, site: &Site<'_>) -> Cost {
     let Some((new, former)) = versions(patroni, base, site) else {
-        return Cost::Restart;
+        // No rule of an upgrade sees this, because the tag of the newest variant names no version.
+        return match base.image == CITUS.image {
+            true => Cost::DataDanger(Words::new(
+                "PostgreSQL does not start on data of another major version: keep the `-pg` variant of the Citus image",
+                "PostgreSQL 无法使用其他主版本的数据启动：请保持 Citus 镜像的 `-pg` 变体不变",
+            )),
+            false => Cost::Restart,
+        };
     };
     let command = format!(
         "cargo xtask run {} upgrade {}",
