@@ -62,6 +62,7 @@ fn data(backups: &Backups, lowering: &Lowering<'_>) -> Option<Value> {
     let data = backups.data_or_default().value;
     let data = json!({
         "stores": shown,
+        "has_sharded": shown.iter().any(|store| !store["sharded"].is_null()),
         // Without a name, the program says the moments of all stores.
         "only": match stores.as_slice() {
             [store] => Some(store.name),
@@ -135,6 +136,15 @@ impl<'a> Around<'a> {
             "only_group": match groups.as_slice() {
                 [group] => Some(group),
                 _ => None,
+            },
+            // Several groups are one database, and the first one chooses their restore point.
+            "sharded": match groups.as_slice() {
+                [] | [_] => None,
+                [coordinator, workers @ ..] => Some(json!({
+                    "coordinator": coordinator["first"],
+                    "workers": workers,
+                    "count": workers.len(),
+                })),
             },
             "groups": groups,
         })

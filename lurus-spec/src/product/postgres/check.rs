@@ -117,6 +117,8 @@ A package name alone installs the release that is newest at build time. Append a
 TimescaleDB, as in `-timescaledb2.19.3`: a member or a restore test with another release cannot open the database. For a running
 cluster, pin the release that it has: `SELECT extversion FROM pg_extension WHERE extname = 'timescaledb'`.
 
+In the tag of the image `citus`, `-postgres17.12` updates PostgreSQL itself, within the major version of `citus-base`.
+
 `pg_cron` can be installed in only one database per server, which stores its jobs. A superuser lets a role schedule jobs with
 `GRANT USAGE ON SCHEMA cron TO …`, and can run jobs in other databases with `cron.schedule_in_database(…)`. The primary runs them, and after
 a failover the new one does.
@@ -416,6 +418,7 @@ fn in_one_database(contents: &Contents<'_>, report: &mut Report) {
 }
 
 fn library(view: &View<'_>, report: &mut Report) {
+    super::citus::check_images(&LIBRARY, view, report);
     for server in servers(view) {
         in_one_database(&server.contents, report);
         if server.image.is_some() {
@@ -428,7 +431,7 @@ fn library(view: &View<'_>, report: &mut Report) {
         };
         let pin = view.site.inventory.image(image);
         let below = view.site.inventory.image(base.image);
-        let major = below.and_then(|below| (base.major)(&below.image.version()));
+        let major = below.and_then(|below| base.major_of(&below.image));
         let databases = server.contents.databases.iter();
         let extensions = databases.flat_map(|set| &set.value.extensions);
         let extensions = extensions.map(|set| {

@@ -2,7 +2,9 @@
 
 use crate::component::{Check, Rule, View, at_each};
 use crate::product::postgres::citus::{Citus, MOST_WORKERS};
+use crate::product::postgres::common::image::{CITUS, after};
 use crate::report::Report;
+use crate::versions::updated_postgres;
 
 pub(in crate::product::postgres) const GROUPS: Rule = Rule {
     code: "L0212",
@@ -90,6 +92,34 @@ fn groups(view: &View<'_>, report: &mut Report) {
                     )),
             );
         }
+    }
+}
+
+/// The variant of the base image and the update in the tag of the built one have to name the same PostgreSQL.
+pub(in crate::product::postgres) fn images(rule: &Rule, view: &View<'_>, report: &mut Report) {
+    let is_built = view
+        .all::<Citus>()
+        .any(|(citus, _)| citus.meta.image.is_none());
+    let [below, built] = [CITUS.image, CITUS.built].map(|name| view.site.inventory.image(name));
+    let Some((below, built)) = below.zip(built).filter(|_| is_built) else {
+        return;
+    };
+    let update = CITUS
+        .major_of(&below.image)
+        .zip(after(&built.image, "-postgres"));
+    let is_whole = updated_postgres(&built.image).is_some();
+    if let Some((major, _)) = update.filter(|(major, named)| major != named || !is_whole) {
+        report.push(
+            rule.error(format!(
+                "{} names no release of PostgreSQL {major}",
+                built.image
+            ))
+            .primary(built.origin.clone(), "`-postgres` selects a minor release")
+            .secondary(below.origin.clone(), format!("has PostgreSQL {major}"))
+            .help(format!(
+                "write `-postgres{major}.MINOR`, with the newest minor release"
+            )),
+        );
     }
 }
 

@@ -6,9 +6,9 @@ use crate::component::{Lowering, TASK_MEMORY, Transport};
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Kind, Resources, Symbol, Text, Workload, checked,
 };
-use crate::product::postgres::citus::Citus;
-use crate::product::postgres::common::image::CITUS;
-use crate::product::postgres::common::{SQL, in_sql, observe as postgres, tls};
+use crate::product::postgres::citus::{Citus, scripts};
+use crate::product::postgres::common::image::{CITUS, without_anonymous_volume};
+use crate::product::postgres::common::{in_sql, observe as postgres, tls};
 use crate::product::postgres::patroni::{Patroni, Servers, Share, lower};
 use crate::template;
 use crate::words::Words;
@@ -24,21 +24,13 @@ pub(super) struct Finish {
     pub(super) database: String,
     /// Who owns the database, if not the role of the applications.
     pub(super) owner: Option<String>,
-    /// The other users, with the variables of their passwords.
-    pub(super) others: Vec<Other>,
+    pub(super) workers: u32,
     /// The members of each group, as `address:port,…`.
     pub(super) groups: Vec<String>,
     /// The members of the coordinator, in the same format.
     pub(super) coordinator: String,
     /// The statements that let a connection pool look up passwords; `None` without a pool.
     pub(super) pooling: Option<String>,
-}
-
-/// A user who logs in besides the role of the applications.
-#[derive(Debug, Default, Serialize)]
-pub(super) struct Other {
-    user: String,
-    variable: String,
 }
 
 /// Enough tries for a first start, which includes an election and a copy for each replica.
@@ -72,12 +64,13 @@ pub(super) fn lower(citus: &Citus, lowering: &Lowering<'_>) -> Vec<Workload> {
                 nodes: &nodes,
             }),
         };
-        workloads.push(lower::members(&servers, summary, lowering));
+        let members = lower::members(&servers, summary, lowering);
+        workloads.push(scripts::equipped(members, citus, number, lowering));
     }
     // The task runs in the same image as the servers.
     let build = workloads[0].build.clone();
     let finish = finish(citus, &patroni, lowering);
-    workloads.push(Workload { build, ..finish });
+    workloads.push(without_anonymous_volume(Workload { build, ..finish }));
     workloads.extend(citus.numbers().filter_map(|number| {
         let (group, exporter) = (citus.group(number), citus.exporter(number));
         postgres::exporter(&citus.meta, &group, &exporter, lowering)
@@ -88,16 +81,10 @@ pub(super) fn lower(citus: &Citus, lowering: &Lowering<'_>) -> Vec<Workload> {
 fn finish(citus: &Citus, patroni: &Patroni, lowering: &Lowering<'_>) -> Workload {
     let meta = &citus.meta;
     let contents = patroni.contents();
-    let addresses = |number| {
-        let peers = lowering.peers(&citus.group(number), SQL);
-        let addresses: Vec<String> = peers.iter().map(ToString::to_string).collect();
-        addresses.join(",")
-    };
+    let addresses = |number| citus.addresses(number, lowering);
     let database = citus.databases.last();
     let owner = database.map(|set| contents.owner(&set.value));
     let owner = owner.filter(|owner| **owner != contents.role);
-    let mut others = contents.logins(lowering);
-    others.retain(|(role, ..)| contents.others().any(|user| user.name.as_str() == role));
     let script = template::render(
         "finish.sh",
         include_str!("finish.sh.hbs"),
@@ -107,38 +94,20 @@ fn finish(citus: &Citus, patroni: &Patroni, lowering: &Lowering<'_>) -> Workload
             role: contents.role(),
             database: contents.databases().concat(),
             owner: owner.map(|owner| in_sql(owner.as_str()).into_owned()),
-            others: others
-                .iter()
-                .map(|(user, variable, _)| Other {
-                    user: user.clone(),
-                    variable: variable.to_string(),
-                })
-                .collect(),
+            workers: citus.workers_or_default().value,
             groups: citus.numbers().map(addresses).collect(),
             coordinator: addresses(0),
             pooling: contents.lookups(lowering).into_iter().next(),
         },
     );
-    let secret = |variable, suffix| {
-        let secret = Symbol::Secret(meta.secret(suffix));
-        (checked(variable), Text::from(secret))
-    };
-    let passwords = others
-        .into_iter()
-        .map(|(_, variable, secret)| (variable, Text::from(Symbol::Secret(secret))));
+    let password = Symbol::Secret(meta.secret("superuser-password"));
     Workload {
         kind: Kind::Task {
             after: citus.numbers().map(|number| citus.group(number)).collect(),
         },
         user: Some("postgres".to_owned()),
         command: ["sh", "/etc/citus/finish.sh"].map(Text::from).to_vec(),
-        env: [
-            secret("PGPASSWORD", "superuser-password"),
-            secret("ROLE_APP_PASSWORD", "app-password"),
-        ]
-        .into_iter()
-        .chain(passwords)
-        .collect(),
+        env: [(checked("PGPASSWORD"), Text::from(password))].into(),
         config: vec![ConfigDir {
             mount: checked("/etc/citus"),
             files: vec![ConfigFile::new(

@@ -5,8 +5,11 @@
 //! are on consecutive hosts, and each group begins one host after the previous group, so that primaries and load are spread.
 
 mod check;
+mod growth;
 mod lower;
+mod observe;
 mod operations;
+mod scripts;
 
 #[cfg(test)]
 mod tests;
@@ -16,7 +19,7 @@ use crate::component::{
     Site, Speaks, Transport, place_on, place_task,
 };
 use crate::literal::{Duration, Input, Name, Port, Size};
-use crate::model::{ChangeCosts, Described, HostRef, Meta, Refused, Setting, Upgrade};
+use crate::model::{ChangeCosts, Described, HostRef, Meta, Refused, Setting, Upgrade, VersionStep};
 use crate::plan::{ClientAccess, Comparison, Details, Encrypted, Procedure, Rotation, Workload};
 use crate::product::etcd::EtcdRef;
 use crate::product::postgres::common::image::CITUS;
@@ -28,7 +31,7 @@ use crate::product::postgres::patroni::{self, EtcdAddress, Patroni, changes, wit
 use crate::report::Origin;
 use crate::words::Words;
 
-pub(super) use check::{GROUPS, ONE_DATABASE};
+pub(super) use check::{GROUPS, ONE_DATABASE, images as check_images};
 
 with_elections! {
     archive_port = "8440";
@@ -43,8 +46,8 @@ with_elections! {
     #[derive(Component, Clone, Debug)]
     #[component(kind = "citus")]
     pub struct Citus {
-        /// Number of worker groups, which hold the rows, from 1 to 32. Rows do not move to a new group automatically: rebalance the
-        /// tables after you add one. Each port option sets the coordinator's port; worker groups use the following ones.
+        /// Number of worker groups, which hold the rows, from 1 to 32. Run the procedure `rebalance` after you add one, and
+        /// `drain` before you remove one. Each port option sets the coordinator's port; worker groups use the following ones.
         #[option(default_value = "2", cost = "procedure", plain)]
         workers: Option<Setting<u32>>,
         /// Number of replicas in each group, including the coordinator's group.
@@ -64,6 +67,22 @@ with_elections! {
 
 /// The maximum number of worker groups. It is above any real need, and keeps a typing error from creating thousands of members.
 const MOST_WORKERS: u32 = 32;
+
+const fn upgrade(step: VersionStep) -> Upgrade {
+    Upgrade {
+        image: CITUS.image,
+        step,
+        instead: "Citus refuses queries until its extension has the version of its library, and Lurus does not update it: keep the first two numbers of the version, or dump the data and load it into a new cluster",
+        ..UPGRADE
+    }
+}
+
+/// Together, these allow only another patch release of a supported version.
+const UPGRADES: &[Upgrade] = &[
+    upgrade(VersionStep::NextMinor),
+    upgrade(VersionStep::Through([14, 0, u32::MAX])),
+    upgrade(VersionStep::Through([14, 1, u32::MAX])),
+];
 
 impl Postgres for CitusRef {
     const SCHEME: Scheme = Scheme::Elected;
@@ -165,6 +184,12 @@ impl Citus {
         EndpointRef::new(&self.reference(), name)
     }
 
+    /// The members of a group, as `address:port,…`.
+    fn addresses(&self, number: u32, lowering: &Lowering<'_>) -> String {
+        let peers = lowering.peers(&self.group(number), SQL);
+        Vec::from_iter(peers.iter().map(ToString::to_string)).join(",")
+    }
+
     /// The hosts of a group: the n-th group begins at the n-th host.
     fn hosts(&self, number: u32) -> Vec<HostRef> {
         let hosts = self.meta.hosts();
@@ -263,20 +288,20 @@ impl Component for Citus {
             declaration.needs.extend(peers.chain(clients));
             exporting.extend(exporters);
         }
+        for rules in &mut declaration.rule_groups {
+            observe::add_alerts(self, rules, site);
+        }
         declaration.groups.push(task);
         declaration.groups.extend(exporting);
         declaration
     }
 
     fn upgrades(&self) -> &'static [Upgrade] {
-        &[Upgrade {
-            image: CITUS.image,
-            ..UPGRADE
-        }]
+        UPGRADES
     }
 
     fn change_costs(&self) -> ChangeCosts {
-        settings::change_cost
+        growth::change_cost
     }
 
     fn differs_in_development(&self) -> bool {
@@ -313,6 +338,9 @@ impl Component for Citus {
             details.workload_mut(&group).serving =
                 patroni::lower::serving(&self.meta.name.value, &group, lowering);
         }
+        details.workload_mut(&self.group(0)).removal_guard = Some(growth::guard(self, lowering));
+        details.probes.extend(observe::probes(self, lowering));
+        operations::automate(self, lowering, details);
     }
 
     fn client_access(&self, lowering: &Lowering<'_>) -> Vec<ClientAccess> {

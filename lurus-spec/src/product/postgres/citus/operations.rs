@@ -3,21 +3,42 @@
 use serde_json::{Value, json};
 
 use crate::component::{Lowering, Peer};
-use crate::plan::{Procedure, runbook};
+use crate::plan::{Details, Procedure, runbook};
 use crate::product::postgres::citus::Citus;
 use crate::product::postgres::common::REST;
 use crate::product::postgres::common::image::{CITUS, installed};
 use crate::product::postgres::patroni::configuration::scope;
 use crate::product::postgres::patroni::operations::leaves_slots;
 
+const ENGLISH: &str = concat!(
+    include_str!("../common/shared.md.hbs"),
+    include_str!("../patroni/shared.md.hbs"),
+    include_str!("runbook.md.hbs")
+);
+const CHINESE: &str = concat!(
+    include_str!("../common/shared.zh.md.hbs"),
+    include_str!("../patroni/shared.zh.md.hbs"),
+    include_str!("runbook.zh.md.hbs")
+);
+
 pub(super) fn operations(citus: &Citus, lowering: &Lowering<'_>) -> Vec<Procedure> {
+    data(citus, lowering).map_or_else(Vec::new, |data| runbook(ENGLISH, CHINESE, &data))
+}
+
+pub(super) fn automate(citus: &Citus, lowering: &Lowering<'_>, details: &mut Details) {
+    if let Some(data) = data(citus, lowering) {
+        details.automate(&citus.meta.name.value, ENGLISH, &data);
+    }
+}
+
+fn data(citus: &Citus, lowering: &Lowering<'_>) -> Option<Value> {
     let groups: Vec<(u32, Vec<Peer>)> = citus
         .numbers()
         .map(|number| (number, lowering.peers(&citus.group(number), REST)))
         .collect();
     let members: Vec<&Peer> = groups.iter().flat_map(|(_, own)| own).collect();
     let [first, others @ ..] = members.as_slice() else {
-        return Vec::new();
+        return None;
     };
     let shown = groups.iter().map(|(number, members)| {
         json!({
@@ -36,6 +57,9 @@ pub(super) fn operations(citus: &Citus, lowering: &Lowering<'_>) -> Vec<Procedur
         .last()
         .and_then(|(_, members)| members.get(1..)?.last());
     let data = json!({
+        "name": citus.meta.name.value,
+        "role": patroni.contents().role(),
+        "has_backups": lowering.site.backed_up_by(&citus.meta.name.value).is_some(),
         "groups": shown,
         "members": members,
         "first": first,
@@ -50,17 +74,5 @@ pub(super) fn operations(citus: &Citus, lowering: &Lowering<'_>) -> Vec<Procedur
         "ttl": citus.ttl_or_default().value.to_string(),
         "leaves_slots": leaves_slots(&version),
     });
-    runbook(
-        concat!(
-            include_str!("../common/shared.md.hbs"),
-            include_str!("../patroni/shared.md.hbs"),
-            include_str!("runbook.md.hbs"),
-        ),
-        concat!(
-            include_str!("../common/shared.zh.md.hbs"),
-            include_str!("../patroni/shared.zh.md.hbs"),
-            include_str!("runbook.zh.md.hbs"),
-        ),
-        &data,
-    )
+    Some(data)
 }

@@ -10,7 +10,8 @@ use crate::product::etcd::{Etcd, EtcdRef};
 use crate::product::haproxy::HaProxy;
 use crate::product::pgbouncer::{PgBouncer, PgBouncerRef};
 use crate::product::postgres::citus::Citus;
-use crate::product::postgres::citus::lower::{Finish, Other};
+use crate::product::postgres::citus::lower::Finish;
+use crate::product::postgres::citus::scripts::Groups;
 use crate::product::postgres::common::Postgres;
 use crate::product::postgres::managed::ManagedPostgres;
 use crate::product::postgres::patroni::Patroni;
@@ -22,10 +23,11 @@ use crate::template::check_against;
 fn the_template_reads_what_it_is_given() {
     let finish = Finish {
         groups: vec![String::new()],
-        others: vec![Other::default()],
         ..Finish::default()
     };
-    let mistakes = check_against(include_str!("finish.sh.hbs"), &finish);
+    let mut mistakes = check_against(include_str!("finish.sh.hbs"), &finish);
+    let groups = include_str!("files/groups.sh.hbs");
+    mistakes.extend(check_against(groups, &Groups::default()));
     assert!(mistakes.is_empty(), "{mistakes:?}");
 }
 
@@ -130,6 +132,70 @@ fn the_faults_of_the_base_image_are_known() {
     assert_eq!(codes(&cluster), ["warning L0804"]);
 }
 
+#[test]
+fn the_tag_updates_postgres_to_a_release_without_them() {
+    let with = |base: &str, update: &str| {
+        let base = format!("citusdata/citus:{base}");
+        let own = format!("ghcr.io/lurus/citus:4.1.5{update}");
+        let inventory = inventory_with(&[("citus-base", &base), ("citus", &own)]);
+        let mut cluster = on_one_engine(Cluster::new("test", inventory).network(DATA).trusts(DATA));
+        let etcd = cluster.add(Etcd::new("etcd").on(NODES));
+        let pg = cluster.add(citus(&etcd));
+        in_front(&mut cluster, &pg);
+        cluster
+    };
+    for (base, release) in [
+        ("12.1", "16.16"),
+        ("14.1.0-pg17", "17.12"),
+        ("14.1.0", "18.7"),
+    ] {
+        let (cluster, major) = (with(base, &format!("-postgres{release}")), &release[..2]);
+        assert!(codes(&cluster).is_empty(), "{:?}", codes(&cluster));
+        let built = file(&cluster, "local/build/citus/Dockerfile");
+        assert!(
+            built.contains(&format!("'postgresql-{major}={release}-")),
+            "{built}"
+        );
+        let member = file(&cluster, "local/config/pg-1/patroni/patroni.yml");
+        assert!(
+            member.contains(&format!("/postgresql/{major}/bin")),
+            "{member}"
+        );
+    }
+    assert_eq!(codes(&with("14.1.0", "")), ["warning L0804"]);
+    assert_eq!(codes(&with("14.1.0", "-postgres18.6")), ["warning L0804"]);
+    assert_eq!(errors(&with("14.1.0", "-postgres17.12")), ["error L1404"]);
+    assert_eq!(errors(&with("14.1.0", "-postgres18")), ["error L1404"]);
+}
+
+#[test]
+fn diff_names_the_procedure_for_another_number_of_workers() {
+    let told = |before, after| Citus::new("pg").change_costs()("workers", before, after)?.told;
+    assert!(told(None, Some("1")).unwrap().contains(" drain "));
+    assert!(told(Some("9"), Some("10")).unwrap().contains(" rebalance"));
+    assert_eq!(told(None, Some("2")), None);
+}
+
+#[test]
+fn only_the_patch_release_may_change() {
+    let is_refused = |before, after| {
+        let [before, after] = [before, after].map(|tag: &str| format!("citusdata/citus:{tag}"));
+        let mut upgrades = Citus::new("pg").upgrades().iter();
+        upgrades.any(|upgrade| upgrade.refuses(&before, &after))
+    };
+    let versions = ["12.1", "14.0.1", "14.1.0", "14.2.0"];
+    for before in versions {
+        for after in versions {
+            assert_eq!(
+                is_refused(before, after),
+                before != after,
+                "{before} to {after}"
+            );
+        }
+    }
+    assert!(!is_refused("14.0.0", "14.0.1"));
+}
+
 fn patroni(etcd: &EtcdRef) -> Patroni {
     Patroni::new("pg").on(NODES).etcd(etcd).database("orders")
 }
@@ -215,8 +281,7 @@ fn the_files_of_a_worker_group() {
     }
     // The coordinator tells it what is in the database.
     let contents = file(&cluster, &format!("{group}/contents.json"));
-    let database = "\"name\": \"orders\",\n      \"elsewhere\": true,\n      \"received\": true\n";
-    assert!(contents.contains(database), "{contents}");
+    assert!(contents.contains("\"received\": true"), "{contents}");
     assert!(
         contents.contains("edit-config --group 1 --force\""),
         "{contents}"

@@ -34,7 +34,7 @@ pub(in crate::product) enum Databases {
     Own,
     /// Something else creates them, and lets a pooler look up passwords there. The scripts do the rest.
     Finished,
-    /// As before, and other servers send everything that is in them.
+    /// As before, and other servers send everything that is in them, except the privileges on new schemas.
     Received,
 }
 
@@ -46,6 +46,8 @@ pub(in crate::product) struct Member {
     /// The file of the authority, if members verify each other.
     pub(in crate::product) authority: Option<&'static str>,
     pub(in crate::product) logins: Vec<RoleLogin>,
+    /// Whether other groups share its database.
+    pub(in crate::product) is_sharded: bool,
 }
 
 /// A role, and the variable with its password.
@@ -97,6 +99,7 @@ pub(in crate::product) fn files(
     let state = lowering.site.encryption(&contents.meta.name.value);
     let member = Member {
         authority: state.is_used().then_some(Tls::AUTHORITY),
+        is_sharded: !matches!(particulars.databases, Databases::Own),
         address: Symbol::OwnAddress.token(),
         rest: particulars.rest.clone().unwrap_or_default(),
         logins: logins
@@ -179,7 +182,7 @@ fn described(contents: &Contents<'_>, particulars: Particulars, lowering: &Lower
         match particulars.databases {
             Databases::Own => of_database(contents, database).with_some("pooler", pooler),
             Databases::Finished => of_database(contents, database).with("elsewhere", true),
-            Databases::Received => map([("name", database.name.as_str())])
+            Databases::Received => of_database(contents, database)
                 .with("elsewhere", true)
                 .with("received", true),
         }
