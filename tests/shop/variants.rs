@@ -7,7 +7,10 @@
 //! | `load` | its certificate is provided, its hosts have `CORES`, and its application is fast |
 //! | `pooled` | only PostgreSQL and its proxies, with PgBouncer |
 //! | `stores` | it is the staging cluster, with only PostgreSQL, etcd and Redis |
+//! | `citus` | it is the cluster of `variants/citus.rs` |
 //! | `full` | it also has PgBouncer, Redis Cluster, NATS and a virtual IP |
+
+mod citus;
 
 use std::any::Any;
 
@@ -25,6 +28,9 @@ http {
 ";
 
 pub(crate) fn cluster(variant: &str) -> Cluster {
+    if variant == "citus" {
+        return citus::cluster();
+    }
     let mut shop = shop::clusters().remove(0);
     let before = &shop.inventory;
     let pins = [
