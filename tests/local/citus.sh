@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # citus.sh IMAGE [SCENARIO…]: grows, restarts, restores and shrinks Citus on this machine's Docker, while clients move money between
 # accounts. IMAGE is a Citus image, such as citusdata/citus:14.1.0-pg17. POSTGRES_RELEASE, such as 17.12, updates its PostgreSQL.
-# shellcheck disable=SC2034,SC2016
+# shellcheck disable=SC2016,SC2034,SC2154
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "$0")/../.."
@@ -9,7 +9,7 @@ cd "$(dirname "$0")/../.."
 . tests/local/common.sh
 
 program=shop-edited package=tests/shop cluster=e2e-citus
-export VARIANT=citus CITUS_IMAGE=${1:?name a Citus image} REPLICAS=${REPLICAS:-1}
+export VARIANT=citus CITUS_IMAGE=${1:?name a Citus image}
 # An image that exists is not built again, so its name has to follow the base.
 BUILT_IMAGE=lurus-test/$(echo "$CITUS_IMAGE" | cksum | cut -d ' ' -f 1)/citus:$(pinned patroni | sed 's/.*://; s/-pg[0-9]*//')
 export BUILT_IMAGE+=${POSTGRES_RELEASE:+-postgres$POSTGRES_RELEASE}
@@ -126,6 +126,8 @@ privileges() {
     sql "TABLE later.things" bi
     refuses "permission denied" sql "INSERT INTO later.things VALUES (1)" bi
     sql "DROP SCHEMA later CASCADE"
+    # Citus has such a role while a shard moves, and must be able to drop it.
+    on_local_exec pg-worker-1 sh -ec 'psql -d postgres -c "CREATE USER $0 IN ROLE app"; sh /etc/patroni/post_bootstrap.sh; psql -d postgres -c "DROP USER $0"' citus_shard_move_role
 }
 
 health() {
@@ -144,6 +146,32 @@ rotation() {
     lurus secrets rotate $cluster PG_APP_PASSWORD --on local --yes
     stop_writing
     on_local_exec pg sh /etc/patroni/settle.sh
+    adds_up
+}
+
+is_replicated() { [ "$(admin "$1" "SELECT count(*) FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')")" = 1 ]; }
+
+# crash GROUP NUMBER: kills that primary, and starts it once the other member has taken over.
+crash() {
+    eventually is_replicated "$1"
+    # Patroni records the synchronous standby in its next loop.
+    sleep 10
+    docker kill "$(container "$1-$2")"
+    eventually on_local_exec pg sh /etc/patroni/citus-probe.sh
+    docker start "$(container "$1-$2")"
+}
+
+# A restore starts the first member of each group, so after this, every address in the restored catalog is outdated.
+failover() {
+    local group
+    start_writing
+    for group in pg-worker-1 pg-worker-2 pg; do
+        [ "$(admin $group-1 'SELECT pg_is_in_recovery()')" = f ] || crash $group 2
+        crash $group 1
+    done
+    eventually on_local_exec pg sh /etc/patroni/settle.sh
+    up
+    stop_writing
     adds_up
 }
 
@@ -190,14 +218,22 @@ shrinking() {
     describe WORKERS=1
     up --at-once
     adds_up
-    sql "INSERT INTO notes VALUES ('a reference table takes writes')"
+    sql "INSERT INTO notes VALUES ('a reference table takes writes'); CREATE TABLE more (id int PRIMARY KEY); SELECT create_reference_table('more')"
+    on_local run rebalance --yes
     refuses 'deploy `.workers(2)` again' on_local restore pg --to "$(<"$work/large.time")" --plan
     on_local status
+}
+
+# What that refusal advises.
+before_shrinking() {
+    describe WORKERS=2
+    up --at-once
+    restore_to large
 }
 
 claim lurus-$cluster
 new_repository
 copy_programs shop shop-edited
 shift
-[ $# != 0 ] || set -- growth privileges health rotation newest before_growth to_a_time shrinking
+[ $# != 0 ] || set -- growth privileges health rotation failover newest before_growth to_a_time shrinking before_shrinking
 scenarios first_start "$@"

@@ -1,4 +1,4 @@
-//! For `tests/local/citus.sh`: Citus on `CITUS_IMAGE`, with `WORKERS` groups of `REPLICAS` replicas, TLS and backups.
+//! For `tests/local/citus.sh`: Citus on `CITUS_IMAGE`, with `WORKERS` worker groups, TLS and backups.
 
 use lurus::model::{Host, ImagePin, Network};
 use lurus::prelude::*;
@@ -38,7 +38,6 @@ pub(super) fn cluster() -> Cluster {
             .on(nodes)
             .etcd(&etcd)
             .workers(variable::<u32>("WORKERS").unwrap_or(2))
-            .replicas(variable::<u32>("REPLICAS").unwrap_or(0))
             .loop_wait("5s")
             .database("app")
             .user(SqlUser::new("bi").reads("app")),

@@ -11,6 +11,8 @@ FROM run_command_on_all_nodes('SELECT recover_prepared_transactions()', parallel
 SELECT format('Node %s still has prepared transactions: %s', nodeid, result)
 FROM run_command_on_all_nodes($$SELECT count(*) FROM pg_prepared_xacts WHERE gid LIKE 'citus\_%' AND prepared < pg_postmaster_start_time()$$)
 WHERE result <> '0';
+SELECT format('Node %s does not know the current primaries yet.', nodeid)
+FROM pg_dist_node WHERE groupid > 0 AND isactive AND hasmetadata AND NOT metadatasynced;
 SQL
 )
 [ -z "$left" ] || { echo "$left" >&2; exit 1; }

@@ -67,7 +67,7 @@ move() {
 SELECT format('SELECT citus_activate_node(%L, %s)', nodename, nodeport)
 FROM pg_dist_node WHERE noderole = 'primary' AND groupid BETWEEN 1 AND :kept AND NOT isactive \gexec
 SELECT format('SELECT citus_set_node_property(%L, %s, %L, %L)', nodename, nodeport, 'shouldhaveshards', groupid <= :kept)
-FROM pg_dist_node WHERE noderole = 'primary' AND groupid > 0 AND shouldhaveshards <> (groupid <= :kept) \gexec
+FROM pg_dist_node WHERE noderole = 'primary' AND groupid > 0 AND isactive AND shouldhaveshards <> (groupid <= :kept) \gexec
 \o
 SELECT citus_rebalance_start(drain_only => :kept < :workers, shard_transfer_mode => :'mode');
 SQL
@@ -75,12 +75,15 @@ SQL
   await_moves
   state=$(echo "SELECT state FROM pg_dist_background_job WHERE job_id = ${job:-0} AND state <> 'finished'" | ask)
   [ -z "$state" ] || refuse "The moves have ended as \"$state\": run the command again."
-  # Citus refuses to disable a group with shards. Its row stays, because Patroni would register a removed group again.
+  # Citus refuses to disable a group with shards. Only a removal makes it forget the group's copies of reference tables, and the
+  # inactive row keeps Patroni from registering the group again.
   ask >/dev/null <<'SQL'
 CALL citus_cleanup_orphaned_resources();
 SELECT recover_prepared_transactions();
 SELECT format('SELECT citus_disable_node(%L, %s, synchronous => true)', nodename, nodeport)
 FROM pg_dist_node WHERE noderole = 'primary' AND groupid > :kept AND isactive \gexec
+SELECT format('SELECT citus_remove_node(%1$L, %2$s); SELECT citus_add_inactive_node(%1$L, %2$s, %3$s)', nodename, nodeport, groupid)
+FROM pg_dist_node WHERE noderole = 'primary' AND groupid > :kept AND groupid IN (SELECT groupid FROM pg_dist_placement) \gexec
 SQL
 }
 
