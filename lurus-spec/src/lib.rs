@@ -97,9 +97,12 @@ pub mod __private {
         PublicAddress, bracketed, is_public, public_addresses, with_public,
     };
     pub use crate::model::statements::Statements;
-    pub use crate::plan::details::{Derived, derived, member_list, past_server, temporary_login};
+    pub use crate::plan::details::{
+        Derived, derived, member_list, past_server, removal_guard, temporary_login,
+    };
     pub use crate::plan::member_list::{Entry, Listed, MemberList};
     pub use crate::plan::past_server::PastServer;
+    pub use crate::plan::removal_guard::RemovalGuard;
     pub use crate::plan::temporary_login::TemporaryLogin;
     pub use crate::record::resized::recorded;
     pub use crate::targets::hosts::differences::NEEDS_REBOOT;

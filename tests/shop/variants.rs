@@ -8,7 +8,10 @@
 //! | `pooled` | only PostgreSQL and its proxies, with PgBouncer |
 //! | `rented` | only the edge and an application, on two hosts with public addresses |
 //! | `stores` | it is the staging cluster, with only PostgreSQL, etcd and Redis |
+//! | `citus` | it is the cluster of `variants/citus.rs` |
 //! | `full` | it also has PgBouncer, Redis Cluster, NATS and a virtual IP |
+
+mod citus;
 
 use std::any::Any;
 
@@ -26,6 +29,9 @@ http {
 ";
 
 pub(crate) fn cluster(variant: &str) -> Cluster {
+    if variant == "citus" {
+        return citus::cluster();
+    }
     let mut shop = shop::clusters().remove(0);
     let before = &shop.inventory;
     let pins = [
