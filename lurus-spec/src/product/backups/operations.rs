@@ -54,6 +54,11 @@ fn data(backups: &Backups, lowering: &Lowering<'_>) -> Option<Value> {
     let place = backups.passphrase_stored.as_ref();
     let place = place.map(|set| Markdown::text(&set.value).to_string());
     let bucket = backups.bucket(&lowering.site);
+    // The backup task of a store named `offsite` has the same group, but no numbered member.
+    let offsite = backups.meta.derive("offsite");
+    let offsite = names(lowering.members(&offsite))
+        .into_iter()
+        .find(|member| **member != offsite);
     let data = backups.data_or_default().value;
     let data = json!({
         "stores": shown,
@@ -68,6 +73,7 @@ fn data(backups: &Backups, lowering: &Lowering<'_>) -> Option<Value> {
         "sender": archives.next().map(|group| &group["first"]),
         "on_one_host": alone.map(|store| store.name).collect::<Vec<_>>(),
         "bucket": bucket.is_some(),
+        "offsite": offsite,
         // The description has a bucket, which this target does not use.
         "bucket_elsewhere": bucket.is_none() && backups.s3.is_some(),
         "target": lowering.target(),
