@@ -205,6 +205,7 @@ impl Automation {
 fn placeholder(name: &str) -> String {
     match name {
         "only" => "PATTERN".to_owned(),
+        "monthly" => "MONTH".to_owned(),
         "dump" => "FILE".to_owned(),
         "ignore" => "ROLE".to_owned(),
         "without-rows" => "TABLE".to_owned(),

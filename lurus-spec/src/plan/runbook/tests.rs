@@ -11,7 +11,7 @@ use crate::fixture::{
 use crate::ip;
 use crate::model::{Certificate, ImageRef};
 use crate::product::alertmanager::Alertmanager;
-use crate::product::backups::Backups;
+use crate::product::backups::{Backups, Bucket};
 use crate::product::caddy::Caddy;
 use crate::product::clickhouse::ClickHouse;
 use crate::product::consul::Consul;
@@ -65,7 +65,8 @@ fn clusters() -> [Cluster; 5] {
         .of(&nats)
         .of(&cache);
     let backups = backups.disk("30GiB").passphrase_stored("a safe");
-    stores.add(backups);
+    let bucket = Bucket::new("https://s3.example.com", "offsite");
+    stores.add(backups.offsite(bucket).offsite_months(12));
     let app = Service::new("app", ImageRef::new("app"))
         .on(NODES)
         .env("NATS_URL", nats.url());

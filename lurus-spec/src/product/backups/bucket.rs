@@ -11,6 +11,7 @@ use crate::literal::{Input, LiteralError, Port, literal};
 use crate::model::{Refused, accept};
 use crate::plan::checked;
 use crate::report::Origin;
+use crate::yaml::{Node, map};
 
 literal! {
     /// The address of an S3-compatible object store, without a path.
@@ -120,6 +121,24 @@ impl Bucket {
     pub fn disposable(mut self) -> Self {
         self.is_disposable = true;
         self
+    }
+
+    /// Makes findings about its address and its name speak of this option.
+    pub(super) fn given_to(mut self, option: &'static str) -> Self {
+        for refused in self.refused.iter_mut().filter(|own| own.option == "s3") {
+            refused.option = option;
+        }
+        self
+    }
+
+    /// What `client` of `files/s3.py` reads.
+    pub(super) fn settings(&self) -> Node {
+        map([
+            ("endpoint", self.store()),
+            ("bucket", self.name()),
+            ("region", self.region.as_str()),
+            ("uri_style", self.uri_style()),
+        ])
     }
 
     /// Where the bucket's name stands in a URL, in the words of pgBackRest.

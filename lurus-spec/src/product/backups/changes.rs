@@ -6,16 +6,18 @@ use crate::component::{Lowering, Means};
 use crate::literal::Name;
 use crate::markdown::Markdown;
 use crate::plan::{Comparison, Rotation, RotationStep};
-use crate::product::backups::Backups;
 use crate::product::backups::operations::program;
+use crate::product::backups::{Backups, Offsite};
 use crate::words::Words;
 
 pub(super) fn comparisons(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Comparison> {
-    vec![Comparison {
+    let mut comparisons = vec![Comparison {
         what: Words::new("stores and their backups", "存储及其备份"),
         members: repository(backups, lowering),
         command: words("compare"),
-    }]
+    }];
+    comparisons.extend(Offsite::of(backups, &lowering.site).map(|own| own.comparison(lowering)));
+    comparisons
 }
 
 pub(super) fn rotations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Rotation> {
@@ -46,15 +48,18 @@ pub(super) fn rotations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Rotat
         "PostgreSQL keeps working. Until all of its members and the repository have the new value, the members queue their WAL, and archive it afterwards. A backup that runs in that time fails.",
         "PostgreSQL 照常工作。在其所有成员和备份仓库都换上新值之前，WAL 暂存在成员中，之后再归档。期间运行的备份会失败。",
     );
+    let offsite = Offsite::of(backups, &lowering.site);
+    let keep = offsite.iter().map(|own| own.keep_passphrase(lowering));
     let mut rotations = vec![
         rotation("link", link, recreate()),
         rotation(
             "pass",
             pass(backups, archives),
-            [renew].into_iter().chain(recreate()).collect(),
+            keep.chain([renew]).chain(recreate()).collect(),
         ),
     ];
-    if backups.bucket(&lowering.site).is_some() {
+    rotations.extend(offsite.iter().flat_map(|own| own.rotations(lowering)));
+    if backups.bucket_of_s3_key(&lowering.site).is_some() {
         let key = Words::new(
             "The bucket's key is in two secrets. Create a new key in the object store's console, and rotate both secrets together: until they match, no backups are made, and PostgreSQL queues its WAL. Delete the old key afterwards.",
             "存储桶的密钥由两个密钥项组成。请在对象存储的控制台中创建新密钥，并同时更换两项：在两者匹配之前不会生成备份，PostgreSQL 会暂存其 WAL。完成后删除旧密钥。",

@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::component::{
-    Check, Component, Data, Declaration, Means, Promise, Rule, View, at_each, ticked,
-};
+use crate::component::{Check, Component, Data, Declaration, Promise, Rule, View, at_each, ticked};
 use crate::literal::{Duration, Name, Size};
 use crate::model::{Described as _, ImagePin, Setting};
 use crate::product::backups::configuration::days;
@@ -25,6 +23,8 @@ pub const RULES: &[Rule] = &[
     KEPT,
     PACE,
     super::claims::FITS,
+    super::offsite::check::BREAK_IN,
+    super::offsite::check::OPTIONS,
 ];
 
 const STORES: Rule = Rule {
@@ -48,7 +48,7 @@ const ONE_HOST: Rule = Rule {
     explain: r"Backups depend on each other: an incremental backup of PostgreSQL contains only what has changed since the one before it.
 The repository is therefore one folder, on one host, and a second host in the list would do nothing.
 
-If losing this host must not lose the backups, keep them in a bucket outside the cluster with `.s3(…)`, or
+If losing this host must not lose the backups, copy them to a bucket outside the cluster with `.offsite(…)`, or
 choose a host that carries no member of the components that are backed up.",
     source: "pgBackRest, configuration: a repository is one path or one bucket",
     check: Check::Described(one_host),
@@ -280,17 +280,7 @@ fn room(view: &View<'_>, report: &mut Report) {
         let data = backups.data_or_default().value;
         let changes = backups.changes_or_default().value;
         let kept = days(backups.keep_or_default().value);
-        // A full backup is made only when a copy is due.
-        let pause = backups.schedule_or_default().value.longest_pause();
-        let full = days(backups.full_or_default().value.max(pause));
-        // The oldest moment needs the full backup before it.
-        let backups_kept = kept.div_ceil(full) + 1;
-        let stores = backups.stores(&view.site);
-        let mut means = stores.iter().map(|store| &store.copied.means);
-        let logged = match means.any(|means| matches!(means, Means::Archive(_))) {
-            true => kept + full,
-            false => kept,
-        };
+        let (backups_kept, logged) = backups.retained(&view.site);
         let with_log_of = |days| {
             let copies = data.saturating_mul(backups_kept + 2);
             copies.saturating_add(changes.saturating_mul(days))

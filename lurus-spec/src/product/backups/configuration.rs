@@ -8,7 +8,8 @@ use crate::component::{Archived, Copier, Means};
 use crate::literal::{Duration, Name};
 use crate::plan::{Body, ConfigFile, Cost, KeyCost, Symbol};
 use crate::product::backups::lower::Common;
-use crate::product::backups::{METRICS, Store};
+use crate::product::backups::offsite::{self, Offsite};
+use crate::product::backups::{Bucket, METRICS, Store};
 use crate::product::postgres::archive::{self, ARCHIVE};
 use crate::product::postgres::sizes_of;
 use crate::template;
@@ -78,6 +79,8 @@ impl Common<'_> {
         let file = |name: String, body| ConfigFile::new(name, body, Cost::Restart);
         let lines = |name: String, text: &str| file(name, Body::Lines(text.into()));
         let program = PROGRAM.into_iter().chain(archive::RECOVERY);
+        let of_offsite = Offsite::of(self.backups, &self.lowering.site).map(|_| offsite::MODULES);
+        let program = program.chain(of_offsite.into_iter().flatten());
         let program = program.map(|(name, text)| lines(name.to_owned(), text));
         let site = file(SITE.to_owned(), Body::json(self.site()));
         let archive = self.archive();
@@ -113,6 +116,8 @@ impl Common<'_> {
         });
         let stores = self.stores.iter();
         let stores = stores.map(|store| (store.name.to_string(), self.store(store)));
+        let offsite = Offsite::of(backups, &self.lowering.site);
+        let former = backups.former_bucket(&self.lowering.site);
         map([
             ("cluster", Node::str(cluster.as_str())),
             ("target", Node::str(self.lowering.target())),
@@ -124,6 +129,8 @@ impl Common<'_> {
             ("s3_uri_style", uri_style),
             ("stores", map(stores)),
         ])
+        .with_some("offsite", offsite.map(|own| own.settings()))
+        .with_some("formerly_s3", former.map(Bucket::settings))
     }
 
     fn store(&self, store: &Store<'_>) -> Node {
@@ -212,15 +219,22 @@ impl Common<'_> {
 
     /// Where copies are found. With another place, those that exist are not.
     pub(super) fn key_costs(&self) -> Vec<KeyCost> {
-        let moved = Words::new(
-            "existing backups stay in the old place, and are no longer used for restores",
-            "已有的备份仍留在原处，不再用于恢复",
-        );
+        let moved = match self.backups.offsite {
+            None => Words::new(
+                "existing backups stay in the old place, and are no longer used for restores",
+                "已有的备份仍留在原处，不再用于恢复",
+            ),
+            Some(_) => Words::new(
+                "existing backups are no longer used for restores; `.formerly_s3(…)` imports those of a bucket",
+                "已有的备份不再用于恢复；`.formerly_s3(…)` 可以导入存储桶中的备份",
+            ),
+        };
         // Release 0.2.0 gave the bucket to development too. Taking it away there endangers nothing.
         let is_withheld = self.backups.s3.is_some() && !self.lowering.site.is_production();
+        let is_imported = self.backups.formerly_s3.is_some();
         let keys = ["cluster"]
             .into_iter()
-            .chain((!is_withheld).then_some("s3"));
+            .chain((!is_withheld && !is_imported).then_some("s3"));
         let keys = keys.map(|key| KeyCost {
             file: SITE,
             key: key.to_owned(),

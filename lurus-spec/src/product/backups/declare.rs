@@ -11,7 +11,7 @@ use crate::component::{
 use crate::literal::{Name, Port, Size};
 use crate::plan::PortName;
 use crate::product::backups::{
-    Backups, Bucket, IMAGE, MEMORY, METRICS, Store, base_of, observe, volumes,
+    Backups, Bucket, IMAGE, MEMORY, METRICS, Offsite, Store, base_of, observe, volumes,
 };
 use crate::product::postgres::archive::{self, ARCHIVE};
 use crate::product::probe;
@@ -49,7 +49,7 @@ pub(super) fn declare(backups: &Backups, site: &Site<'_>) -> Declaration {
             })
         })
         .collect();
-    let given = backups.bucket(site).into_iter().flat_map(|_| {
+    let given = backups.bucket_of_s3_key(site).into_iter().flat_map(|_| {
         [
             (
                 meta.secret("s3-key"),
@@ -85,6 +85,9 @@ pub(super) fn declare(backups: &Backups, site: &Site<'_>) -> Declaration {
     let names: Vec<Name> = stores.iter().map(|store| store.name.clone()).collect();
     observe::declare(backups, site, &mut declaration, &names);
     volumes::declare(backups, site, &stores, &mut declaration);
+    if let Some(offsite) = Offsite::of(backups, site) {
+        offsite.declare(site, &mut declaration);
+    }
     declaration
 }
 
@@ -124,7 +127,7 @@ fn connections(
 
 impl Backups {
     /// One member of a group, on the host that keeps the copies.
-    fn one(
+    pub(super) fn one(
         &self,
         site: &Site<'_>,
         group: &Name,
@@ -173,7 +176,7 @@ impl Backups {
                 "备份的加密口令；请在集群之外另存一份",
             ),
         ];
-        if self.bucket(site).is_some() {
+        if self.bucket_of_s3_key(site).is_some() {
             secrets.push(secret(
                 "s3-key",
                 "the access key ID for the backup bucket",
@@ -190,7 +193,7 @@ impl Backups {
 
     /// Connections to the bucket, from everything that keeps or reads copies.
     fn calls(&self, site: &Site<'_>, groups: &[Group]) -> Vec<Call> {
-        let place = self.bucket(site).and_then(Bucket::place);
+        let place = self.bucket_of_s3_key(site).and_then(Bucket::place);
         let Some((to, port)) = place else {
             return Vec::new();
         };

@@ -1,5 +1,6 @@
 //! The repository, and the two tasks of each store. All of them have the same volume, and the program in it.
 
+use std::any::Any;
 use std::collections::BTreeMap;
 
 use crate::component::{Copier, Lowering, Means};
@@ -8,7 +9,7 @@ use crate::plan::{
     ConfigDir, Cost, Health, Kind, Resources, Schedule, SharedVolume, Symbol, Text, Volume,
     Workload, checked,
 };
-use crate::product::backups::{Backups, MEMORY, METRICS, Store, base_of};
+use crate::product::backups::{Backups, MEMORY, METRICS, Offsite, Store, base_of};
 use crate::product::postgres::archive::link_variables;
 use crate::product::postgres::{
     Base, POSTGRES, ProgramImages, of_backups, without_anonymous_volume,
@@ -17,7 +18,7 @@ use crate::product::probe;
 use crate::words::Words;
 
 /// Where the files of the repository are mounted.
-const FILES: &str = "/etc/backups";
+pub(super) const FILES: &str = "/etc/backups";
 /// The program in the volume, where the repository puts its files when it starts: each task would need a copy of all of them.
 pub(super) const PROGRAM_OF_TASKS: &str = "/var/lib/postgresql/data/program/backups.py";
 /// The volume with the copies, and where it is mounted: the folder that belongs to the program's user in every image of PostgreSQL, so
@@ -27,7 +28,10 @@ const REPOSITORY: &str = "/var/lib/postgresql/data";
 
 pub(super) fn lower(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Workload> {
     let stores = backups.stores(&lowering.site);
+    let all = lowering.site.described.components.iter();
+    let mut all = all.filter_map(|other| (other.as_ref() as &dyn Any).downcast_ref::<Backups>());
     let common = Common {
+        needs_rclone: all.any(|other| other.offsite.is_some()),
         backups,
         lowering,
         stores: &stores,
@@ -38,6 +42,7 @@ pub(super) fn lower(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Workload>
         workloads.extend(common.tasks(store));
         workloads.extend(common.volume_server(store));
     }
+    workloads.extend(Offsite::of(backups, &lowering.site).map(|own| own.workload(&common)));
     workloads
 }
 
@@ -47,6 +52,8 @@ pub(super) struct Common<'a> {
     pub(super) lowering: &'a Lowering<'a>,
     pub(super) stores: &'a [Store<'a>],
     programs: ProgramImages<'a>,
+    /// All backups of a cluster share one image.
+    needs_rclone: bool,
 }
 
 impl Common<'_> {
@@ -143,12 +150,17 @@ impl Common<'_> {
         Workload {
             kind: Kind::Scheduled(Box::new(self.backups.runs(schedule))),
             env,
-            shared_volumes: vec![SharedVolume {
-                group: self.backups.meta.name.value.clone(),
-                name: VOLUME,
-                mount: checked(REPOSITORY),
-            }],
+            shared_volumes: vec![self.shared_repository()],
             ..workload
+        }
+    }
+
+    /// The repository's volume, for another container on its host.
+    pub(super) fn shared_repository(&self) -> SharedVolume {
+        SharedVolume {
+            group: self.backups.meta.name.value.clone(),
+            name: VOLUME,
+            mount: checked(REPOSITORY),
         }
     }
 
@@ -167,7 +179,7 @@ impl Common<'_> {
             .workload(meta, group, summary, Resources::of(meta, memory));
         let built = match meta.image {
             Some(_) => None,
-            None => of_backups(base, &self.lowering.site, &self.programs),
+            None => of_backups(base, &self.lowering.site, &self.programs, self.needs_rclone),
         };
         let (image, build) = built.map_or((workload.image, None), |(image, build)| {
             (image, Some(build))
@@ -206,10 +218,18 @@ impl Common<'_> {
                 ("PGBACKREST_REPO1_S3_KEY_SECRET", secret("s3-key-secret")),
             ]
         });
+        let former = self.backups.former_bucket(&self.lowering.site);
+        let of_former = former.into_iter().flat_map(|_| {
+            [
+                ("FORMER_KEY", secret("s3-key")),
+                ("FORMER_KEY_SECRET", secret("s3-key-secret")),
+            ]
+        });
         link_variables(&meta.name.value)
             .into_iter()
             .chain([(PASS, secret("pass"))])
             .chain(of_bucket)
+            .chain(of_former)
             .map(|(name, value)| (checked(name), value))
             .collect()
     }

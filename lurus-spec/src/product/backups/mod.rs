@@ -16,6 +16,7 @@ mod dashboard;
 mod declare;
 mod lower;
 mod observe;
+mod offsite;
 mod operations;
 mod volumes;
 
@@ -36,6 +37,8 @@ use crate::plan::{
 use crate::product::postgres::{Base, CITUS, Citus, POSTGRES};
 use crate::report::Origin;
 use crate::words::Words;
+
+use offsite::Offsite;
 
 pub use bucket::{Bucket, BucketName, Region, StoreUrl};
 pub use check::RULES;
@@ -124,7 +127,8 @@ pub struct Backups {
     )]
     passphrase_stored: Option<Setting<PassPlace>>,
     /// Keeps the backups in this bucket instead of on the host's disk. Its key is in two secrets of the component. Only one target
-    /// writes to it, and `local` never does. Existing backups are not moved, and cannot be restored from the new place.
+    /// writes to it, and `local` never does. Existing backups are not moved, and cannot be restored from the new place,
+    /// except with `.formerly_s3(…)`.
     #[option(
         default = "the disk of its host",
         cost = "data-danger",
@@ -133,6 +137,46 @@ pub struct Backups {
         values(Bucket)
     )]
     s3: Option<Setting<Bucket>>,
+    /// Also copies the backups and the WAL to this versioned bucket, in which the hosts' key cannot delete old versions. Its policy
+    /// and lifecycle rules are generated for its owner to apply. Only `hosts` makes the copy. Copies in a former bucket are not moved.
+    #[option(
+        default = "none",
+        cost = "recreate",
+        manual,
+        call = r#".offsite(Bucket::new("https://s3.example.com", "lurus-offsite"))"#
+    )]
+    offsite: Option<Setting<Bucket>>,
+    /// How long the off-site bucket keeps a file that was deleted or overwritten, rounded up to days. A break-in has to be noticed
+    /// within this time. Apply the generated lifecycle rules again after a change.
+    #[option(default_value = "30d", cost = "restart")]
+    offsite_keep: Option<Setting<Duration>>,
+    /// Makes a further off-site copy at the beginning of each month, and keeps it for this many months. Apply the generated lifecycle
+    /// rules again after a change.
+    #[option(
+        default_value = "0",
+        cost = "restart",
+        plain,
+        call = ".offsite_months(12)"
+    )]
+    offsite_months: Option<Setting<u32>>,
+    /// The bucket that `.s3(…)` named before the change to `.offsite(…)`. The repository imports its backups, and only reads there.
+    /// Remove this once `status` says so.
+    #[option(
+        default = "none",
+        cost = "recreate",
+        manual,
+        call = r#".formerly_s3(Bucket::new("https://s3.example.com", "lurus-backups"))"#
+    )]
+    formerly_s3: Option<Setting<Bucket>>,
+    /// Claims that the backups survive an intruder who is root on every host. The RPO and RTO of each `recovers(…)` with these backups
+    /// then have to hold for the off-site copy.
+    #[option(
+        default = "no",
+        cost = "nothing",
+        manual,
+        call = ".survives_break_in()"
+    )]
+    survives_break_in: Option<Setting<bool>>,
     /// Port on which the repository receives WAL from PostgreSQL.
     #[option(default_value = "8433", cost = "recreate")]
     archive_port: Option<Setting<Port>>,
@@ -177,6 +221,33 @@ impl Backups {
         self
     }
 
+    /// Also copies the backups and the WAL to this versioned bucket.
+    #[track_caller]
+    #[must_use = "a setter returns the component that it changed"]
+    pub fn offsite(mut self, bucket: Bucket) -> Self {
+        self.offsite = Some(Setting::new(bucket.given_to("offsite"), Origin::caller()));
+        self
+    }
+
+    /// Imports the backups of the bucket that `.s3(…)` named before.
+    #[track_caller]
+    #[must_use = "a setter returns the component that it changed"]
+    pub fn formerly_s3(mut self, bucket: Bucket) -> Self {
+        self.formerly_s3 = Some(Setting::new(
+            bucket.given_to("formerly_s3"),
+            Origin::caller(),
+        ));
+        self
+    }
+
+    /// Claims that the backups, and the recovery claims about them, survive a break-in at every host.
+    #[track_caller]
+    #[must_use = "a setter returns the component that it changed"]
+    pub fn survives_break_in(mut self) -> Self {
+        self.survives_break_in = Some(Setting::new(true, Origin::caller()));
+        self
+    }
+
     /// The stores that have something to copy, each once, in the order of the description.
     fn stores(&self, site: &Site<'_>) -> Vec<Store<'_>> {
         let mut seen = BTreeSet::new();
@@ -201,6 +272,45 @@ impl Backups {
     fn bucket(&self, site: &Site<'_>) -> Option<&Bucket> {
         let bucket = self.s3.as_ref().map(|set| &set.value);
         bucket.filter(|bucket| site.is_production() || bucket.is_disposable)
+    }
+
+    /// The bucket whose backups are imported.
+    fn former_bucket(&self, site: &Site<'_>) -> Option<&Bucket> {
+        let bucket = self.formerly_s3.as_ref().map(|set| &set.value);
+        bucket.filter(|_| site.is_production())
+    }
+
+    /// The bucket whose key is in the secrets `s3-key` and `s3-key-secret`.
+    fn bucket_of_s3_key(&self, site: &Site<'_>) -> Option<&Bucket> {
+        self.bucket(site).or_else(|| self.former_bucket(site))
+    }
+
+    /// The most full backups, and the most days of changes, that the repository has between two runs.
+    fn retained(&self, site: &Site<'_>) -> (u64, u64) {
+        let kept = configuration::days(self.keep_or_default().value);
+        // A full backup is made only when a backup is due.
+        let pause = self.schedule_or_default().value.longest_pause();
+        let full = configuration::days(self.full_or_default().value.max(pause));
+        let stores = self.stores(site);
+        let mut means = stores.iter().map(|store| &store.copied.means);
+        let has_wal = means.any(|means| matches!(means, Means::Archive(_)));
+        // The oldest point in time needs the full backup before it.
+        (
+            kept.div_ceil(full) + 1,
+            if has_wal { kept + full } else { kept },
+        )
+    }
+
+    /// What a restore from the off-site copy adds to the RPO of a store, and to the data that it reads.
+    fn cost_of_break_in(&self, site: &Site<'_>, means: &Means) -> (Duration, Size) {
+        let upload = match means {
+            Means::Archive(_) => offsite::WAL_DELAY,
+            Means::Program(_) => self.runs(self.schedule_or_default().value).longest,
+        };
+        let (backups, days) = self.retained(site);
+        let backups = self.data_or_default().value.saturating_mul(backups);
+        let changes = self.changes_or_default().value.saturating_mul(days);
+        (upload, backups.saturating_add(changes))
     }
 
     /// The task that makes backups of a store.
@@ -258,7 +368,8 @@ impl Component for Backups {
     }
 
     fn refused(&self) -> Vec<&Refused> {
-        let of_bucket = self.s3.iter().flat_map(|set| &set.value.refused);
+        let buckets = self.s3.iter().chain(&self.offsite).chain(&self.formerly_s3);
+        let of_bucket = buckets.flat_map(|set| &set.value.refused);
         self.meta.refused.iter().chain(of_bucket).collect()
     }
 
@@ -278,7 +389,7 @@ impl Component for Backups {
     }
 
     fn differs_in_development(&self) -> bool {
-        self.s3.is_some()
+        self.s3.is_some() || self.offsite.is_some()
     }
 
     fn backs_up(&self) -> Vec<&Name> {
@@ -288,7 +399,7 @@ impl Component for Backups {
     fn promises(&self, site: &Site<'_>, store: &Name) -> Option<Promise> {
         let mut stores = self.stores(site).into_iter();
         let copied = stores.find(|known| known.name == store)?.copied;
-        let (losing, decided_by) = match copied.means {
+        let (mut losing, decided_by) = match copied.means {
             Means::Archive(_) => (self.archives_or_default(), "archives"),
             Means::Program(_) => {
                 let (schedule, origin) = self.schedule_or_default().into_parts();
@@ -298,11 +409,17 @@ impl Component for Backups {
                 (Setting::new(longest, origin), "schedule")
             }
         };
+        let mut read = self.data_or_default().value;
+        if self.survives_break_in.is_some() && self.offsite.is_some() {
+            let (upload, download) = self.cost_of_break_in(site, &copied.means);
+            losing.value = Duration::secs(losing.value.as_secs().saturating_add(upload.as_secs()));
+            read = read.saturating_add(download);
+        }
         Some(Promise {
             losing,
             decided_by,
-            back_within: Promise::time_for(self.data_or_default().value),
-            hosts: match self.s3 {
+            back_within: Promise::time_for(read),
+            hosts: match self.s3.as_ref().or(self.offsite.as_ref()) {
                 Some(_) => Vec::new(),
                 None => self.host().into_iter().collect(),
             },
@@ -319,6 +436,9 @@ impl Component for Backups {
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
         operations::automate(self, lowering, details);
+        if let Some(offsite) = Offsite::of(self, &lowering.site) {
+            offsite.lower_details(lowering, details);
+        }
         let page = format!(
             "http://{}:{}/metrics",
             Symbol::OwnAddress,
@@ -335,7 +455,11 @@ impl Component for Backups {
     }
 
     fn operations(&self, lowering: &Lowering<'_>) -> Vec<Procedure> {
-        operations::operations(self, lowering)
+        let mut procedures = operations::operations(self, lowering);
+        if let Some(offsite) = Offsite::of(self, &lowering.site) {
+            procedures.extend(offsite.operations(lowering));
+        }
+        procedures
     }
 
     fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<Comparison> {

@@ -7,7 +7,7 @@ use crate::component::observe::{Alert, Metrics, RuleGroup, Severity};
 use crate::component::{Declaration, Site};
 use crate::literal::{Duration, Name};
 use crate::product::backups::dashboard::dashboard;
-use crate::product::backups::{Backups, METRICS, claims};
+use crate::product::backups::{Backups, METRICS, Offsite, claims, offsite};
 
 /// Adds what is observed of the repository. The needs of the component have to be declared already.
 pub(super) fn declare(
@@ -55,7 +55,14 @@ pub(super) fn declare(
         rules = log(rules, &sending, longest);
     }
     rules = claims::alerts(rules, name, site, stores);
-    let series = include_str!("metrics.tsv");
+    let mut series = include_str!("metrics.tsv");
+    if let (Some(_), Some(store)) = (Offsite::of(backups, site), stores.first()) {
+        rules = offsite::alerts::add(rules, backups, store, !sending.is_empty());
+        series = concat!(
+            include_str!("metrics.tsv"),
+            include_str!("offsite/metrics.tsv")
+        );
+    }
     let metrics = Metrics::new(name, name, METRICS, "backups.py", series);
     declaration.metrics.push(metrics);
     declaration.rule_groups.push(rules);
@@ -72,12 +79,12 @@ pub(super) fn one(metric: &str, store: Option<&Name>) -> String {
 }
 
 /// A time that is this old when a test begins. Its clock starts at 0.
-fn old(age: u64) -> String {
+pub(super) fn old(age: u64) -> String {
     format!("-{age}x120")
 }
 
 /// A time that stays new during a test.
-const NEW: &str = "0+60x120";
+pub(super) const NEW: &str = "0+60x120";
 
 /// The beginning of the names of alerts that read series of others, or that fire without any: they have to be unique in the
 /// cluster. `MyBackups` of `my-backups`.

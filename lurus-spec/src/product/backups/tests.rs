@@ -26,7 +26,7 @@ use crate::template::check_against;
 
 use shelf::Shelf;
 
-const WITH: &str = "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1";
+pub(super) const WITH: &str = "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1";
 
 /// A cluster without components, with this image of Patroni.
 fn empty(patroni: &'static str) -> Cluster {
@@ -56,7 +56,7 @@ fn backups() -> Backups {
 }
 
 /// PostgreSQL and a shelf, both of which are backed up by what a test makes of the backups.
-fn whole(patroni: &'static str, change: impl FnOnce(Backups) -> Backups) -> Cluster {
+pub(super) fn whole(patroni: &'static str, change: impl FnOnce(Backups) -> Backups) -> Cluster {
     let mut cluster = empty(patroni);
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     let pg = cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd).database("orders"));

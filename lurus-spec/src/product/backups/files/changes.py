@@ -36,7 +36,7 @@ def compare(site, keepers):
         print(f"{name} has backups but is no longer backed up\tpython3 {HERE}/backups.py forget {name}")
     for folder in sorted(os.listdir(VOLUME)):
         if f"{VOLUME}/{folder}".startswith(ASIDE):
-            print(f"{folder} holds backups from before a passphrase change: delete it once nobody needs them\trm -r {VOLUME}/{folder}")
+            print(f"{folder} holds backups that were set aside: delete it once nobody needs them\trm -r {VOLUME}/{folder}")
 
 
 def forget(site, keepers, name):
@@ -84,6 +84,7 @@ def start_over(site, keepers):
         raise Problem("the backups are in a bucket: create an empty one, name it in `.s3(…)`, and deploy that")
     with no_runs(site), keepers[0].alone():
         set_aside(["pgbackrest", "restic", "copies", "proof"])
+        end_generation()
     print("the repository is empty: back up every store now")
 
 
@@ -93,6 +94,12 @@ def no_runs(site):
         for name in site["stores"]:
             runs.enter_context(alone(name))
         yield
+
+
+def end_generation():
+    """Tells the off-site copy that the next backups do not continue those that it has."""
+    with contextlib.suppress(FileNotFoundError):
+        os.unlink(f"{VOLUME}/generation")
 
 
 def set_aside(names):

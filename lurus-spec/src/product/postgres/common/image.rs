@@ -96,6 +96,8 @@ pub(in crate::product::postgres) struct Recipe {
     pub(in crate::product::postgres) lacks_data: bool,
     /// Programs of other stores, for their backups and restore tests.
     pub(in crate::product::postgres) programs: Vec<Program>,
+    /// Whether the backups have an off-site copy.
+    pub(in crate::product::postgres) has_rclone: bool,
 }
 
 /// A program that is copied from the image of its product.
@@ -249,6 +251,7 @@ pub(in crate::product) fn of_backups(
     base: &Base,
     site: &Site<'_>,
     ProgramImages(programs): &ProgramImages<'_>,
+    has_rclone: bool,
 ) -> Option<(Image, Build)> {
     let below = &site.inventory.image(base.image)?.image;
     // A program that could not run is left out. `L1306` reports it if a backup needs it.
@@ -260,6 +263,7 @@ pub(in crate::product) fn of_backups(
         let programs = programs.filter_map(|(source, pin)| source.in_image(name(pin)));
         Some(Recipe {
             programs: programs.collect(),
+            has_rclone,
             ..on(base, site, name)?
         })
     };

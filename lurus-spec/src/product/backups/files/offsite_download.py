@@ -1,0 +1,222 @@
+"""Finds the copy that the bucket had at some time, and downloads it. rclone also succeeds with files missing, so each one is checked."""
+
+import contextlib
+import filecmp
+import gzip
+import io
+import json
+import os
+import re
+import shutil
+import time
+import zlib
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from datetime import datetime, timezone
+from typing import NamedTuple
+
+import archive
+import offsite_keys
+import offsite_owner
+import programs
+from history import shown, size
+from offsite_bucket import BATCH, FILE, Bucket, Version, checksum, rclone
+from offsite_state import State
+from offsite_upload import files
+from repository import PASS, VOLUME, Problem, pgbackrest_in, write_whole
+from s3 import Site
+
+# The small files that tell whether a copy opens, and whether it fits the repository.
+KEYS = re.compile(r"restic/(config|keys/.*)|pgbackrest/.*\.(info|info\.copy|history)")
+BATCH_BYTES = 1 << 30
+# What a download leaves free for the WAL of a running cluster.
+RESERVE = 256 << 20
+ZSTD = b"\x28\xb5\x2f\xfd"
+
+
+class File(NamedTuple):
+    path: str
+    size: int
+    mtime: int
+    md5: str
+
+
+@dataclass
+class Copy:
+    folder: str
+    version: Version
+    manifest: bytes
+    # The WAL that has arrived after the list belongs to it until this time.
+    until: float
+
+    def files(self) -> Iterator[File]:
+        with gzip.open(io.BytesIO(self.manifest), "rt") as lines:
+            for path, length, mtime, md5 in map(json.loads, lines):
+                if not FILE.fullmatch(path):
+                    raise ValueError(path)
+                yield File(path, int(length), int(mtime), md5)
+
+    def __str__(self) -> str:
+        wal = f", with the WAL that had arrived by {shown(self.until)}" if self.until > self.version.time else ""
+        return f"the {self.folder} copy of {shown(self.version.time)} ({size(sum(file.size for file in self.files()))}){wal}"
+
+
+def read(bucket: Bucket, folder: str, version: Version) -> Copy | None:
+    """None if this version is no list of a copy."""
+    if version.is_deletion:
+        return None
+    copy = Copy(folder, version, bucket.get(version), version.time)
+    try:
+        return copy if sum(1 for _ in copy.files()) else None
+    except (OSError, EOFError, ValueError, TypeError, zlib.error):
+        return None
+
+
+def months(bucket: Bucket) -> dict[str, list[Version]]:
+    found: dict[str, list[Version]] = {}
+    for version in bucket.written("monthly/complete"):
+        found.setdefault(time.strftime("%Y-%m", time.gmtime(version.time)), []).append(version)
+    return found
+
+
+def find(site: Site, bucket: Bucket, moment: str = "", month: str = "") -> Copy:
+    offsite_owner.must_be_of_cluster(site, bucket)
+    if not month:
+        return find_live(bucket, programs.parsed(moment))
+    known = months(bucket)
+    # The first of a month, because an intruder can add later ones.
+    for version in known.pop(month, []):
+        if copy := read(bucket, "monthly", version):
+            return copy
+    others = f"choose one of {', '.join(known)}" if known else "it has none"
+    raise Problem(f"the bucket {bucket.name} has no monthly copy of {month!r}: {others}")
+
+
+def find_live(bucket: Bucket, moment: float | None) -> Copy:
+    versions = bucket.versions("live/complete")
+    if not versions:
+        raise Problem(f"the bucket {bucket.name} has no complete off-site copy: check its name and its address")
+    until = moment or max(time.time(), versions[-1].time)
+    earlier = [version for version in versions if version.time <= until]
+    if not earlier:
+        raise Problem(f"{shown(until)} is before the oldest complete copy in the bucket: choose a time after {shown(versions[0].time + 1)}, or a monthly copy")
+    damaged = None
+    for version in reversed(earlier):
+        if not (copy := read(bucket, "live", version)):
+            damaged = version
+        elif damaged:
+            raise Problem(
+                f"the off-site copy was overwritten or deleted at {shown(damaged.time)}. The bucket still has the one of {shown(version.time)},"
+                f" with later WAL: name a time before the break-in, such as `--offsite '{shown(max(version.time + 1, damaged.time - 600))}'`"
+            )
+        else:
+            # What another owner has added is the WAL of other backups.
+            changes = [change.time - 0.001 for change in bucket.versions(offsite_owner.OWNER) if change.time > version.time]
+            copy.until = min([until, *changes])
+            return copy
+    raise Problem(f"the bucket {bucket.name} has no intact copy from before {shown(until)} any more: choose a monthly copy")
+
+
+def as_of(moment: float) -> str:
+    return f"--s3-version-at={datetime.fromtimestamp(moment, timezone.utc).isoformat()}"
+
+
+def is_intact(path: str, file: File) -> bool:
+    return os.path.isfile(path) and os.path.getsize(path) == file.size and checksum(path) == file.md5
+
+
+def batches(wanted: Iterable[File]) -> Iterator[list[File]]:
+    batch: list[File] = []
+    length = 0
+    for file in wanted:
+        batch.append(file)
+        length += file.size
+        if len(batch) == BATCH or length >= BATCH_BYTES:
+            yield batch
+            batch, length = [], 0
+    if batch:
+        yield batch
+
+
+def must_have_room(need: int) -> None:
+    if (free := shutil.disk_usage(VOLUME).free) < need + RESERVE:
+        raise Problem(f"the download needs {size(need + RESERVE)}, and the backup disk has only {size(free)} free")
+
+
+@dataclass
+class Download:
+    site: Site
+    bucket: Bucket
+    copy: Copy
+    tree: str
+
+    def keys(self) -> None:
+        """Gets just enough to open the copy. What an interrupted download of the same copy has left is used again."""
+        mark, is_same = f"{self.tree}/version", False
+        with contextlib.suppress(FileNotFoundError), open(mark) as file:
+            is_same = file.read() == self.copy.version.id
+        shutil.rmtree(f"{self.tree}/restic/keys" if is_same else self.tree, ignore_errors=True)
+        write_whole(mark, self.copy.version.id.encode())
+        self.get(file for file in self.copy.files() if KEYS.fullmatch(file.path))
+        offsite_keys.open_with_current(self.site, self.bucket, self.tree)
+
+    def rest(self) -> None:
+        places = [VOLUME, self.tree]
+        must_have_room(sum(file.size for file in self.copy.files() if not any(os.path.exists(f"{root}/{file.path}") for root in places)))
+        self.get(file for file in self.copy.files() if not KEYS.fullmatch(file.path))
+        if self.copy.until > self.copy.version.time and os.path.exists(archive.CONFIG):
+            self.later_wal()
+
+    def get(self, wanted: Iterable[File]) -> None:
+        copy, damaged = self.copy, []
+        for batch in batches(file for file in wanted if not is_intact(f"{self.tree}/{file.path}", file)):
+            must_have_room(sum(file.size for file in batch))
+            for file in batch:
+                # rclone would write into it, and it may be a link to a file of the repository.
+                with contextlib.suppress(FileNotFoundError):
+                    os.unlink(f"{self.tree}/{file.path}")
+            rclone(self.bucket.client, "copy", as_of(copy.version.time), self.bucket.remote(copy.folder), self.tree, files=[file.path for file in batch])
+            for file in batch:
+                if is_intact(f"{self.tree}/{file.path}", file):
+                    self.keep(file)
+                else:
+                    damaged.append(file.path)
+        if damaged:
+            State(self.site).write("damaged", paths=damaged)
+            raise Problem(
+                f"the {copy.folder} copy of {shown(copy.version.time)} has missing or damaged files ({len(damaged)}), such as {damaged[0]}:"
+                " choose another copy, and check the bucket's lifecycle rules"
+            )
+
+    def keep(self, file: File) -> None:
+        """A file that the repository has too takes no space of its own, so a restore test needs no room for a second repository."""
+        path, own = f"{self.tree}/{file.path}", f"{VOLUME}/{file.path}"
+        os.utime(path, ns=(file.mtime, file.mtime))
+        with contextlib.suppress(OSError):
+            os.link(own, f"{path}.tmp")
+            if filecmp.cmp(path, f"{path}.tmp", shallow=False):
+                os.rename(f"{path}.tmp", path)
+            else:
+                os.unlink(f"{path}.tmp")
+
+    def later_wal(self) -> None:
+        """No list has its checksums. It is kept apart until it has been opened, and PostgreSQL checks its content."""
+        top, later = "pgbackrest/archive", f"{self.tree}/later"
+        shutil.rmtree(later, ignore_errors=True)
+        os.makedirs(f"{later}/{top}")
+        os.makedirs(f"{self.tree}/{top}", exist_ok=True)
+        only_new = ["--exclude=*.info*", f"--compare-dest={self.tree}/{top}"]
+        rclone(self.bucket.client, "copy", as_of(self.copy.until), *only_new, self.bucket.remote(f"live/{top}"), f"{later}/{top}")
+        # From here on, the tree has more than its list says, and cannot be used for another time.
+        os.unlink(f"{self.tree}/version")
+        for path in files(later, top):
+            target = f"{self.tree}/{path}"
+            if os.path.exists(target) or not os.path.exists(f"{self.tree}/{top}/{path.split('/')[2]}/archive.info"):
+                continue
+            os.makedirs(os.path.dirname(target), exist_ok=True)
+            os.rename(f"{later}/{path}", target)
+            with pgbackrest_in(self.tree):
+                content = archive.repo_get(path.removeprefix("pgbackrest/"), os.environ[PASS])
+            if not content or path.endswith(".zst") and not content.startswith(ZSTD):
+                raise Problem(f"the WAL file {path} was damaged or overwritten by {shown(self.copy.until)}: choose an earlier time")
+        shutil.rmtree(later)

@@ -1,0 +1,49 @@
+"""Which repository writes the off-site copy. A new, empty one must not make the bucket look like itself.
+
+The object `owner` has three words: the cluster, a random ID of the repository's volume, and the generation of its backups.
+"""
+
+from offsite_bucket import ROOT, Bucket
+from offsite_state import FOLDER, State, token
+from repository import Problem
+from s3 import Site
+
+OWNER = "owner"
+
+
+def current(bucket: Bucket) -> str | None:
+    """None only if nobody has ever written here: whoever empties the bucket also deletes its owner."""
+    answer = bucket.client.request("GET", f"{ROOT}/{OWNER}")
+    if answer.status != 404:
+        return answer.checked().body[:200].decode(errors="replace")
+    return "" if bucket.versions(OWNER) else None
+
+
+def must_be_of_cluster(site: Site, bucket: Bucket) -> None:
+    """The first version decides, because the hosts cannot change it."""
+    for first in bucket.written(OWNER)[:1]:
+        cluster = bucket.get(first)[:200].decode(errors="replace").partition(" ")[0]
+        if cluster != site["cluster"]:
+            raise Problem(f"the bucket {bucket.name} has the off-site copy of the cluster {cluster!r}: give {site['cluster']} a bucket of its own")
+
+
+def claim(site: Site, bucket: Bucket, generation: str | None = None) -> None:
+    """Fails unless this repository may write. With a generation, it also records itself as the owner."""
+    state, found = State(site), current(bucket)
+    own = f"{site['cluster']} {token(f'{FOLDER}/id')} "
+    if found is not None and not found.startswith(own):
+        must_be_of_cluster(site, bucket)
+        if found != state.read("take-over").get("owner"):
+            raise Problem(
+                f"another repository or an intruder has written to the bucket {bucket.name}, so this one leaves it as it is."
+                ' Follow "The off-site copy belongs to another repository" in the runbook'
+            )
+    if generation and found != own + generation:
+        bucket.put(OWNER, (own + generation).encode())
+        state.write("take-over")
+
+
+def take_over(site: Site, bucket: Bucket) -> None:
+    """Lets the next upload replace the present owner. It writes nothing there, so a restore also works with a key that can only read."""
+    must_be_of_cluster(site, bucket)
+    State(site).write("take-over", owner=current(bucket))

@@ -1,0 +1,141 @@
+"""Puts a downloaded copy into the repository, where every kind of restore finds it."""
+
+import filecmp
+import glob
+import os
+import re
+import shutil
+import time
+
+import archive
+import catalog
+import changes
+import offsite_owner
+from former import Former
+from offsite_bucket import TREES, Bucket
+from offsite_download import Download, find
+from offsite_state import FOLDER, WORK, State
+from offsite_upload import has_backups, keep_full_backups, link, stanzas
+from repository import HELD, PASS, VOLUME, Problem, locked, pgbackrest_in, variable, write_whole
+from restic import Restic
+from s3 import Site
+
+TREE = f"{WORK}/restore"
+# Exists once the repository has keys that those of a former bucket must not replace.
+KEYS_SETTLED = f"{FOLDER}/keys-settled"
+# The highest number that pgBackRest takes.
+ALL = 9999999
+
+
+def keys_of(root: str, stanza: str) -> set[bytes]:
+    """The encryption keys of a stanza, and the database systems that it knows."""
+    with pgbackrest_in(root):
+        text = b"\n".join(archive.opened(f"{kind}/{stanza}/{name}", os.environ[PASS]) for kind, name in archive.OPENED_BY_PASS)
+    return set(re.findall(rb'^cipher-pass=.*|^\d+=\{"db-id":\d+', text, re.MULTILINE))
+
+
+def described(site: Site, tree: str) -> list[str]:
+    """The stanzas of a copy that the cluster can restore."""
+    return [stanza for store in site["stores"].values() for stanza in store.get("archives", []) if stanza in stanzas(tree)]
+
+
+def conflict(site: Site, tree: str) -> str | None:
+    """Why the backups of a copy cannot stand beside those of the repository."""
+    for stanza in described(site, tree):
+        if not keys_of(tree, stanza) <= keys_of(VOLUME, stanza):
+            return f"the repository has other encryption keys or another database system for {stanza}"
+        for path in glob.glob(f"{tree}/pgbackrest/archive/{stanza}/*/*.history"):
+            own = VOLUME + path.removeprefix(tree)
+            if os.path.exists(own):
+                is_ours = filecmp.cmp(path, own, shallow=False)
+            else:
+                # It has expired here, unless it is newer than all of ours.
+                newest = max(glob.glob(f"{os.path.dirname(own)}/*"), default=own)
+                is_ours = os.path.basename(own)[:8] <= os.path.basename(newest)[:8]
+            if not is_ours:
+                return f"the copy has a timeline of {stanza} that the repository does not share"
+    return None
+
+
+def merge(site: Site, tree: str) -> None:
+    """Adds the backups that the repository lacks, and changes none that it has."""
+    for name, store in site["stores"].items():
+        for stanza in set(store.get("archives", [])) & set(stanzas(tree)):
+            with locked(name):
+                link(tree, VOLUME, f"pgbackrest/archive/{stanza}")
+                for manifest in sorted(glob.glob(f"{tree}/pgbackrest/backup/{stanza}/*/backup.manifest")):
+                    backup = os.path.relpath(os.path.dirname(manifest), tree)
+                    # A backup appears as a whole, or pgBackRest would list a part of it.
+                    if not os.path.exists(f"{VOLUME}/{backup}"):
+                        os.rename(f"{tree}/{backup}", f"{VOLUME}/{backup}")
+                    else:
+                        link(tree, VOLUME, backup)
+                keep_full_backups(VOLUME, stanza, ALL)
+    if glob.glob(f"{tree}/restic/snapshots/*"):
+        restic = Restic(site, None)
+        restic.check()
+        # Its own command would copy a backup again whose tags a restore has changed.
+        known = {(copy.store, copy.time) for copy in restic.copies()}
+        if lacking := [copy.id for copy in Restic(site, None, tree).copies() if (copy.store, copy.time) not in known]:
+            with restic.alone(), variable("RESTIC_FROM_PASSWORD", os.environ[PASS]):
+                restic.ask("copy", "--from-repo", f"{tree}/restic", *lacking)
+    for top in TREES[2:]:
+        link(tree, VOLUME, top)
+
+
+def replace(site: Site, bucket: Bucket, tree: str) -> None:
+    """Makes the copy the repository, and this repository the one that continues the copy."""
+    state = State(site)
+    with locked("offsite.upload"), locked("offsite.wal"):
+        offsite_owner.take_over(site, bucket)
+        with changes.no_runs(site), locked("restic.lock"):
+            state.write("replacing", is_unfinished=True)
+            write_whole(KEYS_SETTLED, b"")
+            changes.set_aside(TREES if has_backups(VOLUME) else [])
+            changes.end_generation()
+            for top in TREES:
+                shutil.rmtree(f"{VOLUME}/{top}", ignore_errors=True)
+                if os.path.exists(f"{tree}/{top}"):
+                    os.rename(f"{tree}/{top}", f"{VOLUME}/{top}")
+            state.write("replacing")
+
+
+def must_fit(site: Site, tree: str) -> None:
+    if why := conflict(site, tree):
+        raise Problem(f"the copy cannot be added, because {why}. To set the repository's backups aside and use the copy instead, add `--swap`")
+
+
+def check(site: Site, moment: str, month: str, swap: bool) -> None:
+    bucket = Bucket(site)
+    copy = find(site, bucket, moment, month)
+    with locked("offsite.restore"):
+        Download(site, bucket, copy, TREE).keys()
+        if not swap:
+            must_fit(site, TREE)
+    print(f"Uses {copy}.")
+
+
+def fetch(site: Site, moment: str, month: str, swap: bool) -> None:
+    bucket = Bucket(site)
+    download = Download(site, bucket, find(site, bucket, moment, month), TREE)
+    print(f"Downloads {download.copy}.", flush=True)
+    with locked("offsite.restore"):
+        download.keys()
+        download.rest()
+        write_whole(HELD, str(time.time() + 86400).encode())
+        if swap:
+            replace(site, bucket, TREE)
+        else:
+            must_fit(site, TREE)
+            merge(site, TREE)
+        shutil.rmtree(TREE)
+    for name, store in site["stores"].items():
+        catalog.show((Restic(site, None), Former(site)), name, store)
+
+
+def fetch_for_site(site: Site, moment: str = "", month: str = "") -> None:
+    """A disk that has survived has newer WAL than the bucket."""
+    if not (moment or month) and has_backups(VOLUME) and not State(site).read("replacing").get("is_unfinished"):
+        print("The repository has backups, so the off-site copy is not used. `--offsite TIME` would use it.")
+    else:
+        fetch(site, moment, month, swap=True)

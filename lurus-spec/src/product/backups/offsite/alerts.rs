@@ -1,0 +1,91 @@
+//! Alerts about the off-site copy. The repository serves their metrics, so they also fire if the off-site container is gone.
+
+use crate::component::observe::{Alert, RuleGroup, Severity};
+use crate::literal::{Duration, Name};
+use crate::product::backups::Backups;
+use crate::product::backups::observe::{NEW, old, one};
+use crate::product::backups::offsite::WAL_DELAY;
+
+const LABELS: [(&str, &str); 2] = [("job", "$name"), ("instance", "a")];
+const FAILS: &str = "PostgreSQL and the local backups are not affected, but losing the site now would lose more than planned. Follow \"The off-site copy is failing or late\" in the runbook.";
+
+/// `store` is any of the stores, for the tests of the alerts.
+pub(in crate::product::backups) fn add(
+    rules: RuleGroup,
+    backups: &Backups,
+    store: &Name,
+    has_wal: bool,
+) -> RuleGroup {
+    let copies = backups.runs(backups.schedule_or_default().value);
+    let tests = backups.runs(backups.restore_tests_or_default().value);
+    let failing = when(
+        "OffsiteFailing",
+        "offsite_backup_failing",
+        "> 0",
+        ["1x60", "0x60"],
+    )
+    .says(
+        "the off-site bucket refuses the copy, or does not answer",
+        FAILS,
+    );
+    let unprotected = when("OffsiteUnprotected", "offsite_backup_protected", "== 0", ["0x60", "1x60"]).says(
+        "the protection of the off-site bucket is not proven",
+        "Whoever breaks into the hosts may be able to destroy the off-site copy too. Follow \"The off-site bucket is not protected\" in the runbook.",
+    );
+    let behind = late("OffsiteLate", "current", None, copies.longest, 15).says(
+        "the newest backups have not reached the off-site bucket",
+        FAILS,
+    );
+    let unproven = late("OffsiteRestoreUnproven", "proven_restore", Some(store), tests.late, 60).says(
+        "the last off-site restore test of {{ $labels.store }} failed or did not start",
+        "Nobody knows whether the off-site copy can be restored. Follow \"The off-site copy is failing or late\" in the runbook.",
+    );
+    let wal = has_wal.then(|| {
+        late("OffsiteWalLate", "wal", None, WAL_DELAY, 10)
+            .says("WAL does not reach the off-site bucket in time", FAILS)
+    });
+    let rules = rules.procedures(&[
+        ("OffsiteFailing", "offsite-fails"),
+        ("OffsiteLate", "offsite-fails"),
+        ("OffsiteWalLate", "offsite-fails"),
+        ("OffsiteRestoreUnproven", "offsite-fails"),
+        ("OffsiteUnprotected", "offsite-unprotected"),
+    ]);
+    let alerts = [failing, unprotected, behind, unproven].into_iter();
+    alerts.chain(wal).fold(rules, RuleGroup::alert)
+}
+
+fn when(name: &'static str, metric: &str, condition: &str, [bad, good]: [&str; 2]) -> Alert {
+    let (series, expression) = (one(metric, None), format!("{metric}{{$job}} {condition}"));
+    Alert::new(name, Severity::Warning, Duration::minutes(10), expression)
+        .fires(&[(&series, bad)], &LABELS)
+        .silent(&[(&series, good)])
+}
+
+/// Fires once a timestamp has been older than `limit` for these minutes.
+fn late(
+    name: &'static str,
+    what: &str,
+    store: Option<&Name>,
+    limit: Duration,
+    minutes: u64,
+) -> Alert {
+    let (metric, limit) = (
+        format!("offsite_backup_{what}_timestamp_seconds"),
+        limit.as_secs(),
+    );
+    let (series, expression) = (
+        one(&metric, store),
+        format!("time() - {metric}{{$job}} > {limit}"),
+    );
+    let mut labels = LABELS.to_vec();
+    labels.extend(store.map(|store| ("store", store.as_str())));
+    Alert::new(
+        name,
+        Severity::Warning,
+        Duration::minutes(minutes),
+        expression,
+    )
+    .fires(&[(&series, &old(limit + 1))], &labels)
+    .silent(&[(&series, NEW)])
+}

@@ -1,0 +1,143 @@
+//! Rules about the off-site copy, and about the claim that needs one.
+
+use crate::component::{Check, Rule, View, ticked};
+use crate::literal::Duration;
+use crate::product::backups::Backups;
+use crate::report::{Origin, Report};
+
+const ADD: &str = r#"add `.offsite(Bucket::new("https://s3.example.com", "lurus-offsite"))`"#;
+
+pub(in crate::product::backups) const BREAK_IN: Rule = Rule {
+    code: "L1310",
+    ensures: "Ensure no host can delete the data and all its backups, if the backups claim to survive a break-in.",
+    explain: r"The backup host has access to every store that it backs up. It also has the backups on its disk, or with `.s3(…)` a key
+that deletes them. Whoever becomes root there can destroy both.
+
+`.offsite(…)` adds a copy in a versioned bucket, whose key on the hosts cannot delete old versions. The compiler cannot see that bucket:
+`cargo xtask backup CLUSTER --test` tries its protection, and `status` shows the result.
+
+The claim covers neither theft of data nor a break-in at the account that owns the bucket.",
+    source: "the meaning of the claim",
+    check: Check::Described(break_in),
+};
+
+pub(in crate::product::backups) const OPTIONS: Rule = Rule {
+    code: "L1311",
+    ensures: "Ensure an off-site copy has a repository on a disk, a bucket of its own and a usable retention period.",
+    explain: r"`.offsite(…)` copies the repository's disk, so it excludes `.s3(…)`, which keeps no backups there. To change over,
+rename `.s3(…)` to `.formerly_s3(…)`: the repository then imports the backups from that bucket.
+
+A bucket holds one off-site copy, and only the target `hosts` makes one. Lifecycle rules count in whole days.
+`.offsite_keep(…)`, `.offsite_months(…)` and `.formerly_s3(…)` have no effect without `.offsite(…)`.",
+    source: "the meaning of the options",
+    check: Check::Described(options),
+};
+
+fn break_in(view: &View<'_>, report: &mut Report) {
+    for (backups, _) in view.all::<Backups>() {
+        let meta = &backups.meta;
+        let (Some(claim), None, Some(host)) =
+            (&backups.survives_break_in, &backups.offsite, backups.host())
+        else {
+            continue;
+        };
+        let stores = ticked(backups.of.iter().map(|set| &set.value));
+        let (place, power, help) = match &backups.s3 {
+            Some(bucket) => (
+                bucket.origin.clone(),
+                "a key that deletes in this bucket",
+                format!("{ADD}, and rename `.s3(…)` to `.formerly_s3(…)`"),
+            ),
+            None => (
+                meta.blame(meta.on.as_ref()),
+                "the only backups",
+                ADD.to_owned(),
+            ),
+        };
+        report.push(
+            BREAK_IN
+                .error(format!(
+                    "a break-in at {host} can delete the data and all its backups"
+                ))
+                .primary(place, format!("{host} has access to {stores}, and {power}"))
+                .secondary(
+                    claim.origin.clone(),
+                    "claims that the backups survive a break-in",
+                )
+                .help(help),
+        );
+    }
+}
+
+fn options(view: &View<'_>, report: &mut Report) {
+    const DAY: Duration = Duration::secs(24 * 60 * 60);
+    const MOST_MONTHS: u32 = 120;
+    let mut refuse = |title: String, place: &Origin, why: &str, help: &str| {
+        let finding = OPTIONS.error(title).primary(place.clone(), why.to_owned());
+        report.push(finding.help(help.to_owned()));
+    };
+    let mut taken = Vec::new();
+    for (backups, _) in view.all::<Backups>() {
+        let name = &backups.meta.name.value;
+        let (keep, months) = (
+            backups.offsite_keep.as_ref(),
+            backups.offsite_months.as_ref(),
+        );
+        let Some(bucket) = &backups.offsite else {
+            let places = [
+                keep.map(|set| &set.origin),
+                months.map(|set| &set.origin),
+                backups.formerly_s3.as_ref().map(|set| &set.origin),
+            ];
+            for place in places.into_iter().flatten() {
+                let title = format!("`{name}` has no off-site copy");
+                refuse(title, place, "this option needs one", ADD);
+            }
+            continue;
+        };
+        if let Some(s3) = &backups.s3 {
+            refuse(
+                format!("`{name}` has no backups on its disk to copy off-site"),
+                &s3.origin,
+                "keeps them in this bucket instead",
+                "rename `.s3(…)` to `.formerly_s3(…)`, which imports its backups; or remove it if there are none yet",
+            );
+        }
+        if let Some(keep) = keep.filter(|set| set.value < DAY) {
+            refuse(
+                format!("`{name}` keeps old versions off-site for less than a day"),
+                &keep.origin,
+                "a break-in has to be noticed within this time",
+                r#"write `.offsite_keep("30d")`"#,
+            );
+        }
+        if let Some(months) = months.filter(|set| set.value > MOST_MONTHS) {
+            refuse(
+                format!("`{name}` keeps monthly copies for more than ten years"),
+                &months.origin,
+                "this is a number of months",
+                "write `.offsite_months(12)` for a year",
+            );
+        }
+        let place = (bucket.value.store(), bucket.value.name());
+        if taken.contains(&place) {
+            refuse(
+                format!("`{name}` shares its off-site bucket with other backups"),
+                &bucket.origin,
+                "a bucket holds one copy",
+                "create another bucket, and name it here",
+            );
+        }
+        taken.push(place);
+        for target in &view.cluster.targets {
+            if !["hosts", "local"].contains(&target.value.as_str()) {
+                refuse(
+                    format!("`{name}` cannot make an off-site copy on {}", target.value),
+                    &bucket.origin,
+                    "only for `hosts`",
+                    "remove that target, or keep the backups in a bucket with `.s3(…)` instead",
+                );
+            }
+        }
+    }
+}

@@ -1,0 +1,245 @@
+//! The off-site copy: a container beside the repository mirrors its volume into a versioned bucket, and alone has that bucket's key.
+//!
+//! pgBackRest's second repository would not do, because an outage of the bucket then stops WAL archiving and the local backups too.
+
+pub(super) mod alerts;
+pub(super) mod check;
+mod policy;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use crate::component::{Call, Declaration, Group, Lowering, More, SecretDeclaration, Site};
+use crate::literal::{Duration, Name, Size};
+use crate::plan::{
+    Comparison, ConfigDir, Details, Procedure, Rotation, RotationStep, Symbol, Text, Workload,
+    checked, runbook,
+};
+use crate::product::backups::configuration::days;
+use crate::product::backups::lower::{Common, FILES};
+use crate::product::backups::{Backups, Bucket};
+use crate::product::postgres::POSTGRES;
+use crate::product::postgres::archive::link_variables;
+use crate::words::Words;
+use crate::yaml::{Node, map};
+
+/// How long an archived WAL segment may take to reach the bucket.
+pub(super) const WAL_DELAY: Duration = Duration::minutes(2);
+
+/// WAL, a backup and a download can be under way at once, each with an rclone of its own.
+const MEMORY: Size = Size::mib(512);
+
+const PROGRAM: &str = "/etc/backups/offsite.py";
+const ENGLISH: &str = include_str!("runbook.md.hbs");
+
+/// The variables with the bucket's key, and the suffixes of their secrets.
+const KEY: [(&str, &str); 2] = [
+    ("OFFSITE_KEY", "offsite-key"),
+    ("OFFSITE_KEY_SECRET", "offsite-key-secret"),
+];
+
+macro_rules! modules {
+    ($($name:literal),*) => { [$(($name, include_str!(concat!("../files/", $name)))),*] };
+}
+
+/// What the repository's program gets in addition.
+pub(super) const MODULES: [(&str, &str); 11] = modules![
+    "offsite.py",
+    "offsite_bucket.py",
+    "offsite_download.py",
+    "offsite_import.py",
+    "offsite_keys.py",
+    "offsite_owner.py",
+    "offsite_proof.py",
+    "offsite_protection.py",
+    "offsite_restore.py",
+    "offsite_state.py",
+    "offsite_upload.py"
+];
+
+/// The off-site copy of backups that have one on this target.
+pub(super) struct Offsite<'a> {
+    backups: &'a Backups,
+    bucket: &'a Bucket,
+    group: Name,
+}
+
+impl<'a> Offsite<'a> {
+    /// A target for development has none, and never gets the key.
+    pub(super) fn of(backups: &'a Backups, site: &Site<'_>) -> Option<Self> {
+        let bucket = backups.offsite.as_ref().filter(|_| site.is_production())?;
+        Some(Self {
+            backups,
+            bucket: &bucket.value,
+            group: backups.meta.derive("offsite"),
+        })
+    }
+
+    fn months(&self) -> u32 {
+        self.backups.offsite_months_or_default().value
+    }
+
+    /// The folders of the bucket, each with the days for which it keeps old versions.
+    fn days(&self) -> Vec<(&'static str, u32)> {
+        let live = days(self.backups.offsite_keep_or_default().value);
+        let mut folders = vec![("live", u32::try_from(live).unwrap_or(u32::MAX))];
+        if self.months() > 0 {
+            folders.push(("monthly", self.months().saturating_mul(31)));
+        }
+        folders
+    }
+
+    /// Its part of `backups.json`.
+    pub(super) fn settings(&self) -> Node {
+        let settings = self.bucket.settings().with("months", self.months());
+        settings.with("days", map(self.days()))
+    }
+
+    pub(super) fn declare(&self, site: &Site<'_>, declaration: &mut Declaration) {
+        let meta = &self.backups.meta;
+        let members = self.backups.one(site, &self.group, MEMORY, &[]);
+        declaration.groups.push(Group {
+            more: More::Never,
+            ..Group::new(self.group.clone(), members)
+        });
+        let buckets = [Some(self.bucket), self.backups.former_bucket(site)];
+        let mut places = Vec::from_iter(buckets.into_iter().flatten().filter_map(Bucket::place));
+        places.dedup();
+        for (to, port) in places {
+            let group = self.group.clone();
+            declaration.calls.push(Call { group, to, port });
+        }
+        let purposes = [
+            Words::new(
+                "the hosts' access key ID for the off-site bucket",
+                "主机访问异地存储桶所用的密钥 ID",
+            ),
+            Words::new(
+                "the hosts' secret access key for the off-site bucket",
+                "主机访问异地存储桶所用的密钥",
+            ),
+        ];
+        let source = Words::new(
+            "the object store's console: create a key with the rights in the generated key-policy.json, and never enter the owner's key",
+            "在对象存储的控制台中按生成的 key-policy.json 创建密钥；切勿填入所有者的密钥",
+        );
+        for ((_, suffix), purpose) in KEY.into_iter().zip(purposes) {
+            let secret = SecretDeclaration::new(meta, suffix, purpose);
+            declaration.secrets.push(secret);
+            declaration
+                .given
+                .insert(meta.secret(suffix), source.clone());
+        }
+    }
+
+    pub(super) fn workload(&self, common: &Common<'_>) -> Workload {
+        let meta = &self.backups.meta;
+        let summary = Words::new(
+            "copies the backups and the WAL to the off-site bucket",
+            "把备份和 WAL 复制到异地存储桶",
+        );
+        let words = [PROGRAM, "serve"];
+        let mut workload = common.workload(&self.group, summary, MEMORY, &POSTGRES, &words);
+        // It never connects to PostgreSQL.
+        for (variable, _) in link_variables(&meta.name.value) {
+            workload.env.retain(|name, _| name.as_str() != variable);
+        }
+        for (variable, suffix) in KEY {
+            let secret = Text::from(Symbol::Secret(meta.secret(suffix)));
+            workload.env.insert(checked(variable), secret);
+        }
+        let mut files = common.files();
+        files.extend(policy::files(self.bucket.name(), &self.days()));
+        Workload {
+            config: vec![ConfigDir {
+                mount: checked(FILES),
+                files,
+            }],
+            env_costs: BTreeMap::new(),
+            shared_volumes: vec![common.shared_repository()],
+            ..workload
+        }
+    }
+
+    fn members(&self, lowering: &Lowering<'_>) -> Vec<Name> {
+        let members = lowering.members(&self.group).iter();
+        members.map(|member| member.name.clone()).collect()
+    }
+
+    fn data(&self, lowering: &Lowering<'_>) -> Option<Value> {
+        let (backups, member) = (self.backups, lowering.members(&self.group).first()?);
+        let stores = backups.stores(&lowering.site);
+        Some(json!({
+            "group": self.group,
+            "member": member.name,
+            "host": member.host,
+            "bucket": self.bucket.name(),
+            "folder": lowering.site.folder,
+            "days": days(backups.offsite_keep_or_default().value),
+            "months": self.months(),
+            "restore_tests": Vec::from_iter(stores.iter().map(|store| backups.tries_of(store.name))),
+            "key": backups.meta.secret(KEY[0].1).env_name(),
+            "key_secret": backups.meta.secret(KEY[1].1).env_name(),
+            "pass": backups.meta.secret("pass").env_name(),
+        }))
+    }
+
+    pub(super) fn operations(&self, lowering: &Lowering<'_>) -> Vec<Procedure> {
+        let chinese = include_str!("runbook.zh.md.hbs");
+        let data = self.data(lowering);
+        data.map_or_else(Vec::new, |data| runbook(ENGLISH, chinese, &data))
+    }
+
+    pub(super) fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        if let Some(data) = self.data(lowering) {
+            details.automate(&self.backups.meta.name.value, ENGLISH, &data);
+        }
+        let summary = command("summary");
+        let summary = summary.iter().map(|word| Text::literal(word));
+        details.workload_mut(&self.group).summary = Some(summary.collect());
+    }
+
+    pub(super) fn comparison(&self, lowering: &Lowering<'_>) -> Comparison {
+        Comparison {
+            what: Words::new("the off-site copy", "异地副本"),
+            members: self.members(lowering),
+            command: command("compare"),
+        }
+    }
+
+    /// Comes first in a rotation of the passphrase, which changes nothing if the bucket does not answer.
+    pub(super) fn keep_passphrase(&self, lowering: &Lowering<'_>) -> RotationStep {
+        RotationStep::Tell {
+            says: Words::new(
+                "Keep the old passphrase for the off-site copies, encrypted with the new one",
+                "用新口令加密旧口令并保存，供异地副本使用",
+            ),
+            members: self.members(lowering),
+            command: command("keep-passphrase"),
+        }
+    }
+
+    pub(super) fn rotations(&self, lowering: &Lowering<'_>) -> [Rotation; 2] {
+        KEY.map(|(_, suffix)| Rotation {
+            secret: self.backups.meta.secret(suffix),
+            explains: Words::new(
+                "The key of the off-site bucket is in two secrets. Create a new key with the same rights, rotate both secrets together, and then delete the old key. Only the off-site copy waits meanwhile.",
+                "异地存储桶的密钥由两个密钥项组成。请创建权限相同的新密钥，同时更换两项，然后删除旧密钥。期间只有异地副本会暂停。",
+            ),
+            turns: vec![RotationStep::Recreate {
+                says: Words::new(
+                    "Give the new key to the off-site container",
+                    "把新密钥交给异地副本容器",
+                ),
+                members: self.members(lowering),
+            }],
+        })
+    }
+}
+
+fn command(word: &str) -> Vec<String> {
+    ["python3", PROGRAM, word].map(str::to_owned).into()
+}

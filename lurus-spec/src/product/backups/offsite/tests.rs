@@ -1,0 +1,81 @@
+use crate::component::Cluster;
+use crate::fixture::{codes, plan};
+use crate::model::{Described as _, Recovery};
+use crate::plan::{RotationStep, Workload};
+use crate::product::backups::tests::{WITH, whole};
+use crate::product::backups::{Backups, Bucket};
+use crate::product::postgres::Patroni;
+
+fn bucket() -> Bucket {
+    Bucket::new("https://s3.example.com", "offsite")
+}
+
+fn with_copy(change: impl FnOnce(Backups) -> Backups) -> Cluster {
+    whole(WITH, |backups| change(backups.offsite(bucket())))
+}
+
+fn has(cluster: &Cluster, code: &str) -> bool {
+    codes(cluster).iter().any(|found| found.ends_with(code))
+}
+
+#[test]
+fn only_one_container_in_production_has_the_key() {
+    let readers = |target| {
+        let mut workloads = plan(&with_copy(|backups| backups), target).workloads;
+        workloads.retain(|own| own.secrets().any(|name| name.as_str().contains("offsite")));
+        Vec::from_iter(workloads.iter().map(|own| own.name.to_string()))
+    };
+    assert_eq!(readers("hosts"), ["backups-offsite"]);
+    assert!(readers("local").is_empty());
+}
+
+#[test]
+fn adding_it_leaves_postgresql_alone() {
+    let servers = |cluster: Cluster| {
+        let mut workloads = plan(&cluster, "hosts").workloads.into_iter();
+        let found: Option<Workload> = workloads.find(|own| own.name.as_str() == "pg");
+        format!("{:?}", found.expect("PostgreSQL"))
+    };
+    let before = servers(whole(WITH, |backups| backups.s3(bucket())));
+    assert_eq!(
+        servers(with_copy(|backups| backups.formerly_s3(bucket()))),
+        before
+    );
+    assert_eq!(servers(whole(WITH, |backups| backups)), before);
+}
+
+#[test]
+fn a_break_in_adds_the_upload_and_the_download_to_the_claims() {
+    let claim = |losing: &str, within: &str| {
+        let claim = Recovery::to(&Backups::new("backups").reference());
+        let claim = claim.of(&Patroni::new("pg").reference());
+        claim.losing(losing).within(within)
+    };
+    let refused = |cluster: Cluster| ["L0216", "L0217", "L1310"].map(|code| has(&cluster, code));
+    let strict = || with_copy(Backups::survives_break_in);
+    assert_eq!(
+        refused(with_copy(|backups| backups).recovers(claim("1m", "2m"))),
+        [false; 3]
+    );
+    assert_eq!(
+        refused(strict().recovers(claim("2m", "9m"))),
+        [true, true, false]
+    );
+    assert_eq!(refused(strict().recovers(claim("3m", "10m"))), [false; 3]);
+    let in_bucket = whole(WITH, |backups| backups.s3(bucket()).survives_break_in());
+    assert!(has(&in_bucket, "L1310"));
+}
+
+#[test]
+fn kubernetes_is_refused() {
+    assert!(has(&with_copy(|backups| backups).target("k3s"), "L1311"));
+}
+
+#[test]
+fn the_old_passphrase_is_kept_before_anything_else_changes() {
+    let plan = plan(&with_copy(|backups| backups), "hosts");
+    let mut rotations = plan.rotations.values();
+    let rotation = rotations.find(|own| own.secret.as_str() == "backups-pass");
+    let first = &rotation.expect("a rotation").turns[0];
+    assert!(matches!(first, RotationStep::Tell { command, .. } if command[2] == "keep-passphrase"));
+}
