@@ -290,7 +290,8 @@ impl<'a> Run<'a> {
         journal: &Journal,
         journals: &Journals,
     ) -> Result<Journal, Failure> {
-        if journal.command != self.request.typed {
+        let has_other_options = journal.command != self.request.typed;
+        if has_other_options && !site::may_choose_again(self, journal) {
             refuse(vec![journal.refusal()])?;
         }
         if !self
@@ -305,6 +306,10 @@ impl<'a> Run<'a> {
             )])?;
         }
         let mut journal = journal.clone();
+        if has_other_options {
+            journal.command.clone_from(&self.request.typed);
+            journal.values = self.request.values(&self.cluster.plan, self.automation)?.0;
+        }
         // The release that began it may have had fewer.
         for parameter in &self.automation.parameters {
             journal.values.entry(parameter.name.clone()).or_default();

@@ -19,12 +19,12 @@ Examples:
 pub(crate) struct Arguments {
     #[command(flatten)]
     place: Where,
-    /// A component that is backed up [default: all of them]
+    /// A component that is backed up, or the off-site copy, such as `backups-offsite` [default: all of them]
     store: Option<String>,
     /// List the backups
     #[arg(long, conflicts_with_all = ["test", "plan"])]
     list: bool,
-    /// Run a restore test of the newest backup. It does not touch the live data
+    /// Run a restore test of the newest backup and of its off-site copy, and try that bucket's protection. It does not touch the live data
     #[arg(long)]
     test: bool,
     /// Show the steps, and change nothing

@@ -25,6 +25,8 @@ Examples:
   cargo xtask restore shop pg --to 2026-12-20T14:05:00Z            all of it, with a short downtime
   cargo xtask restore shop cache                                   its newest backup
   cargo xtask restore shop --site                                  everything, onto empty hosts
+  cargo xtask restore shop --site --offsite '2 days ago'           from the off-site copy as it was then
+  cargo xtask restore shop --monthly 2026-03                       get old backups back, to restore from
 
 Before anything stops, it checks the time, the backups and the disk, and says what will be lost.
 If it is interrupted, the same command resumes it; until then `rollout` refuses.")]
@@ -42,7 +44,7 @@ pub(crate) struct Arguments {
     /// Restore only this database, beside the live one; with `--table`, that table's database
     #[arg(long)]
     database: Option<String>,
-    /// Replace the live table or database with the restored one
+    /// Replace the live table or database with the restored one; with `--offsite` or `--monthly`, the repository's backups with the copy
     #[arg(long, conflicts_with = "discard")]
     swap: bool,
     /// Add the restored rows that the live tables lack, in one transaction and without triggers
@@ -63,6 +65,12 @@ pub(crate) struct Arguments {
     /// Set up empty hosts, restore every store, and start everything
     #[arg(long, conflicts_with_all = ["store", "table", "database", "swap", "discard", "only", "past", "dump"])]
     site: bool,
+    /// Download the off-site copy as it was at this time. Without `--site`, this only adds its backups to the repository
+    #[arg(long, value_name = "TIME")]
+    offsite: Option<String>,
+    /// The same for the monthly off-site copy from the beginning of this month, such as `2026-03`
+    #[arg(long, value_name = "MONTH", conflicts_with = "offsite", value_parser = month)]
+    monthly: Option<String>,
     /// With `--site`: copy the images in this folder to hosts that cannot reach a registry
     #[arg(long, value_name = "FOLDER", requires = "site")]
     images: Option<Utf8PathBuf>,
@@ -91,6 +99,9 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             cluster.on.name()
         )));
     }
+    if arguments.offsite.is_some() || arguments.monthly.is_some() {
+        must_suit_offsite(&cluster, arguments)?;
+    }
     let verb = if arguments.site {
         "restore-site"
     } else {
@@ -101,6 +112,8 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         .options("table", &arguments.table)
         .option("only", arguments.only.as_deref())
         .option("to", arguments.to.as_deref())
+        .option("offsite", arguments.offsite.as_deref())
+        .option("monthly", arguments.monthly.as_deref())
         .option("dump", arguments.dump.as_deref().map(Utf8Path::as_str))
         .flag("past", arguments.past)
         .flag("merge", arguments.merge)
@@ -126,6 +139,37 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         dump.finish()?;
     }
     Ok(verdict)
+}
+
+fn month(text: &str) -> Result<String, String> {
+    match format!("{text}-01").parse::<jiff::civil::Date>() {
+        Ok(_) if text.len() == "2026-03".len() => Ok(text.to_owned()),
+        Ok(_) | Err(_) => Err("write the year and the month, such as `2026-03`".to_owned()),
+    }
+}
+
+fn must_suit_offsite(cluster: &Running, arguments: &Arguments) -> Result<(), Failure> {
+    let (folder, on) = (&cluster.plan.folder, cluster.on.name());
+    let all = cluster.plan.details.automations().map(|(_, own)| own);
+    let copies =
+        Vec::from_iter(all.filter(|own| own.parameters.iter().any(|one| one.name == "offsite")));
+    if copies.is_empty() {
+        return Err(Failure::Usage(format!(
+            "{folder} has no off-site copy on {on}: `.offsite(…)` of its backups makes one on hosts"
+        )));
+    }
+    let store = arguments.store.as_ref();
+    let restores_data = store.is_some_and(|name| copies.iter().all(|own| own.subject != *name))
+        || [&arguments.to, &arguments.database, &arguments.only]
+            .into_iter()
+            .any(Option::is_some)
+        || !arguments.table.is_empty();
+    if restores_data && !arguments.site {
+        return Err(Failure::Usage(format!(
+            "this takes two commands: first `cargo xtask restore {folder}` with only `--offsite` or `--monthly`, which adds that copy's backups to the repository, and then this one without that option"
+        )));
+    }
+    Ok(())
 }
 
 /// A file that only its owner can read, and that gets its name once it is complete.

@@ -79,6 +79,14 @@ pub(super) fn roll_out(run: &Run<'_>, effect: Effect) -> Result<(), Failure> {
     })
 }
 
+/// Whether a site's restore may go on with other options. Only hosts that are set up can tell that a time has no backup.
+pub(super) fn may_choose_again(run: &Run<'_>, journal: &Journal) -> bool {
+    let first = |effect| run.steps().iter().position(|step| step.effect == effect);
+    journal.title == run.title()
+        && first(Effect::SetUp).is_some()
+        && first(Effect::Destroy).is_some_and(|writes| journal.done < writes)
+}
+
 /// Until data is written, a resumed procedure goes on from the set-up with today's secrets: it may have stopped at a wrong passphrase.
 pub(super) fn rewind(run: &Run<'_>, journal: &mut Journal) -> Result<(), Failure> {
     let first = |effect| run.steps().iter().position(|step| step.effect == effect);
