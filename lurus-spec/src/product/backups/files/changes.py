@@ -22,6 +22,14 @@ def left(site, keepers):
     return sorted(copied - site["stores"].keys() | archived - described)
 
 
+def is_still_needed(site, name):
+    """Whether it is a removed worker group of Citus, whose coordinator can still be restored to a time when the group ran."""
+    coordinator = name.rpartition("-worker-")[0]
+    if len(site["stores"].get(coordinator, {}).get("archives", [])) < 2:
+        return False
+    return any(oldest["timestamp"]["stop"] <= archive.state(name)[1] for oldest in archive.backups(coordinator)[:1])
+
+
 def compare(site, keepers):
     """A line for each difference. What follows a tab is a command that fixes it."""
     owner.claim(site)
@@ -33,6 +41,8 @@ def compare(site, keepers):
         for line in archive.corruption(store.get("archives", [])):
             print(line)
     for name in left(site, keepers):
+        if is_still_needed(site, name):
+            continue
         print(f"{name} has backups but is no longer backed up\tpython3 {HERE}/backups.py forget {name}")
     for folder in sorted(os.listdir(VOLUME)):
         if f"{VOLUME}/{folder}".startswith(ASIDE):
