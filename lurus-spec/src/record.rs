@@ -432,11 +432,12 @@ impl Record {
                 let left = left.and_then(|(left, before)| left.of(before, after, all_after));
                 // Only things with data are paired with one of another name.
                 let loses_data = both.is_some() && left.is_some();
-                let is_danger = is_replaced || loses_data || too_far.is_some() || default.is_some();
                 let priced = new.costs.get(subject).and_then(|costs| {
                     let values = [before, after].map(|said| Some(said?.value.as_str()));
                     costs(option, values[0], values[1])
                 });
+                let is_in_data = default.is_some() && priced.is_none();
+                let is_danger = is_replaced || loses_data || too_far.is_some() || is_in_data;
                 changes.push(Change {
                     subject: subject.clone(),
                     option: option.to_owned(),
