@@ -116,6 +116,8 @@ fn clusters() -> [Cluster; 5] {
             .on([NODES[2]])
             .datasource(&prometheus),
     );
+    let history = Prometheus::new("history").on([NODES[2]]);
+    others.add(history.federating(&prometheus));
     others.add(NodeExporter::new("hosts").on(NODES));
     others.add(ClickHouse::new("logs").on([NODES[0]]));
     others.add(Streaming::new("ledger").on(NODES).database("ledger"));
