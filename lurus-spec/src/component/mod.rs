@@ -175,6 +175,12 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
         None
     }
 
+    /// The same for the backups that an intruder on the hosts cannot destroy, if its description claims that it survives one. Recovery
+    /// claims are then checked against this instead. Stores are still configured by [`Component::promises`].
+    fn promises_after_break_in(&self, _site: &Site<'_>, _store: &Name) -> Option<Promise> {
+        None
+    }
+
     /// Its routes as a built-in proxy, or its probes as an application.
     #[doc(hidden)]
     fn http_role(&self) -> Http {
