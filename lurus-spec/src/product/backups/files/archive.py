@@ -206,7 +206,11 @@ def renew(site, new, old):
 
 def listed(folder):
     """The names in a folder of the archives."""
-    return json.loads(pgbackrest(None, "repo-ls", folder, "--output=json")).keys() - {"."}
+    found = json.loads(pgbackrest(None, "repo-ls", folder, "--output=json"))
+    # Taken for an empty folder, it would leave the keys with the old passphrase, and nobody would know.
+    if found.get(".", {}).get("type") == "file":
+        raise Problem(f"the object store reports the folder {folder} as a file, so pgBackRest cannot list it")
+    return found.keys() - {"."}
 
 
 def repo_get(path, word, *options):
