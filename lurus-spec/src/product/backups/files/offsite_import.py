@@ -52,7 +52,7 @@ def run(site: s3.Site) -> None:
         if not has_backups(tree):
             raise Problem(f"the bucket {client.bucket} has no backups of {site['cluster']}: correct `.formerly_s3(…)`, or remove it")
         offsite_keys.open_with_current(site, Bucket(site), tree)
-        if why := offsite_restore.conflict(site, tree):
+        if why := offsite_restore.conflict(tree):
             raise Problem(why)
         offsite_restore.merge(site, tree)
         shutil.rmtree(tree)

@@ -3,6 +3,7 @@
 The object `owner` has three words: the cluster, a random ID of the repository's volume, and the generation of its backups.
 """
 
+import changes
 from offsite_bucket import ROOT, Bucket
 from offsite_state import FOLDER, State, token
 from repository import Problem
@@ -46,4 +47,6 @@ def claim(site: Site, bucket: Bucket, generation: str | None = None) -> None:
 def take_over(site: Site, bucket: Bucket) -> None:
     """Lets the next upload replace the present owner. It writes nothing there, so a restore also works with a key that can only read."""
     must_be_of_cluster(site, bucket)
-    State(site).write("take-over", owner=current(bucket))
+    found = current(bucket)
+    changes.end_generation()
+    State(site).write("take-over", owner=found)

@@ -15,7 +15,7 @@ from former import Former
 from offsite_bucket import TREES, Bucket
 from offsite_download import Download, find
 from offsite_state import FOLDER, WORK, State
-from offsite_upload import has_backups, keep_full_backups, link, stanzas
+from offsite_upload import has_backups, keep_full_backups, link, stanzas, store_of
 from repository import HELD, PASS, VOLUME, Problem, locked, pgbackrest_in, variable, write_whole
 from restic import Restic
 from s3 import Site
@@ -34,14 +34,9 @@ def keys_of(root: str, stanza: str) -> set[bytes]:
     return set(re.findall(rb'^cipher-pass=.*|^\d+=\{"db-id":\d+', text, re.MULTILINE))
 
 
-def described(site: Site, tree: str) -> list[str]:
-    """The stanzas of a copy that the cluster can restore."""
-    return [stanza for store in site["stores"].values() for stanza in store.get("archives", []) if stanza in stanzas(tree)]
-
-
-def conflict(site: Site, tree: str) -> str | None:
+def conflict(tree: str) -> str | None:
     """Why the backups of a copy cannot stand beside those of the repository."""
-    for stanza in described(site, tree):
+    for stanza in sorted(set(stanzas(tree)) & set(stanzas(VOLUME))):
         if not keys_of(tree, stanza) <= keys_of(VOLUME, stanza):
             return f"the repository has other encryption keys or another database system for {stanza}"
         for path in glob.glob(f"{tree}/pgbackrest/archive/{stanza}/*/*.history"):
@@ -59,18 +54,17 @@ def conflict(site: Site, tree: str) -> str | None:
 
 def merge(site: Site, tree: str) -> None:
     """Adds the backups that the repository lacks, and changes none that it has."""
-    for name, store in site["stores"].items():
-        for stanza in set(store.get("archives", [])) & set(stanzas(tree)):
-            with locked(name):
-                link(tree, VOLUME, f"pgbackrest/archive/{stanza}")
-                for manifest in sorted(glob.glob(f"{tree}/pgbackrest/backup/{stanza}/*/backup.manifest")):
-                    backup = os.path.relpath(os.path.dirname(manifest), tree)
-                    # A backup appears as a whole, or pgBackRest would list a part of it.
-                    if not os.path.exists(f"{VOLUME}/{backup}"):
-                        os.rename(f"{tree}/{backup}", f"{VOLUME}/{backup}")
-                    else:
-                        link(tree, VOLUME, backup)
-                keep_full_backups(VOLUME, stanza, ALL)
+    for stanza in stanzas(tree) if os.path.exists(archive.CONFIG) else []:
+        with locked(store_of(site, stanza)):
+            link(tree, VOLUME, f"pgbackrest/archive/{stanza}")
+            os.makedirs(f"{VOLUME}/pgbackrest/backup/{stanza}", exist_ok=True)
+            for manifest in sorted(glob.glob(f"{tree}/pgbackrest/backup/{stanza}/*/backup.manifest")):
+                backup = os.path.relpath(os.path.dirname(manifest), tree)
+                # A backup appears as a whole, or pgBackRest would list a part of it.
+                if not os.path.exists(f"{VOLUME}/{backup}"):
+                    os.rename(f"{tree}/{backup}", f"{VOLUME}/{backup}")
+            link(tree, VOLUME, f"pgbackrest/backup/{stanza}")
+            keep_full_backups(VOLUME, stanza, ALL)
     if glob.glob(f"{tree}/restic/snapshots/*"):
         restic = Restic(site, None)
         restic.check()
@@ -92,7 +86,6 @@ def replace(site: Site, bucket: Bucket, tree: str) -> None:
             state.write("replacing", is_unfinished=True)
             write_whole(KEYS_SETTLED, b"")
             changes.set_aside(TREES if has_backups(VOLUME) else [])
-            changes.end_generation()
             for top in TREES:
                 shutil.rmtree(f"{VOLUME}/{top}", ignore_errors=True)
                 if os.path.exists(f"{tree}/{top}"):
@@ -100,8 +93,8 @@ def replace(site: Site, bucket: Bucket, tree: str) -> None:
             state.write("replacing")
 
 
-def must_fit(site: Site, tree: str) -> None:
-    if why := conflict(site, tree):
+def must_fit(tree: str) -> None:
+    if why := conflict(tree):
         raise Problem(f"the copy cannot be added, because {why}. To set the repository's backups aside and use the copy instead, add `--swap`")
 
 
@@ -111,7 +104,7 @@ def check(site: Site, moment: str, month: str, swap: bool) -> None:
     with locked("offsite.restore"):
         Download(site, bucket, copy, TREE).keys()
         if not swap:
-            must_fit(site, TREE)
+            must_fit(TREE)
     print(f"Uses {copy}.")
 
 
@@ -126,7 +119,7 @@ def fetch(site: Site, moment: str, month: str, swap: bool) -> None:
         if swap:
             replace(site, bucket, TREE)
         else:
-            must_fit(site, TREE)
+            must_fit(TREE)
             merge(site, TREE)
         shutil.rmtree(TREE)
     for name, store in site["stores"].items():

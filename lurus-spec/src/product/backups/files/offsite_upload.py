@@ -33,7 +33,7 @@ CHANGED = """
 SELECT path FROM local LEFT JOIN remote USING (path) LEFT JOIN sent USING (path)
 WHERE (remote.etag = local.md5 OR (remote.etag = sent.etag AND sent.md5 = local.md5)) IS NOT TRUE
 """
-GONE = "SELECT path FROM remote WHERE path NOT IN (SELECT path FROM local)"
+GONE = "CREATE TABLE scratch.gone AS SELECT path FROM remote WHERE path NOT IN (SELECT path FROM local)"
 MISSING = "SELECT path FROM local LEFT JOIN remote USING (path) WHERE remote.size IS NOT local.size"
 # A segment gets its name some time after it was last written to.
 WAL_MARGIN = 120
@@ -66,6 +66,11 @@ def stanzas(root: str) -> list[str]:
     return sorted(path.split("/")[-2] for path in glob.glob(f"{root}/pgbackrest/backup/*/backup.info"))
 
 
+def store_of(site: Site, stanza: str) -> str:
+    """The name of its lock. A stanza that is no longer described has no store."""
+    return next((name for name, store in site["stores"].items() if stanza in store.get("archives", [])), stanza)
+
+
 def has_backups(root: str) -> bool:
     return any(glob.glob(f"{root}/{pattern}") for pattern in ["pgbackrest/backup/*/*/backup.manifest", "restic/snapshots/*", "copies/*/*"])
 
@@ -82,9 +87,8 @@ def signature() -> str:
 
 def freeze(site: Site, tree: str) -> None:
     """Holds one lock at a time and asks the bucket nothing, so no backup waits for longer than the links take."""
-    store_of = {stanza: name for name, store in site["stores"].items() for stanza in store.get("archives", [])}
     for stanza in stanzas(VOLUME):
-        with locked(store_of.get(stanza, stanza)):
+        with locked(store_of(site, stanza)):
             for kind in ["backup", "archive"]:
                 link(VOLUME, tree, f"pgbackrest/{kind}/{stanza}")
     with locked("restic.lock"):
@@ -168,13 +172,18 @@ def upload(site: Site, folder: str) -> None:
             # A provider can also damage an object without changing its ETag.
             if folder == "live" and state.time("damaged") > state.time("live"):
                 lists.executemany("UPDATE remote SET etag = '' WHERE path = ?", zip(state.read("damaged")["paths"]))
-            count = mirror(lists, bucket, tree, folder)
+            count = mirror(lists, bucket, tree, folder, continues=state.read(folder).get("generation") == own)
         written = bucket.written(f"{folder}/complete")[-1].time
         state.write(folder, time=began, generation=own, signature=marks, month=time.strftime("%Y-%m", time.gmtime(written)))
     print(f"the {folder} copy in the bucket {bucket.name} is complete; files uploaded: {count}", flush=True)
 
 
-def mirror(lists: sqlite3.Connection, bucket: Bucket, tree: str, folder: str) -> int:
+def delete_gone(lists: sqlite3.Connection, bucket: Bucket, folder: str) -> None:
+    for batch in batches(lists.execute("SELECT path FROM gone")):
+        rclone(bucket.client, "delete", "--no-traverse", bucket.remote(folder), files=batch)
+
+
+def mirror(lists: sqlite3.Connection, bucket: Bucket, tree: str, folder: str, continues: bool) -> int:
     """Returns the number of uploaded files."""
     # Versions have times in whole seconds. No change may get the time of a list, neither of the last one nor of this one.
     time.sleep(1.1)
@@ -182,8 +191,10 @@ def mirror(lists: sqlite3.Connection, bucket: Bucket, tree: str, folder: str) ->
     for batch in batches(lists.execute(CHANGED)):
         bucket.upload(tree, folder, batch)
         count += len(batch)
-    for batch in batches(lists.execute(GONE)):
-        rclone(bucket.client, "delete", "--no-traverse", bucket.remote(folder), files=batch)
+    lists.execute(GONE)
+    # Files of other backups must not pass for later WAL of this copy. Expired ones are the later WAL of the previous copy, and go last.
+    if not continues:
+        delete_gone(lists, bucket, folder)
     list_remote(lists, bucket, folder)
     if missing := lists.execute(MISSING).fetchone():
         raise Problem(f"the bucket {bucket.name} does not list {folder}/{missing[0]} after its upload")
@@ -192,6 +203,8 @@ def mirror(lists: sqlite3.Connection, bucket: Bucket, tree: str, folder: str) ->
         lists.execute("INSERT INTO sent SELECT local.*, etag FROM local JOIN remote USING (path)")
     time.sleep(1.1)
     bucket.put(f"{folder}/complete", manifest(lists))
+    if continues:
+        delete_gone(lists, bucket, folder)
     return count
 
 
