@@ -49,7 +49,9 @@ fn backups<'a>(
             all.push(Backup {
                 store,
                 keeper,
-                promise: keeper.promises(site, store),
+                promise: keeper
+                    .promises_after_break_in(site, store)
+                    .or_else(|| keeper.promises(site, store)),
                 claim: Recovery::about(&cluster.recovers, store, name_of(keeper)),
             });
         }

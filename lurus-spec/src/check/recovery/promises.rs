@@ -12,7 +12,7 @@ pub(super) const LOSING: Rule = Rule {
     ensures: "Ensure backups are made often enough for the claimed recovery point objective (RPO).",
     explain: r#"A backup holds what was there when it was made. Everything that was written since then is lost if the backup is all that
 is left. With backups every 6 hours that take up to one hour, that is up to 7 hours of writes. A database with continuous
-WAL archiving loses only the WAL that was not archived yet.
+WAL archiving loses only the WAL that was not archived yet. With `.survives_break_in()`, the upload to the off-site bucket counts too.
 
 Claim an RPO that the schedule can meet, or back up more often. If only some components need it, give them a claim of their own:
 `cluster.recovers(Recovery::to(&backups).of(&pg).losing("1m").within("30m"))`."#,
@@ -26,6 +26,7 @@ pub(super) const WITHIN: Rule = Rule {
     explain: r#"Lost data is read from the repository, sent to its host and written there. The compiler assumes one minute to start and
 50 MiB a second for all data that there can be. This is conservative for current disks and networks, but no guarantee:
 restore tests measure how long it really takes, and the metric `backup_restore_duration_seconds` has the result.
+With `.survives_break_in()`, the download of all backups and all WAL counts too.
 
 Claim a time that the amount of data allows. If the backups are described with more data than there will be, lower that
 figure."#,

@@ -29,7 +29,10 @@ use crate::component::{
     Component, Copied, Data, Declaration, Files, Lowering, Means, Promise, Site,
 };
 use crate::literal::{Duration, LiteralError, Name, Port, Size, literal};
-use crate::model::{ComponentRef, Described as _, HostRef, Meta, Refused, Setting};
+use crate::model::{
+    ChangeCost, ChangeCosts, ComponentRef, Described as _, HostRef, Meta, OptionCost, Refused,
+    Setting,
+};
 use crate::plan::{
     Comparison, Details, Procedure, Rotation, Runs, Schedule, Symbol, Workload,
     has_token_characters,
@@ -301,18 +304,6 @@ impl Backups {
         )
     }
 
-    /// What a restore from the off-site copy adds to the RPO of a store, and to the data that it reads.
-    fn cost_of_break_in(&self, site: &Site<'_>, means: &Means) -> (Duration, Size) {
-        let upload = match means {
-            Means::Archive(_) => offsite::WAL_DELAY,
-            Means::Program(_) => self.runs(self.schedule_or_default().value).longest,
-        };
-        let (backups, days) = self.retained(site);
-        let backups = self.data_or_default().value.saturating_mul(backups);
-        let changes = self.changes_or_default().value.saturating_mul(days);
-        (upload, backups.saturating_add(changes))
-    }
-
     /// The task that makes backups of a store.
     fn copies_of(&self, store: &Name) -> Name {
         self.meta.derive(store.as_str())
@@ -388,6 +379,20 @@ impl Component for Backups {
         ]
     }
 
+    fn change_costs(&self) -> ChangeCosts {
+        // The key `s3` of the repository's own file says whether backups are left behind. This comparison could not: a host whose files
+        // have not changed still has the settings from before the import when `.formerly_s3(…)` is removed.
+        match self.offsite {
+            None => |_, _, _| None,
+            Some(_) => |option, _, after| {
+                (option == "s3" && after.is_none()).then_some(ChangeCost {
+                    cost: OptionCost::Recreate,
+                    told: Some("`.formerly_s3(…)` imports the bucket's backups; keep it until `status` says that it has"),
+                })
+            },
+        }
+    }
+
     fn differs_in_development(&self) -> bool {
         self.s3.is_some() || self.offsite.is_some()
     }
@@ -399,7 +404,7 @@ impl Component for Backups {
     fn promises(&self, site: &Site<'_>, store: &Name) -> Option<Promise> {
         let mut stores = self.stores(site).into_iter();
         let copied = stores.find(|known| known.name == store)?.copied;
-        let (mut losing, decided_by) = match copied.means {
+        let (losing, decided_by) = match copied.means {
             Means::Archive(_) => (self.archives_or_default(), "archives"),
             Means::Program(_) => {
                 let (schedule, origin) = self.schedule_or_default().into_parts();
@@ -409,16 +414,10 @@ impl Component for Backups {
                 (Setting::new(longest, origin), "schedule")
             }
         };
-        let mut read = self.data_or_default().value;
-        if self.survives_break_in.is_some() && self.offsite.is_some() {
-            let (upload, download) = self.cost_of_break_in(site, &copied.means);
-            losing.value = Duration::secs(losing.value.as_secs().saturating_add(upload.as_secs()));
-            read = read.saturating_add(download);
-        }
         Some(Promise {
             losing,
             decided_by,
-            back_within: Promise::time_for(read),
+            back_within: Promise::time_for(self.data_or_default().value),
             hosts: match self.s3.as_ref().or(self.offsite.as_ref()) {
                 Some(_) => Vec::new(),
                 None => self.host().into_iter().collect(),
@@ -428,6 +427,24 @@ impl Component for Backups {
                 .as_ref()
                 .map(|set| set.value.to_string()),
         })
+    }
+
+    fn promises_after_break_in(&self, site: &Site<'_>, store: &Name) -> Option<Promise> {
+        self.survives_break_in.as_ref().and(self.offsite.as_ref())?;
+        let mut promise = self.promises(site, store)?;
+        let mut stores = self.stores(site).into_iter();
+        let upload = match stores.find(|known| known.name == store)?.copied.means {
+            Means::Archive(_) => offsite::WAL_DELAY,
+            Means::Program(_) => self.runs(self.schedule_or_default().value).longest,
+        };
+        let losing = promise.losing.value.as_secs();
+        promise.losing.value = Duration::secs(losing.saturating_add(upload.as_secs()));
+        // The whole repository is downloaded, and then the data is restored from it.
+        let (backups, days) = self.retained(site);
+        let data = self.data_or_default().value.saturating_mul(backups + 1);
+        let changes = self.changes_or_default().value.saturating_mul(days);
+        promise.back_within = Promise::time_for(data.saturating_add(changes));
+        Some(promise)
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {

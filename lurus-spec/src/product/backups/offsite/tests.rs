@@ -1,10 +1,11 @@
 use crate::component::Cluster;
 use crate::fixture::{codes, plan};
-use crate::model::{Described as _, Recovery};
+use crate::model::{Described as _, OptionCost, Recovery};
 use crate::plan::{RotationStep, Workload};
 use crate::product::backups::tests::{WITH, whole};
 use crate::product::backups::{Backups, Bucket};
 use crate::product::postgres::Patroni;
+use crate::record::Record;
 
 fn bucket() -> Bucket {
     Bucket::new("https://s3.example.com", "offsite")
@@ -38,7 +39,9 @@ fn adding_it_leaves_postgresql_alone() {
     };
     let before = servers(whole(WITH, |backups| backups.s3(bucket())));
     assert_eq!(
-        servers(with_copy(|backups| backups.formerly_s3(bucket()))),
+        servers(with_copy(|backups| backups
+            .formerly_s3(bucket())
+            .survives_break_in())),
         before
     );
     assert_eq!(servers(whole(WITH, |backups| backups)), before);
@@ -64,6 +67,28 @@ fn a_break_in_adds_the_upload_and_the_download_to_the_claims() {
     assert_eq!(refused(strict().recovers(claim("3m", "10m"))), [false; 3]);
     let in_bucket = whole(WITH, |backups| backups.s3(bucket()).survives_break_in());
     assert!(has(&in_bucket, "L1310"));
+}
+
+#[test]
+fn leaving_a_bucket_endangers_its_backups_unless_they_are_imported() {
+    let before = Record::of(&whole(WITH, |backups| backups.s3(bucket())));
+    let is_danger = |after: Cluster| {
+        let changes = before.changes(&Record::of(&after));
+        assert!(
+            changes
+                .iter()
+                .all(|change| change.cost != Some(OptionCost::DataDanger))
+        );
+        let workloads = plan(&after, "hosts").workloads;
+        workloads
+            .iter()
+            .flat_map(|own| &own.key_costs)
+            .any(|cost| cost.key == "s3")
+    };
+    assert!(is_danger(with_copy(|backups| backups)));
+    assert!(!is_danger(with_copy(
+        |backups| backups.formerly_s3(bucket())
+    )));
 }
 
 #[test]
