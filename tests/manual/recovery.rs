@@ -42,7 +42,9 @@ fn a_test_runs_every_recovery_procedure() {
         }
     }
     // `runs ID COMMAND…` fails there unless the command runs that procedure to its end.
-    let script = fs::read_to_string("rollout/restore.sh").unwrap();
+    let script = ["rollout/restore.sh", "rollout/offsite.sh"]
+        .map(|file| fs::read_to_string(file).unwrap())
+        .concat();
     let runs = script
         .lines()
         .filter_map(|line| line.trim().strip_prefix("runs ")?.split(' ').next());

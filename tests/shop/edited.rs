@@ -7,12 +7,14 @@
 //! `WITHOUT_LOCAL_RANGE` removes `local` from the network, as in repositories before 0.5.0.
 //! With `WORKER_CRASHES=yes`, the worker of that application exits some seconds after each start.
 //! `MAILER` adds a service with a third-party secret. `BUCKET_URL` replaces both clusters with those of the test of restores.
+//! With `OFFSITE`, it is the object store of the cluster in `offsite.rs` instead.
 //! `FORMER` takes the description that release 0.4.0 wrote. `VARIANT` and `ACME_ROOT` are explained in `variants.rs`.
 //! Out: the commands, for the edited description.
 
 // The literal macros refer to this name.
 extern crate lurus as lurus_spec;
 
+mod offsite;
 mod recoverable;
 mod store;
 mod tutorial;
@@ -27,8 +29,11 @@ use lurus::prelude::*;
 
 fn main() -> ExitCode {
     lurus::run(|| {
-        if let Some(bucket) = variable("BUCKET_URL") {
-            return recoverable::clusters(bucket);
+        if let Some(bucket) = variable::<String>("BUCKET_URL") {
+            return match variable::<String>("OFFSITE") {
+                Some(stage) => vec![offsite::cluster(&stage, &bucket)],
+                None => recoverable::clusters(bucket),
+            };
         }
         if let Some(variant) = variable::<String>("VARIANT") {
             return vec![variants::cluster(&variant)];

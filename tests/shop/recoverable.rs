@@ -79,7 +79,7 @@ pub(crate) fn clusters(bucket: String) -> Vec<Cluster> {
     vec![shop, staging]
 }
 
-fn host(name: HostName, address: Ip) -> Host {
+pub(crate) fn host(name: HostName, address: Ip) -> Host {
     Host::new(name, 4, size!("16GiB"), size!("100GiB"))
         .at(name!("lan"), address)
         .disk_kind(DiskKind::Ssd)

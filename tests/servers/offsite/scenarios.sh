@@ -1,0 +1,378 @@
+#!/usr/bin/env bash
+# scenarios.sh SCENARIO: the off-site copy with the real programs. `run.sh` starts this in a container.
+bash /tmp/offsite/seaweedfs.sh /tmp/store 127.0.0.1 &
+store=$!
+python3 /tmp/offsite/proxy.py 2>/dev/null &
+# shellcheck source=tests/servers/restore/server.sh
+. /tmp/restore/server.sh
+export OFFSITE_KEY=hosts OFFSITE_KEY_SECRET=hosts-secret
+passphrase=one name=offsite
+
+repository() { env -u PGBACKREST_STANZA PGBACKREST_CONFIG="$PWD/pgbackrest.conf" PGBACKREST_REPO1_CIPHER_PASS=$passphrase "$@"; }
+offsite() { repository python3 offsite.py "$@"; }
+bucket() { PYTHONPATH=$PWD python3 /tmp/offsite/bucket.py http://127.0.0.1:8333 "$name" "$@"; }
+# describe STATEMENT: changes `site`, which is backups.json.
+describe() { python3 -c "import json; site = json.load(open('backups.json')); $1; json.dump(site, open('backups.json', 'w'))"; }
+with_site() { repository python3 -c "import json, metrics, offsite_upload; site = json.load(open('backups.json')); $1"; }
+send_wal() { with_site 'offsite_upload.upload_wal(site, set())'; }
+has_metric() { says 0 "$1" with_site 'print(metrics.text(site, True))'; }
+eventually() {
+    local end=$((SECONDS + 300))
+    until "$@" 2>/dev/null; do
+        [ $SECONDS -lt $end ]
+        sleep 1
+    done
+}
+add_row() { sql "INSERT INTO marks VALUES ($1)"; pgbackrest check; }
+back_up() { echo "$1" >/tmp/book; backups copy pg; backups copy shelf; }
+# The bucket's times are whole seconds.
+moment() { sleep 1.1 && now && sleep 1.1; }
+lose_disk() { rm -rf "${volume:?}"/{pgbackrest,restic,offsite,generation,metrics,side,before-*}; }
+protect() { bucket versioning; bucket lifecycle /tmp/lifecycle.json; bucket policy /tmp/bucket-policy.json; }
+restart_receiver() {
+    local process
+    for process in /proc/[0-9]*; do
+        [ "$(tr '\0' ' ' <"$process/cmdline")" != "pgbackrest server " ] || kill "${process##*/}"
+    done 2>/dev/null
+    sleep 1
+    repository pgbackrest server 2>/dev/null &
+    eventually pgbackrest repo-ls
+}
+# restores ROWS [TIME]
+restores() {
+    sh recover.sh /tmp/restored /tmp/socket "${2:-}" --archive-mode=off >said 2>&1
+    PGHOST=/tmp/socket gives "$1" "SELECT string_agg(n::text, ' ' ORDER BY n) FROM marks"
+    pg_ctl -s -D /tmp/restored -m immediate stop
+    rm -r /tmp/restored
+}
+has_book() { says 0 "book $1" backups restore shelf "${@:2}" --yes; }
+
+cat >shelf.sh <<'END'
+[ "$1" != copy ] || cp /tmp/book .
+echo "book $(cat book)"
+echo 1
+END
+describe "site['keep_seconds'] = 0; site['stores']['shelf'] = {'program': 'shelf.sh'}
+site['offsite'] = dict(endpoint='http://127.0.0.1:9000', bucket='offsite', region='us-east-1', uri_style='path', months=12, days=dict(live=30, monthly=372))"
+sql "CREATE TABLE marks (n int)"
+eventually bucket create
+
+# is_unprotected TEXT: the test finds this fault, and changes no setting.
+is_unprotected() {
+    local before
+    before=$(bucket settings)
+    says 1 "$1" offsite protection
+    [ "$(bucket settings)" = "$before" ]
+    has_metric "offsite_backup_protected 0"
+}
+
+protection() {
+    says 0 "protection NOT proven, tested never" offsite summary
+    says 1 "has no versioning" offsite live
+    is_unprotected "has no versioning"
+    OFFSITE_KEY_SECRET=wrong says 1 SignatureDoesNotMatch offsite live
+    OFFSITE_KEY=wrong says 1 InvalidAccessKeyId offsite protection
+    describe "site['offsite']['region'] = 'elsewhere'"
+    says 1 "expecting the region us-east-1. Write the bucket's region" offsite live
+    describe "site['offsite']['region'] = 'us-east-1'"
+    bucket versioning
+    says 1 "no backup yet" offsite live
+    [ -z "$(bucket versions)" ]
+    is_unprotected "can delete versions;"
+    protect
+    says 0 "is protected" offsite protection
+    has_metric "offsite_backup_protected 1"
+    with_site "import offsite_state, time; offsite_state.State(site).write('protection.result', time=time.time() - 3 * 86400)"
+    says 0 "NOT proven, tested 3 days ago" offsite summary
+    bucket policy <(sed 's/s3:Delete\*/s3:DeleteBucketPolicy/' /tmp/bucket-policy.json)
+    is_unprotected "in a batch"
+    bucket policy <(sed 's/s3:Delete\*/s3:DeleteObject*/' /tmp/bucket-policy.json)
+    is_unprotected "its own deletion"
+    bucket policy <(sed 's/s3:Put\*/s3:PutBucketPolicy/' /tmp/bucket-policy.json)
+    is_unprotected "can change the lifecycle rules"
+    protect
+    bucket lifecycle <(sed s/372/7/ /tmp/lifecycle.json)
+    is_unprotected "monthly/ after only 7 days"
+
+    name=locked
+    describe "site['offsite']['bucket'] = 'locked'"
+    says 1 NoSuchBucket offsite live
+    bucket create
+    bucket versioning
+    bucket lock
+    is_unprotected "can delete versions;"
+    protect
+    says 0 "is protected" offsite protection
+    back_up 1
+    offsite live
+    describe "site['cluster'] = 'other'"
+    for command in live protection take-over "fetch-site 2030-01-01"; do
+        # shellcheck disable=SC2086
+        says 1 "copy of the cluster 'test'" offsite $command
+    done
+}
+
+break_in() {
+    local early before during versions
+    protect
+    early=$(moment)
+    back_up 1
+    add_row 1
+    offsite live
+    says 0 "files uploaded: 0" offsite live
+    bucket overwrite live/restic/config
+    says 0 "files uploaded: 1" offsite live
+    sleep 1
+    add_row 2
+    send_wal
+    before=$(moment)
+    bucket overwrite live/pgbackrest/
+    during=$(moment)
+    bucket wipe
+    lose_disk
+
+    # A new repository leaves the bucket alone, also once it has backups.
+    versions=$(bucket versions)
+    back_up 9
+    says 1 "another repository" offsite live
+    send_wal
+    [ "$(bucket versions)" = "$versions" ]
+    says 1 "add \`--swap\`" offsite can-fetch "$before" "" ""
+    stop
+    lose_disk
+
+    says 1 "was overwritten or deleted at" offsite fetch-site
+    offsite can-fetch "$(grep -oP "offsite '\K[^']+" said)" "" yes
+    says 1 "before the oldest complete copy" offsite fetch-site "$early"
+    says 1 "damaged or overwritten" offsite fetch-site "$during"
+    passphrase=wrong says 1 "another passphrase" offsite fetch-site "$before"
+    [ ! -e $volume/pgbackrest ]
+    offsite fetch-site "$before"
+    restores "1 2"
+    has_book 1
+    says 0 "is not used" offsite fetch-site
+
+    offsite live
+    lose_disk
+    offsite fetch-site
+    restores "1 2"
+    bucket expire /bundle/
+    says 1 "missing or damaged files" offsite fetch-site "$before"
+    restores "1 2"
+}
+
+# Kills an upload after each write. Every backup expires the one before, so it also deletes.
+killed_after_each_write() {
+    local job times=() time
+    while true; do
+        rm -f /tmp/stalled
+        # Once the list is written, each run writes that again before it deletes.
+        echo $(($(bucket versions live/complete | wc -l) > 1 ? 2 : 1)) >/tmp/allowed
+        set -m
+        offsite live &
+        job=$!
+        set +m
+        until [ -e /tmp/stalled ] || ! kill -0 $job 2>/dev/null; do sleep 0.1; done
+        [ -e /tmp/stalled ] || break
+        kill -KILL -- -$job
+        wait $job 2>/dev/null || true
+        times+=("$(now)")
+    done
+    wait $job
+    rm /tmp/allowed
+    echo "figures: the upload was killed ${#times[@]} times"
+    [ ${#times[@]} -gt 10 ]
+    for time in "${times[@]}"; do
+        offsite fetch-site "$time" >said
+        restores "$1"
+        backups restore shelf --yes >said
+    done
+    offsite fetch-site "$(moment)"
+}
+
+killed() {
+    protect
+    back_up 1
+    add_row 1
+    offsite live
+    sleep 1
+    add_row 2
+    send_wal
+    back_up 2
+    killed_after_each_write "1 2"
+    restores "1 2"
+    has_book 2
+
+    # The WAL of a repository with other keys must not get into the old copy.
+    backups start-over
+    back_up 3
+    add_row 3
+    send_wal
+    echo 8 >/tmp/allowed
+    says 124 "" repository timeout 25 python3 offsite.py live
+    [ -e /tmp/stalled ]
+    rm /tmp/allowed
+    offsite fetch-site "$(moment)"
+    restores "1 2"
+}
+
+rotate() {
+    printf '%s\n' "$1" $passphrase | offsite keep-passphrase
+    printf '%s\n' "$1" $passphrase | backups renew
+    passphrase=$1
+    restart_receiver
+}
+
+old_copies() {
+    local old month
+    month=$(date +%Y-%m)
+    protect
+    PGBACKREST_REPO1_RETENTION_FULL=2 back_up 0
+    PGBACKREST_REPO1_RETENTION_FULL=2 back_up 1
+    add_row 1
+    old=$(moment)
+    add_row 2
+    offsite monthly
+    [ "$(labels | wc -l) $(bucket versions monthly/ | grep -c 'F/backup.manifest ')" = "2 1" ]
+    rotate two
+    rotate three
+    bucket overwrite passphrases/
+    add_row 3
+    back_up 2
+    add_row 4
+    offsite monthly
+    says 1 "before the oldest backup" backups can-restore pg "$old" --only
+    says 1 "choose one of $month" offsite can-fetch "" 2001-01 ""
+    offsite fetch "" "$month" ""
+    offsite fetch "" "$month" ""
+    back_up 3
+    restores 1 "$old"
+    restores "1 2 3 4"
+    has_book 3
+    has_book 1 "$old"
+    echo 0 >$volume/lock/offsite.held-until
+    back_up 4
+    [ "$(labels | wc -l)" = 1 ]
+
+    stop
+    bucket wipe
+    lose_disk
+    offsite fetch-site "" "$month"
+    restores "1 2"
+    has_book 1
+}
+
+is_clean() { offsite compare >said && [ ! -s said ]; }
+has_newest_wal() { [ -n "$(bucket versions "$(sql 'SELECT last_archived_wal FROM pg_stat_archiver')")" ]; }
+
+outage() {
+    local began
+    protect
+    back_up 1
+    says 1 "off-site container does not run" backups try shelf
+    offsite serve &
+    eventually says 0 "monthly copy" offsite list
+    says 0 "the off-site copy of pg" backups try pg
+    says 0 "the off-site copy of shelf" backups try shelf
+    is_clean
+    : >/tmp/requests
+    add_row 1
+    began=$SECONDS
+    eventually has_newest_wal
+    echo "figures: a WAL segment arrived after $((SECONDS - began)) s, with these requests: $(cut -d ' ' -f 1 /tmp/requests | xargs)"
+    [ "$(wc -l </tmp/requests)" = 2 ]
+
+    kill -STOP $store
+    sql "SELECT pg_stat_reset_shared('archiver')"
+    back_up 2
+    backups try shelf >/tmp/tried 2>&1 &
+    sleep 15
+    began=$SECONDS
+    add_row 2
+    back_up 3
+    echo "figures: while the bucket hung, WAL and two backups took $((SECONDS - began)) s"
+    # They have ended before the upload has given up.
+    has_metric "offsite_backup_failing 0"
+    gives 0 "SELECT failed_count FROM pg_stat_archiver"
+    eventually has_metric "offsite_backup_failing 2"
+    says 0 "cannot be reached" offsite compare
+    eventually grep "its off-site copy has not" /tmp/tried
+    kill -CONT $store
+    backups try shelf
+    eventually is_clean
+    eventually has_newest_wal
+}
+
+# `.s3(…)` in a bucket with Object Lock, and the change from there.
+from_s3() {
+    local old versions
+    protect
+    name=former
+    bucket create
+    bucket versioning
+    bucket lock
+    export PGBACKREST_REPO1_S3_KEY=hosts PGBACKREST_REPO1_S3_KEY_SECRET=hosts-secret FORMER_KEY=hosts FORMER_KEY_SECRET=hosts-secret
+    sed -i.disk 's|^repo1-path=.*|repo1-path=/test/pgbackrest\nrepo1-type=s3\nrepo1-s3-endpoint=http://127.0.0.1:9000\nrepo1-s3-bucket=former\nrepo1-s3-region=us-east-1\nrepo1-s3-uri-style=path|' pgbackrest.conf
+    describe "site['s3'] = site['offsite'] | {'bucket': 'former'}; site['s3_uri_style'] = 'path'"
+    restart_receiver
+    PGBACKREST_REPO1_S3_KEY_SECRET=wrong says 1 SignatureDoesNotMatch backups take-over
+    back_up 1
+    # SeaweedFS does that in a bucket with versioning.
+    says 1 "as a file" backups renew <<<$'two\none'
+    add_row 1
+    old=$(moment)
+    add_row 2
+    versions=$(bucket versions)
+
+    unset PGBACKREST_REPO1_S3_KEY PGBACKREST_REPO1_S3_KEY_SECRET
+    sed s/retention-full=1/retention-full=9/ pgbackrest.conf.disk >pgbackrest.conf
+    describe "site['formerly_s3'], site['s3'] = site['offsite'], None"
+    restart_receiver
+    says 1 "has no backups of test" backups check
+    describe "site['formerly_s3']['bucket'] = 'former'"
+    backups check
+    add_row 3
+    back_up 2
+    says 0 "still being imported" offsite compare
+    offsite import
+    says 0 "remove \`.formerly_s3" offsite compare
+    [ "$(bucket versions)" = "$versions" ]
+    offsite live
+    stop
+    lose_disk
+    offsite fetch-site
+    backups check
+    restores 1 "$old"
+    restores "1 2 3"
+    has_book 1 "$old"
+}
+
+# measured LABEL STATEMENT: prints the peak memory of Python, and of its largest child.
+measured() {
+    local began=$SECONDS peaks
+    peaks=$(with_site "import offsite, offsite_download as d, resource
+$2
+print(*(resource.getrusage(who).ru_maxrss >> 10 for who in [resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN]), sep=' + ')" | tail -n 1)
+    echo "figures: $1 of $FILES files: $peaks MiB, $((SECONDS - began)) s"
+}
+
+# A benchmark, with FILES small files that are named like WAL segments, and one that is uploaded in parts.
+memory() {
+    protect
+    back_up 1
+    describe "site['offsite']['endpoint'] = 'http://127.0.0.1:8333'"
+    python3 - $volume/pgbackrest/archive/pg/*-1 "$FILES" <<'END'
+import pathlib, sys
+for number in range(256, 256 + int(sys.argv[2])):
+    folder = pathlib.Path(sys.argv[1], f"00000001{number >> 8:08X}")
+    folder.mkdir(exist_ok=True)
+    (folder / f"{folder.name}{number & 255:08X}-{number:040x}.zst").write_text(str(number))
+END
+    head -c 250M /dev/urandom >$volume/restic/data/00/large
+    measured "the first upload" "offsite.main(['live'])"
+    measured "an unchanged upload" "offsite.main(['live'])"
+    says 0 "files uploaded: 0" offsite live
+    measured "a download" "bucket = d.Bucket(site); whole = d.Download(site, bucket, d.find(site, bucket), '$volume/side/whole'); whole.keys(); whole.rest()"
+}
+
+"$1"
