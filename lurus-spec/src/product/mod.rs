@@ -209,8 +209,9 @@ pub(crate) fn relax_health_checks(
         || own.is::<redis::Redis>()
         || own.is::<redis::RedisCluster>();
     for workload in workloads {
-        let can_restart =
-            is_monitoring || ((is_store || is_proxy) && workload.members.len() > 1) || (is_proxy && may_grow);
+        let can_restart = is_monitoring
+            || ((is_store || is_proxy) && workload.members.len() > 1)
+            || (is_proxy && may_grow);
         if let Some(health) = workload.health.as_mut().filter(|_| can_restart) {
             // As long as three checks that hang take at the usual interval.
             (health.interval, health.retries) = (Duration::secs(45), 1);

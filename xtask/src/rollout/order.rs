@@ -20,7 +20,7 @@ pub(super) fn reloads_first(actions: &mut [Action<'_>], fences: bool, carried: &
         Action::OpenFirewall(_) | Action::System { .. } | Action::Move(_) => 0,
         Action::Reload(..) => 1,
         Action::CloseFirewall(_) if fences => 2,
-Action::Start(component, ..) if carried.contains(component) => 3,
+        Action::Start(component, ..) if carried.contains(component) => 3,
         Action::Start(..)
         | Action::Exchange(..)
         | Action::Configure(..)

@@ -141,11 +141,24 @@ impl Rollout<'_> {
         let departures = &change.departures;
         // An interrupted run may have stopped all members of a former host.
         if departures.leave_a_gap() || !observed.former.is_empty() && departures.late.is_empty() {
-            let watchers = self.plan.order.iter().filter(|turn| turn.watches).map(|turn| &turn.component);
-let carried = watchers.filter(|component| {
-departures.early.iter().any(|one| one.is_carried && !one.is_on_former_host && one.workload.component == **component)
-});
-order::reloads_first(&mut actions, !departures.orphaned.is_empty(), &Vec::from_iter(carried));
+            let watchers = self
+                .plan
+                .order
+                .iter()
+                .filter(|turn| turn.watches)
+                .map(|turn| &turn.component);
+            let carried = watchers.filter(|component| {
+                departures.early.iter().any(|one| {
+                    one.is_carried
+                        && !one.is_on_former_host
+                        && one.workload.component == **component
+                })
+            });
+            order::reloads_first(
+                &mut actions,
+                !departures.orphaned.is_empty(),
+                &Vec::from_iter(carried),
+            );
         }
         order::with_settings(
             actions,

@@ -111,9 +111,12 @@ impl Trial<'_> {
                 numbers.is_sorted() || self.fault.has_dead_host,
                 "a finished stage was repeated"
             );
-} else if *operation == Operation::Grow && is_orderly {
-let log = self.site.must("cargo xtask logs shop backups-1")?;
-ensure!(!log.contains(" missing"), "the WAL archive has a gap:\n{log}");
+        } else if *operation == Operation::Grow && is_orderly {
+            let log = self.site.must("cargo xtask logs shop backups-1")?;
+            ensure!(
+                !log.contains(" missing"),
+                "the WAL archive has a gap:\n{log}"
+            );
         } else if *operation == Operation::Switchover {
             ensure!(promotions > 0, "the primary is the same");
         } else if *operation == Operation::Backup {
