@@ -56,7 +56,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: node-2
-      lurus.config: "2c4d5c37a611cbe8"
+      lurus.config: "178994a5ac659e87"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     pull_policy: never

@@ -55,7 +55,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-1
-      lurus.config: "989a39f211078081"
+      lurus.config: "dc5a2aaf1010152d"
   consul-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -110,7 +110,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-2
-      lurus.config: "f0ff26731e7e3cfb"
+      lurus.config: "3880159b9d0a158d"
   consul-3:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -165,7 +165,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-3
-      lurus.config: "68966024c126408f"
+      lurus.config: "97bd4ea507795d1f"
 networks:
   app:
     ipam:

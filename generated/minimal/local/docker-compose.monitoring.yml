@@ -55,7 +55,7 @@ services:
     labels:
       lurus.component: alertmanager
       lurus.host: node-1
-      lurus.config: "eb5d7b8fb07d09a9"
+      lurus.config: "7d665c46bcd6afdc"
   alertmanager-2:
     image: "prom/alertmanager:v0.35.1"
     command:
@@ -110,7 +110,7 @@ services:
     labels:
       lurus.component: alertmanager
       lurus.host: node-2
-      lurus.config: "eb5d7b8fb07d09a9"
+      lurus.config: "7d665c46bcd6afdc"
   alertmanager-3:
     image: "prom/alertmanager:v0.35.1"
     command:
@@ -165,7 +165,7 @@ services:
     labels:
       lurus.component: alertmanager
       lurus.host: node-3
-      lurus.config: "eb5d7b8fb07d09a9"
+      lurus.config: "7d665c46bcd6afdc"
   clickhouse-1:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     user: "101:101"
@@ -311,7 +311,7 @@ services:
     labels:
       lurus.component: federation
       lurus.host: node-3
-      lurus.config: "7465c5464701ceaa"
+      lurus.config: "f695c8d5fe8d8596"
   grafana-1:
     image: "grafana/grafana:12.4.15"
     user: "472:0"
@@ -331,6 +331,7 @@ services:
       GF_SERVER_HTTP_PORT: "3001"
       GF_UNIFIED_ALERTING_ENABLED: "false"
       GF_USERS_ALLOW_SIGN_UP: "false"
+      GOMEMLIMIT: "805306368B"
     volumes:
       - "./config/grafana-1/datasources:/etc/grafana/provisioning/datasources:ro"
       - "./config/grafana-1/dashboards:/etc/grafana/provisioning/dashboards:ro"
@@ -358,13 +359,13 @@ services:
     restart: unless-stopped
     read_only: true
     tmpfs:
-      - "/tmp:size=256m"
+      - "/tmp:size=512m"
     cap_drop:
       - ALL
     security_opt:
       - "no-new-privileges:true"
     stop_grace_period: "30s"
-    mem_limit: "512m"
+    mem_limit: "1g"
     ulimits:
       nofile: 1024
     logging:
@@ -375,7 +376,7 @@ services:
     labels:
       lurus.component: grafana
       lurus.host: node-3
-      lurus.config: "962996c27e805d0e"
+      lurus.config: "3d0ff2291ca56aa0"
   node-exporter-node-1:
     image: "prom/node-exporter:v1.12.1"
     command:
@@ -568,7 +569,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-1
-      lurus.config: "498779bd1e9eee03"
+      lurus.config: "73a2942f0a43b2cf"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     command:
@@ -623,7 +624,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-2
-      lurus.config: "291216a242403c2d"
+      lurus.config: "1dfe6248a9380882"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

@@ -58,7 +58,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-1
-      lurus.config: "b3e6b8df653a83f6"
+      lurus.config: "6faf81f9eb123d25"
   nats-2:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"
@@ -116,7 +116,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-2
-      lurus.config: "25e5e47a5f1906d1"
+      lurus.config: "2d2665e76bf768e8"
   nats-3:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"
@@ -174,7 +174,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-3
-      lurus.config: "182269541ba0b231"
+      lurus.config: "c1c60ab93ed13cd8"
   nats-exporter-1:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"

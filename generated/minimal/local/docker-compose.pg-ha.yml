@@ -403,7 +403,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "6be4af9a9632771a"
+      lurus.config: "e1e29a8c2abb34a7"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -471,7 +471,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "69ef4f1c237eeacf"
+      lurus.config: "38e01c5ef099fd85"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -539,7 +539,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "e109bd88f493ad18"
+      lurus.config: "da9004640f4da1ca"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
@@ -586,7 +586,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "54cc72c0e654122b"
+      lurus.config: "4df1f5d7321b2753"
   pg-exporter-2:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
@@ -633,7 +633,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "54cc72c0e654122b"
+      lurus.config: "4df1f5d7321b2753"
   pg-exporter-3:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
@@ -680,7 +680,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "54cc72c0e654122b"
+      lurus.config: "4df1f5d7321b2753"
   pgbouncer-1:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:

@@ -84,7 +84,7 @@ variable() {
 unchanged() {
     old=$(value "$1" .env)
     [ -z "$old" ] || [ "$old" = "$(value "$1" "$work/copy")" ] ||
-        fail "$1 was changed or deleted in $folder/$store: put back the value from $folder/.env, or run \`cargo xtask secrets rotate minimal $1\`"
+        fail "$1 was changed or deleted in $folder/$store: put back the value from $folder/.env, or run \`cargo xtask secrets rotate minimal $1 --on local\`"
 }
 
 # ports NUMBER…: tells Compose where to publish them on this machine. The highest is last.

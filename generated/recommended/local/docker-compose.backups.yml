@@ -56,7 +56,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: mon-1
-      lurus.config: "b09a71c7e3f59276"
+      lurus.config: "cfcdf1d6ad3598e7"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     pull_policy: never

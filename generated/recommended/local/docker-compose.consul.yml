@@ -54,7 +54,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: nats-1
-      lurus.config: "51d5731b3fecdc66"
+      lurus.config: "4cfbb1da45c75165"
   consul-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -108,7 +108,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: nats-2
-      lurus.config: "3feb9836c34cc7b8"
+      lurus.config: "0ee2f3d16885a0cb"
   consul-3:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -162,7 +162,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: nats-3
-      lurus.config: "562de0d5226d5edd"
+      lurus.config: "50f20efaedeca342"
   consul-agents-app-1:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"

@@ -54,7 +54,7 @@ services:
     labels:
       lurus.component: alertmanager
       lurus.host: mon-1
-      lurus.config: "4d46d02d176ce87d"
+      lurus.config: "c8ccaf9a7859e438"
   alertmanager-2:
     image: "prom/alertmanager:v0.35.1"
     command:
@@ -108,7 +108,7 @@ services:
     labels:
       lurus.component: alertmanager
       lurus.host: mon-2
-      lurus.config: "4d46d02d176ce87d"
+      lurus.config: "c8ccaf9a7859e438"
   clickhouse-1:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     user: "101:101"
@@ -254,7 +254,7 @@ services:
     labels:
       lurus.component: federation
       lurus.host: mon-2
-      lurus.config: "9b51d4c5aad0f5a9"
+      lurus.config: "a834ca795f0e3be0"
   grafana-1:
     image: "grafana/grafana:12.4.15"
     user: "472:0"
@@ -274,6 +274,7 @@ services:
       GF_SERVER_HTTP_PORT: "3001"
       GF_UNIFIED_ALERTING_ENABLED: "false"
       GF_USERS_ALLOW_SIGN_UP: "false"
+      GOMEMLIMIT: "805306368B"
     volumes:
       - "./config/grafana-1/datasources:/etc/grafana/provisioning/datasources:ro"
       - "./config/grafana-1/dashboards:/etc/grafana/provisioning/dashboards:ro"
@@ -301,13 +302,13 @@ services:
     restart: unless-stopped
     read_only: true
     tmpfs:
-      - "/tmp:size=256m"
+      - "/tmp:size=512m"
     cap_drop:
       - ALL
     security_opt:
       - "no-new-privileges:true"
     stop_grace_period: "30s"
-    mem_limit: "512m"
+    mem_limit: "1g"
     ulimits:
       nofile: 1024
     logging:
@@ -318,7 +319,7 @@ services:
     labels:
       lurus.component: grafana
       lurus.host: mon-2
-      lurus.config: "cea141013528447e"
+      lurus.config: "a64871e82d10688a"
   node-exporter-app-1:
     image: "prom/node-exporter:v1.12.1"
     command:
@@ -1155,7 +1156,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-1
-      lurus.config: "ce4c7323776ac4ad"
+      lurus.config: "462336279e0f2f1c"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     command:
@@ -1210,7 +1211,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-2
-      lurus.config: "379c1d1ca6c97530"
+      lurus.config: "61bc502ee1406f52"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

@@ -58,7 +58,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: nats-1
-      lurus.config: "0776692cf5940cc6"
+      lurus.config: "e67a7754f395dd9d"
   nats-2:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"
@@ -116,7 +116,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: nats-2
-      lurus.config: "f71e06e18bd982ba"
+      lurus.config: "0e1c8164024da99d"
   nats-3:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"
@@ -174,7 +174,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: nats-3
-      lurus.config: "de689acf19bad7a8"
+      lurus.config: "95aaf1160a490b5d"
   nats-exporter-1:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"

@@ -403,7 +403,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-1
-      lurus.config: "1d0ddf8e148c2406"
+      lurus.config: "25f2b7e6132a9889"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -471,7 +471,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-2
-      lurus.config: "a71ec9c748d8a699"
+      lurus.config: "8ea682bbd1225680"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -539,7 +539,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-3
-      lurus.config: "f7f291a9013783a7"
+      lurus.config: "7da3333dcdc19c58"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
@@ -586,7 +586,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-1
-      lurus.config: "c1f9f78d5d190e0c"
+      lurus.config: "cbd9f7af93e27f18"
   pg-exporter-2:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
@@ -633,7 +633,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-2
-      lurus.config: "c1f9f78d5d190e0c"
+      lurus.config: "cbd9f7af93e27f18"
   pg-exporter-3:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
@@ -680,7 +680,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-3
-      lurus.config: "c1f9f78d5d190e0c"
+      lurus.config: "cbd9f7af93e27f18"
   pgbouncer-1:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:

@@ -202,7 +202,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-1
-      lurus.config: "1cf0d40e00af1b18"
+      lurus.config: "e18fcc35841f5471"
   etcd-1:
     image: "quay.io/coreos/etcd:v3.5.36"
     command:
@@ -895,7 +895,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "54cc72c0e654122b"
+      lurus.config: "4df1f5d7321b2753"
   pgbouncer-1:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:

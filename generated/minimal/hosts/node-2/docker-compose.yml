@@ -103,7 +103,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: node-2
-      lurus.config: "685505c503c5d143"
+      lurus.config: "edef526dd8f36a9c"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     pull_policy: never
@@ -496,7 +496,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-2
-      lurus.config: "b55fff84ce0f0642"
+      lurus.config: "e5e44b63f0f28b26"
   etcd-2:
     image: "quay.io/coreos/etcd:v3.5.36"
     command:
@@ -1151,7 +1151,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "54cc72c0e654122b"
+      lurus.config: "4df1f5d7321b2753"
   pgbouncer-2:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:

@@ -23,10 +23,77 @@ holds() {
 }
 
 holds 10.0.0.100
+probe consul 'a consistent read' docker exec lurus-minimal-consul-2-1 sh -c "set -eu
+answer=\$(curl -sS --max-time 12 \"http://\$CONSUL_HTTP_ADDR/v1/catalog/services?consistent\")
+case \$answer in
+'{'*'\"consul\":'*) ;;
+*)
+echo \"\$answer\"
+exit 1
+;;
+esac" sh &
+probe nats 'a JetStream request' docker exec lurus-minimal-nats-2-1 sh -c "set -u
+expect() {
+answer=\$(sh /etc/nats/ask.sh app \"\\\$JS.API.\$2\" 2>&1)
+case \$answer in
+*'\"error\":{'*)
+answer=\${answer#*'\"description\":\"'}
+echo \"\$1: \${answer%%'\"'*}\"
+;;
+*\"\$3\"*) ;;
+'{'*) echo \"\$1: no leader\" ;;
+*) echo \"\$1: \$answer\" ;;
+esac
+}
+failures=\$(
+expect JetStream STREAM.NAMES '\"total\":' &
+for stream; do
+expect \"stream \$stream\" \"STREAM.INFO.\$stream\" '\"leader\":\"' &
+done
+wait
+)
+[ -n \"\$failures\" ] || exit 0
+echo \"\$failures\" | sort
+exit 1" sh USAGE EVENTS &
 probe nginx 'a request to api.lurus.cn' sh -c 'status=$(curl -sSkg -m 6 --noproxy "*" -o /dev/null -w "%{http_code}" "$@"); echo "status $status"; case $status in [1-4]*) ;; *) exit 1 ;; esac' sh --connect-to ::10.0.0.12:443 https://api.lurus.cn/api/status &
 probe nginx 'a request to api.lurus.cn through 10.0.0.100' sh -c 'status=$(curl -sSkg -m 6 --noproxy "*" -o /dev/null -w "%{http_code}" "$@"); echo "status $status"; case $status in [1-4]*) ;; *) exit 1 ;; esac' sh --connect-to ::10.0.0.100:443 https://api.lurus.cn/api/status &
 probe nginx 'a request to ai.lurus.cn' sh -c 'status=$(curl -sSkg -m 6 --noproxy "*" -o /dev/null -w "%{http_code}" "$@"); echo "status $status"; case $status in [1-4]*) ;; *) exit 1 ;; esac' sh --connect-to ::10.0.0.12:443 https://ai.lurus.cn/v1/ &
 probe nginx 'a request to ai.lurus.cn through 10.0.0.100' sh -c 'status=$(curl -sSkg -m 6 --noproxy "*" -o /dev/null -w "%{http_code}" "$@"); echo "status $status"; case $status in [1-4]*) ;; *) exit 1 ;; esac' sh --connect-to ::10.0.0.100:443 https://ai.lurus.cn/v1/ &
 probe pg 'a write through haproxy' docker exec lurus-minimal-pg-2-1 sh /etc/patroni/probe.sh 10.0.1.12:5000 lurus lurus_billing ROLE_APP_PASSWORD &
 probe pg 'a write through pgbouncer' docker exec lurus-minimal-pg-2-1 sh /etc/patroni/probe.sh 10.0.1.12:6432 lurus lurus_billing ROLE_APP_PASSWORD &
+probe redis 'a write to each shard' docker exec lurus-minimal-redis-2-1 sh -c 'set -eu
+briefly() {
+{ "$@" <&3 2>&1 & } 3<&0
+for _ in $(seq 40); do
+kill -0 $! 2>/dev/null || break
+sleep 0.05
+done
+if kill $! 2>/dev/null; then echo '\''no answer'\''; fi
+wait $! 2>/dev/null
+}
+fail() {
+echo "$1"
+exit 1
+}
+nodes=$(briefly "$@" -e cluster nodes) || fail "$nodes"
+candidates=$(($(echo "$nodes" | grep -c master) * 16))
+slots=$(seq "$candidates" | sed '\''s/^/cluster keyslot client-probe:/'\'' | briefly "$@") || fail "$slots"
+printf '\''%s\n'\'' "$nodes" "$slots" | awk '\''
+NF > 1 {
+sub(/@.*/, "", $2)
+for (field = 9; field <= NF; field++) if ($field ~ /^[0-9]/) masters[$field] = $2
+}
+NF == 1 {
+key++
+master = "no master"
+for (range in masters) {
+last = split(range, ends, "-")
+if ($1 + 0 >= ends[1] + 0 && $1 + 0 <= ends[last] + 0) master = masters[range]
+}
+if (!seen[master]++) print key, master
+}
+END { if (!key) print 1, "this member" }'\'' | while read -r key master; do
+reply=$(briefly "$@" -c del "client-probe:$key" </dev/null) || true
+[ "$reply" = 0 ] || fail "$master: $reply"
+done' sh redis-cli -p 7002 &
 wait

@@ -289,7 +289,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-3
-      lurus.config: "05ae70598f756700"
+      lurus.config: "35e5b8376b297182"
   etcd-3:
     image: "quay.io/coreos/etcd:v3.5.36"
     command:
@@ -531,6 +531,7 @@ services:
       GF_SERVER_HTTP_PORT: "3001"
       GF_UNIFIED_ALERTING_ENABLED: "false"
       GF_USERS_ALLOW_SIGN_UP: "false"
+      GOMEMLIMIT: "805306368B"
     volumes:
       - "./config/grafana-1/datasources:/etc/grafana/provisioning/datasources:ro"
       - "./config/grafana-1/dashboards:/etc/grafana/provisioning/dashboards:ro"
@@ -554,13 +555,13 @@ services:
     restart: unless-stopped
     read_only: true
     tmpfs:
-      - "/tmp:size=256m"
+      - "/tmp:size=512m"
     cap_drop:
       - ALL
     security_opt:
       - "no-new-privileges:true"
     stop_grace_period: "30s"
-    mem_limit: "512m"
+    mem_limit: "1g"
     ulimits:
       nofile: 1024
     logging:
@@ -571,7 +572,7 @@ services:
     labels:
       lurus.component: grafana
       lurus.host: node-3
-      lurus.config: "d5670c76ca3eab22"
+      lurus.config: "16e74d347af5aae5"
   haproxy-3:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -1052,7 +1053,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "54cc72c0e654122b"
+      lurus.config: "4df1f5d7321b2753"
   pgbouncer-3:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:

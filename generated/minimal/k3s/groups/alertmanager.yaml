@@ -94,6 +94,36 @@ data:
         equal:
           - cluster
       - source_matchers:
+          - "alertname=~\"PostgresNoPrimary\""
+        target_matchers:
+          - "alertname=~\"PostgresWritesFail\""
+        equal:
+          - cluster
+      - source_matchers:
+          - "alertname=~\"RedisClusterDown|RedisClusterSlotsLost\""
+        target_matchers:
+          - "alertname=~\"RedisWritesFail\""
+        equal:
+          - cluster
+      - source_matchers:
+          - "alertname=~\"JetStreamNoMetaLeader\""
+        target_matchers:
+          - "alertname=~\"JetStreamRequestsFail\""
+        equal:
+          - cluster
+      - source_matchers:
+          - "alertname=~\"ClickHouseDown|ClickHouseInsertsRejected\""
+        target_matchers:
+          - "alertname=~\"ClickHouseInsertsFail\""
+        equal:
+          - cluster
+      - source_matchers:
+          - "alertname=~\"PrometheusDown\""
+        target_matchers:
+          - "alertname=~\"FederationSourceDown\""
+        equal:
+          - cluster
+      - source_matchers:
           - "alertname=~\"EtcdMemberDown\""
         target_matchers:
           - "alertname=~\"EtcdQuorumAtRisk\""
@@ -263,7 +293,7 @@ spec:
         app.kubernetes.io/part-of: monitoring
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "3f3f2ff97d9cf2ac"
+        lurus/config: "9659197c4bfafc15"
     spec:
       serviceAccountName: alertmanager
       automountServiceAccountToken: false
@@ -441,6 +471,10 @@ spec:
         - protocol: UDP
           port: cluster-udp
     - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: federation
+              app.kubernetes.io/instance: minimal
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: prometheus

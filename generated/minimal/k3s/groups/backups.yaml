@@ -37,7 +37,7 @@ data:
     import time
 
     import s3
-    from repository import HERE, PASS, VOLUME, Problem, write_whole
+    from repository import HERE, PASS, PGBACKREST_PATH, VOLUME, Problem, is_held, write_whole
     from stanza import Archive, number_of
 
     CONFIG = f"{HERE}/pgbackrest.conf"
@@ -192,7 +192,7 @@ data:
             # A repaired file may have its old size and time. Daily full backups would find it too, but fill the disk while none expires.
             back_up(archive, kind, adopted, *(["--delta"] if is_corrupt(known) else []))
             known = backups(archive)
-            if not (is_corrupt(known) and last_clean(known)):
+            if not (is_corrupt(known) and last_clean(known) or is_held()):
                 pgbackrest(archive, "expire")
                 known = backups(archive)
             size += known[-1]["info"]["repository"].get("size") or known[-1]["info"]["size"]
@@ -234,7 +234,11 @@ data:
 
     def listed(folder):
         """The names in a folder of the archives."""
-        return json.loads(pgbackrest(None, "repo-ls", folder, "--output=json")).keys() - {"."}
+        found = json.loads(pgbackrest(None, "repo-ls", folder, "--output=json"))
+        # Taken for an empty folder, it would leave the keys with the old passphrase, and nobody would know.
+        if found.get(".", {}).get("type") == "file":
+            raise Problem(f"the object store reports the folder {folder} as a file, so pgBackRest cannot list it")
+        return found.keys() - {"."}
 
 
     def repo_get(path, word, *options):
@@ -259,7 +263,7 @@ data:
     def put(site, path, data):
         """Replaces a file of the archives, for which pgBackRest has no command."""
         if not site["s3"]:
-            return write_whole(f"{VOLUME}/pgbackrest/{path}", data)
+            return write_whole(os.path.join(os.environ.get(PGBACKREST_PATH, f"{VOLUME}/pgbackrest"), path), data)
         s3.upload(site, f"pgbackrest/{path}", data)
 
 
@@ -429,6 +433,11 @@ data:
                 catalog.can_restore(keepers, name, store_of(site, name), moment, erases=not only)
             case ["copy" | "try" as word, name]:
                 recorded(site, keepers, word, name)
+                if word == "try" and site.get("offsite"):
+                    # Only a repository with an off-site copy has its modules.
+                    import offsite_proof
+
+                    offsite_proof.restore_test(site, name, store_of(site, name))
             case ["adopt", stanza, system]:
                 names = [name for name, store in site["stores"].items() if stanza in store.get("archives", [])]
                 if not names:
@@ -490,6 +499,10 @@ data:
     def ready(site, keepers):
         """Ensures that there is a passphrase, a writable repository, and space for one more backup of each store."""
         owner.claim(site)
+        if site.get("formerly_s3"):
+            import offsite_import
+
+            offsite_import.take_keys(site)
         keepers[0].check()
         need = max(LEAST, sum(metrics.of(store)["size_bytes"] for store in site["stores"]))
         free = shutil.disk_usage(VOLUME).free
@@ -678,6 +691,14 @@ data:
         return sorted(copied - site["stores"].keys() | archived - described)
 
 
+    def is_still_needed(site, name):
+        """Whether it is a removed worker group of Citus, whose coordinator can still be restored to a time when the group ran."""
+        coordinator = name.rpartition("-worker-")[0]
+        if len(site["stores"].get(coordinator, {}).get("archives", [])) < 2:
+            return False
+        return any(oldest["timestamp"]["stop"] <= archive.state(name)[1] for oldest in archive.backups(coordinator)[:1])
+
+
     def compare(site, keepers):
         """A line for each difference. What follows a tab is a command that fixes it."""
         owner.claim(site)
@@ -689,10 +710,12 @@ data:
             for line in archive.corruption(store.get("archives", [])):
                 print(line)
         for name in left(site, keepers):
+            if is_still_needed(site, name):
+                continue
             print(f"{name} has backups but is no longer backed up\tpython3 {HERE}/backups.py forget {name}")
         for folder in sorted(os.listdir(VOLUME)):
             if f"{VOLUME}/{folder}".startswith(ASIDE):
-                print(f"{folder} holds backups from before a passphrase change: delete it once nobody needs them\trm -r {VOLUME}/{folder}")
+                print(f"{folder} holds backups that were set aside: delete it once nobody needs them\trm -r {VOLUME}/{folder}")
 
 
     def forget(site, keepers, name):
@@ -740,6 +763,7 @@ data:
             raise Problem("the backups are in a bucket: create an empty one, name it in `.s3(…)`, and deploy that")
         with no_runs(site), keepers[0].alone():
             set_aside(["pgbackrest", "restic", "copies", "proof"])
+            end_generation()
         print("the repository is empty: back up every store now")
 
 
@@ -749,6 +773,12 @@ data:
             for name in site["stores"]:
                 runs.enter_context(alone(name))
             yield
+
+
+    def end_generation():
+        """Tells the off-site copy that the next backups do not continue those that it has."""
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(f"{VOLUME}/generation")
 
 
     def set_aside(names):
@@ -824,6 +854,7 @@ data:
     from datetime import datetime, timezone
 
     from repository import PASS, VOLUME, Problem
+    from s3 import explained
 
     FORM = "%Y%m%dT%H%M%SZ"
 
@@ -871,7 +902,7 @@ data:
             except Problem as problem:
                 reason = re.search("<Code>(.*?)</Code>\\s*<Message>(.*?)</Message>", str(problem), re.DOTALL)
                 if reason:
-                    raise Problem(f"the object store refuses to read the bucket: {': '.join(reason.groups())}")
+                    raise Problem(f"the object store refuses to read the bucket: {explained(*reason.groups())}")
                 _, error, why = str(problem).partition("ERROR: ")
                 if error:
                     raise Problem(f"the bucket cannot be reached: {why}")
@@ -939,6 +970,8 @@ data:
     from stanza import SEGMENT_BYTES, Archive, Info, Refusal, Run, Segment, info, position
 
     LSN = re.compile("[0-9A-F]+/[0-9A-F]+")
+    # The name of a restore point, with its time and a bit for each group that has it.
+    POINT = re.compile(r"point_(\d{8}T\d{6}\.\d{3}Z)_([0-9a-f]+)")
 
 
     def shown(moment: float) -> str:
@@ -1057,6 +1090,8 @@ data:
 
 
     def seconds_of(target: str) -> float:
+        if point := POINT.fullmatch(target):
+            return datetime.strptime(point[1], "%Y%m%dT%H%M%S.%f%z").timestamp()
         done = subprocess.run(["date", "-d", target, "+%s.%N"], capture_output=True, text=True)
         if done.returncode:
             raise Refusal(f"{target!r} is not a time: write it as {shown(time.time())!r}.")
@@ -1113,12 +1148,19 @@ data:
             return Refusal("\n  ".join([f"{why} Choose a time:", *self.ranges()]))
 
         def route(self, target: str) -> Route:
-            """To a time, an LSN of the newest timeline, or the end of the archive."""
+            """To a time, a restore point, an LSN of the newest timeline, or the end of the archive."""
             if not self.branches:
                 raise Refusal(f"{self.stanza} has no backup with its WAL yet.")
             newest = self.branches[-1]
             if not target:
                 return Route(newest.spans[-1], newest.spans[-1].backups, newest.timeline, "")
+            if POINT.fullmatch(target):
+                # Only the members of a database with several groups have this module.
+                import points
+
+                if (point := points.Point.parse(target)) and (found := points.route(self, point)):
+                    return found
+                raise Refusal(f"No backup of {self.stanza} reaches the restore point {target}.")
             if LSN.fullmatch(target):
                 for span in newest.spans:
                     backups = [backup for backup in span.backups if position(backup["lsn"]["stop"]) <= position(target)]
@@ -1277,6 +1319,11 @@ data:
         lines = [f"backup_repository_{key} {value}" for key, value in own.items()]
         stores = {store: of(store) for store in site["stores"]}
         lines += [f'backup_{key}{{store="{store}"}} {values[key]}' for key in OF_STORES for store, values in stores.items()]
+        if site.get("offsite"):
+            # Only a repository with an off-site copy has this module.
+            from offsite_state import State
+
+            lines += State(site).metrics()
         return "\n".join([*lines, ""])
 
 
@@ -1334,6 +1381,7 @@ data:
     # In a restore test, nothing may leave a stream before it is counted, and none reserves room for more than it holds.
     KEPT = {"num_replicas": 1, "placement": None, "retention": "limits", "max_age": 0, "max_bytes": -1}
     KEPT |= {"allow_msg_ttl": False, "subject_delete_marker_ttl": 0, "allow_msg_schedules": False}
+    KEPT |= {"max_consumers": -1, "consumer_limits": {}}
 
 
     class Nats:
@@ -1367,7 +1415,7 @@ data:
 
         def message(self):
             """The next message: its subject, where to answer, its header and its text."""
-            while words := self.lines.readline().decode().split():
+            while words := self.lines.readline().decode(errors="surrogateescape").split():
                 if words[0] == "PING":
                     self.socket.sendall(b"PONG\r\n")
                 elif words[0] == "-ERR":
@@ -1377,7 +1425,7 @@ data:
                     sizes = [int(word) for word in words[3:] if word.isdigit()]
                     data = self.lines.read(sizes[-1] + 2)[:-2]
                     header = sizes[0] if words[0] == "HMSG" else 0
-                    return words[1], reply, data[:header].decode(), data[header:]
+                    return words[1], reply, data[:header].decode(errors="surrogateescape"), data[header:]
             raise ConnectionError("the server has closed the connection")
 
         def ask(self, call, request=None):
@@ -1442,6 +1490,28 @@ data:
             about = self.answer(f"the end of {name}")
             self.socket.settimeout(PATIENCE)
             return about["state"]
+
+        def count_intact(self, name, last):
+            """Counts the messages up to a sequence number by reading them: the server delivers only those that match their checksums.
+
+            Its own check (`jsck`) would be faster, but in NATS 2.10 it rejects sound snapshots of a busy stream.
+            """
+            config = {"ack_policy": "none", "headers_only": True, "mem_storage": True, "inactive_threshold": 600 * 10**9}
+            made = self.ask(f"CONSUMER.CREATE.{name}", {"stream_name": name, "config": config})
+            left, intact = made["num_pending"], 0
+            while batch := min(left, BATCH):
+                request = json.dumps({"batch": batch, "expires": 20 * 10**9}).encode()
+                self.publish(f"$JS.API.CONSUMER.MSG.NEXT.{name}.{made['name']}", request, f"{self.inbox}.next")
+                received = 0
+                while received < batch and (reply := self.message()[1]).startswith("$JS.ACK."):
+                    words = reply.split(".")
+                    sequence = int(words[5] if len(words) == 9 else words[7])
+                    intact += sequence <= last
+                    received += 1
+                if not received:
+                    break
+                left -= received
+            return intact
 
         def read(self, name, policy):
             """Yields the time, subject, header and text of the messages of a stream: of `all`, or of the `last_per_subject`."""
@@ -1508,7 +1578,8 @@ data:
             messages += before["messages"]
             # Messages come and go during a backup, and some expire before the restore test.
             if not about["config"].get("allow_msg_ttl"):
-                things += max(after["messages"] - (after["last_seq"] - before["last_seq"]), 0)
+                saved[name]["at_least"] = max(after["messages"] - (after["last_seq"] - before["last_seq"]), 0)
+                things += saved[name]["at_least"]
         with open(LIST, "w") as file:
             json.dump(saved, file)
         print(f"{messages} messages in {len(saved)} streams")
@@ -1571,7 +1642,12 @@ data:
         things = 0
         with served() as nats:
             for name, about in copied().items():
-                things += nats.load(name, about["config"] | KEPT, about["state"])["messages"]
+                nats.load(name, about["config"] | KEPT, about["state"])
+                # Messages that arrived during the backup must not make up for corrupt ones.
+                messages = nats.count_intact(name, about["state"]["last_seq"])
+                if messages < about.get("at_least", 0):
+                    raise Refused(f"the backup of {name} is corrupt: only {messages} of {about['at_least']} messages are intact")
+                things += messages
                 nats.ask(f"STREAM.DELETE.{name}")
         print(f"{things} messages in {len(copied())} streams")
         return things
@@ -1785,7 +1861,7 @@ data:
 
     import metrics
     from history import shown
-    from repository import HERE, VOLUME, Problem, write_whole
+    from repository import HERE, VOLUME, Problem, is_held, write_whole
 
 
     def parsed(moment):
@@ -1837,7 +1913,7 @@ data:
         """Deletes expired backups. Returns the time of the oldest that is left."""
         known = copies(keepers, name)
         # The newest of those that are too old covers the start of the retention period.
-        old = [copy for copy in known if copy.time < time.time() - keep][:-1]
+        old = [] if is_held() else [copy for copy in known if copy.time < time.time() - keep][:-1]
         oldest, tests = known[len(old)].time, metrics.of(name)
         passed = tests["last_proven_restore_timestamp_seconds"]
         if tests["last_failed_restore_timestamp_seconds"] > passed:
@@ -1999,6 +2075,7 @@ data:
       if pgbackrest help restore checksum-page-error >/dev/null 2>&1; then set -- "$@" --no-checksum-page-error; fi
       case $moment in
         '') ;;
+        point_*) set -- "$@" --type=name --target="$moment" --target-action=promote ;;
         [0-9A-F]*/[0-9A-F]*) set -- "$@" --type=lsn --target="$moment" --target-exclusive --target-action=promote ;;
         *) set -- "$@" --type=time --target="$moment" --target-action=promote ;;
       esac
@@ -2416,11 +2493,15 @@ data:
     import os
     import shutil
     import tempfile
+    import time
 
     VOLUME = "/var/lib/postgresql/data"
     # The files beside this one. Tasks use those that the repository has put into its volume.
     HERE = os.path.dirname(os.path.abspath(__file__))
     PASS = "PGBACKREST_REPO1_CIPHER_PASS"
+    PGBACKREST_PATH = "PGBACKREST_REPO1_PATH"
+    # Has the time until which no backup expires, because old ones were fetched from the off-site copy.
+    HELD = f"{VOLUME}/lock/offsite.held-until"
 
 
     class Problem(Exception):
@@ -2441,6 +2522,40 @@ data:
         except BaseException:
             os.unlink(new)
             raise
+
+
+    def is_held():
+        with contextlib.suppress(FileNotFoundError), open(HELD) as file:
+            return float(file.read()) > time.time()
+        return False
+
+
+    @contextlib.contextmanager
+    def variable(name, value):
+        """Sets a variable for the programs that are started meanwhile."""
+        before = os.environ.get(name)
+        os.environ[name] = value
+        try:
+            yield
+        finally:
+            if before is None:
+                del os.environ[name]
+            else:
+                os.environ[name] = before
+
+
+    def pgbackrest_in(root):
+        """Lets pgBackRest use a copy of the volume."""
+        return variable(PGBACKREST_PATH, f"{root}/pgbackrest")
+
+
+    @contextlib.contextmanager
+    def locked(name):
+        """The lock of `alone`, without its folder. No store has a dot in its name."""
+        os.makedirs(f"{VOLUME}/lock", exist_ok=True)
+        with open(f"{VOLUME}/lock/{name}", "a") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            yield
 
 
     @contextlib.contextmanager
@@ -2481,7 +2596,6 @@ data:
     from history import shown
     from repository import PASS, VOLUME, Problem, write_whole
 
-    WORK = f"{VOLUME}/side/.restic"
     GIVEN_UP = "given-up"
 
 
@@ -2517,14 +2631,15 @@ data:
 
 
     class Restic:
-        def __init__(self, site, former):
+        def __init__(self, site, former, root=VOLUME):
+            self.root, self.work = root, f"{root}/side/.restic"
             self.opened, self.s3, self.former = None, site["s3"], former
             self.lookup = "dns" if site["s3_uri_style"] == "host" else "path"
             self.needed = any("program" in store for store in site["stores"].values())
             self.settings = {
-                "RESTIC_REPOSITORY": f"{VOLUME}/restic",
+                "RESTIC_REPOSITORY": f"{root}/restic",
                 "TZ": "UTC",
-                "TMPDIR": WORK,
+                "TMPDIR": self.work,
                 "GOGC": "20",  # Half the memory for a little more work.
                 "GOMAXPROCS": "2",  # Otherwise restic has a worker with buffers for each core of the host, and outgrows its memory limit.
             }
@@ -2538,9 +2653,9 @@ data:
 
         def ask(self, *words, folder=None):
             """What it prints."""
-            os.makedirs(WORK, exist_ok=True)
+            os.makedirs(self.work, exist_ok=True)
             # Each connection has a part of a copy in memory.
-            options = ["--cache-dir", f"{WORK}/cache", "-o", f"s3.bucket-lookup={self.lookup}", "-o", "s3.connections=2"]
+            options = ["--cache-dir", f"{self.work}/cache", "-o", f"s3.bucket-lookup={self.lookup}", "-o", "s3.connections=2"]
             env = {**os.environ, **self.settings, "RESTIC_PASSWORD": os.environ[PASS]}
             try:
                 done = subprocess.run(["restic", *options, *words], cwd=folder, env=env, capture_output=True, text=True)
@@ -2559,7 +2674,7 @@ data:
         @contextlib.contextmanager
         def alone(self):
             """Nobody else on this host changes the repository meanwhile."""
-            path = f"{VOLUME}/lock/restic.lock"
+            path = f"{self.root}/lock/restic.lock"
             os.makedirs(os.path.dirname(path), exist_ok=True)
             with open(path, "a") as lock:
                 fcntl.flock(lock, fcntl.LOCK_EX)
@@ -2617,7 +2732,7 @@ data:
 
         def drop_damaged(self):
             """What is then missing in the index is stored again."""
-            for folder, _, files in [] if self.s3 else os.walk(f"{VOLUME}/restic/data"):
+            for folder, _, files in [] if self.s3 else os.walk(f"{self.root}/restic/data"):
                 for name in files:
                     if not is_whole(f"{folder}/{name}"):
                         print(f"a pack file of the backups is damaged: {name}", flush=True)
@@ -2671,7 +2786,7 @@ data:
 
         def renew(self, new):
             """Encrypts the master key with this passphrase only. An interrupted call can begin again."""
-            path = f"{WORK}/pass"
+            path = f"{self.work}/pass"
             write_whole(path, new.encode())
             try:
                 with self.alone():
@@ -2725,12 +2840,17 @@ data:
             sys.exit(str(refusal))
   backups.s3.py: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
-    """The cluster's folder in its bucket: its address, and uploads, for which pgBackRest has no command."""
+    """Requests to a bucket, for which pgBackRest, restic and rclone have no command."""
 
+    import base64
     import hashlib
+    import html
     import os
+    import re
     import subprocess
     import tempfile
+    import urllib.parse
+    from dataclasses import dataclass, field
     from typing import Any
 
     from repository import Problem
@@ -2738,33 +2858,100 @@ data:
     # The content of backups.json.
     Site = dict[str, Any]
 
+    ADVICE = {
+        "AuthorizationHeaderMalformed": "Write the bucket's region into `.region(…)`",
+        "InvalidRegion": "Write the bucket's region into `.region(…)`",
+        "PermanentRedirect": "Write the address of the bucket's region into `Bucket::new(…)`",
+        "InvalidAccessKeyId": "Check the secret with the key's ID, and the address of the bucket's region",
+        "SignatureDoesNotMatch": "Check both secrets of the key, and `.region(…)`",
+        "NoSuchBucket": "Create the bucket, or correct its name",
+    }
+
+
+    def explained(code: str, message: str) -> str:
+        """An error of the object store, with what to do about it."""
+        return ". ".join(filter(None, [f"{code}: {message}".rstrip(".: "), ADVICE.get(code)]))
+
+
+    @dataclass
+    class Answer:
+        url: str
+        status: int
+        body: bytes
+
+        def element(self, name: str) -> str:
+            found = re.search(f"<{name}>(.*?)</{name}>", self.body.decode(errors="replace"), re.DOTALL)
+            return html.unescape(found[1]) if found else ""
+
+        @property
+        def is_ok(self) -> bool:
+            return 200 <= self.status < 300
+
+        @property
+        def reason(self) -> str:
+            return explained(self.element("Code") or f"HTTP {self.status}", self.element("Message"))
+
+        def checked(self) -> "Answer":
+            if not self.is_ok:
+                raise Problem(f"the object store refuses {self.url}: {self.reason}")
+            return self
+
+
+    @dataclass
+    class Client:
+        endpoint: str
+        bucket: str
+        region: str
+        uri_style: str
+        key: str
+        secret: str = field(repr=False)
+        retries: int = 1
+
+        def url(self, path: str) -> str:
+            scheme, host = self.endpoint.split("://")
+            place = f"{self.bucket}.{host}" if self.uri_style == "host" else f"{host}/{self.bucket}"
+            return f"{scheme}://{place}/{path}"
+
+        def request(self, method: str, path: str, query: dict[str, str] | None = None, data: bytes | None = None) -> Answer:
+            """Fails only if there is no answer."""
+            # curl 7 signs the query as it is written, so it has to be in the canonical form.
+            canonical = urllib.parse.urlencode(sorted((query or {}).items()), quote_via=urllib.parse.quote)
+            key = f"{self.key}:{self.secret}".replace("\\", "\\\\").replace('"', '\\"')
+            curl = ["curl", "--config", "-", "--silent", "--show-error", "--retry", str(self.retries), "--request", method]
+            curl += ["--connect-timeout", "15", "--speed-time", "30", "--speed-limit", "100", "--max-time", "600"]
+            curl += ["--aws-sigv4", f"aws:amz:{self.region}:s3", "--header", f"x-amz-content-sha256: {hashlib.sha256(data or b'').hexdigest()}"]
+            with tempfile.NamedTemporaryFile() as sent, tempfile.NamedTemporaryFile() as received:
+                if data is not None:
+                    sent.write(data)
+                    sent.flush()
+                    # A bucket with Object Lock refuses an upload without a checksum.
+                    checksum = base64.b64encode(hashlib.md5(data).digest()).decode()
+                    curl += ["--header", f"Content-MD5: {checksum}", "--header", "Content-Type: application/octet-stream", "--data-binary", f"@{sent.name}"]
+                curl += ["--output", received.name, "--write-out", "%{http_code}", f"{self.url(path)}?{canonical}".removesuffix("?")]
+                # The key goes through standard input, because everybody on the host can read a command line.
+                done = subprocess.run(curl, input=f'user = "{key}"\n', capture_output=True, text=True)
+                if done.returncode:
+                    why = done.stderr.strip().rpartition("\n")[2]
+                    raise Problem(f"the bucket cannot be reached at {self.url(path)}: {why}")
+                return Answer(self.url(path), int(done.stdout), received.read())
+
+
+    def client(place: dict[str, str], variable: str, retries: int = 1) -> Client:
+        """`variable` has the ID of the key."""
+        key, secret = os.environ[variable], os.environ[f"{variable}_SECRET"]
+        return Client(place["endpoint"], place["bucket"], place["region"], place["uri_style"], key, secret, retries)
+
 
     def endpoint(site: Site) -> str:
-        """The URL of the object store, without the bucket."""
+        """The URL of the object store of `.s3(…)`, without the bucket."""
         address: str = site["s3"]["endpoint"].rstrip("/")
         return address if "://" in address else f"https://{address}"
 
 
-    def url(site: Site, path: str) -> str:
-        scheme, host = endpoint(site).split("://")
-        bucket = site["s3"]["bucket"]
-        place = f"{bucket}.{host}" if site["s3_uri_style"] == "host" else f"{host}/{bucket}"
-        return f"{scheme}://{place}/{site['cluster']}/{path}"
-
-
     def upload(site: Site, path: str, data: bytes) -> None:
-        signed = ["--aws-sigv4", f"aws:amz:{site['s3']['region']}:s3", "--header", f"x-amz-content-sha256: {hashlib.sha256(data).hexdigest()}"]
-        key = ":".join(os.environ[f"PGBACKREST_REPO1_S3_KEY{end}"] for end in ["", "_SECRET"])
-        key = key.replace("\\", "\\\\").replace('"', '\\"')
-        with tempfile.NamedTemporaryFile() as file:
-            file.write(data)
-            file.flush()
-            # The key goes through standard input, because everybody on the host can read a command line.
-            curl = ["curl", "--config", "-", "--silent", "--show-error", "--fail", "--retry", "5", "--max-time", "60"]
-            curl += [*signed, "--upload-file", file.name, url(site, path)]
-            done = subprocess.run(curl, input=f'user = "{key}"\n', capture_output=True, text=True)
-        if done.returncode:
-            raise Problem(f"{url(site, path)}: {done.stderr.strip()}")
+        """Writes into the cluster's folder in the bucket of `.s3(…)`."""
+        place = {**site["s3"], "endpoint": endpoint(site), "uri_style": site["s3_uri_style"]}
+        client(place, "PGBACKREST_REPO1_S3_KEY", retries=5).request("PUT", f"{site['cluster']}/{path}", data=data).checked()
   backups.stanza.py: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     """Reads a stanza of the repository: its backups, and which WAL segments it has.
@@ -2850,12 +3037,24 @@ data:
         arrived: float
         stored_bytes: int
 
+        @property
+        def waldump(self) -> str:
+            return f"/usr/lib/postgresql/{self.version}/bin/pg_waldump"
+
+        def restore_points(self) -> list[tuple[int, str]]:
+            """The position and the name of each."""
+            return self.records("XLOG", rb"RESTORE_POINT ([!-~]+)")
+
         def commits(self) -> list[tuple[int, float]]:
             """The position and the time of each commit."""
-            waldump = f"/usr/lib/postgresql/{self.version}/bin/pg_waldump"
-            if not os.path.exists(waldump):
+            if not os.path.exists(self.waldump):
                 # Such WAL can be listed here, but not replayed.
                 return [(2**64, self.arrived)]
+            return [(lsn, datetime.fromisoformat(f"{at}+00:00").timestamp()) for lsn, at in self.records("Transaction", rb"COMMIT (\S+ \S+)")]
+
+        def records(self, manager: str, description: bytes) -> list[tuple[int, str]]:
+            """The position of each record that matches, with the pattern's group."""
+            pattern = re.compile(rb"lsn: (\S+), prev \S+ desc: " + description)
             # `archive-get` needs a data directory of the same system. Images have this library for pgBackRest, but not always its program.
             packed, plain = pgbackrest(self.stanza, "repo-get", self.path), ctypes.create_string_buffer(SEGMENT_BYTES)
             if ctypes.CDLL("libzstd.so.1").ZSTD_decompress(plain, ctypes.c_size_t(len(plain)), packed, ctypes.c_size_t(len(packed))) != len(plain):
@@ -2864,12 +3063,12 @@ data:
                 with open(f"{folder}/{self.name}", "wb") as file:
                     file.write(plain)
                 # It fails at the end of the file, where the last record is cut off.
-                with subprocess.Popen([waldump, "--rmgr=Transaction", file.name], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env={"TZ": "UTC"}) as dump:
-                    found = (re.search(rb"lsn: (\S+), prev \S+ desc: COMMIT (\S+ \S+)", line) for line in dump.stdout or [])
-                    commits = [(position(it[1].decode()), datetime.fromisoformat(f"{it[2].decode()}+00:00").timestamp()) for it in found if it]
+                words = [self.waldump, f"--rmgr={manager}", file.name]
+                with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env={"TZ": "UTC"}) as dump:
+                    found = [(position(it[1].decode()), it[2].decode()) for line in dump.stdout or [] if (it := pattern.search(line))]
             if dump.returncode not in (0, 1):
                 raise Refusal(f"pg_waldump exited with {dump.returncode} on the WAL file {self.name}.")
-            return commits
+            return found
 
 
     @dataclass(frozen=True)
@@ -2983,7 +3182,7 @@ spec:
         app.kubernetes.io/part-of: backups
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "4ae4745721a1a832"
+        lurus/config: "47eec652a9812505"
         lurus/recipe: "ef82d5b8ad16eeff"
     spec:
       serviceAccountName: backups

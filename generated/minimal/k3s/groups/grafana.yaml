@@ -61,6 +61,16 @@ data:
         editable: false
         jsonData:
           httpMethod: POST
+      - name: federation
+        uid: federation
+        type: prometheus
+        access: proxy
+        orgId: 1
+        url: "http://federation-any.lurus-minimal.svc.cluster.local:9091"
+        isDefault: false
+        editable: false
+        jsonData:
+          httpMethod: POST
   grafana-dashboards.alertmanager.json: |
     {
       "uid": "alertmanager",
@@ -5292,7 +5302,7 @@ spec:
         app.kubernetes.io/part-of: monitoring
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "d20e54c7a4405f24"
+        lurus/config: "83202a7a1bc8d63f"
     spec:
       serviceAccountName: grafana
       automountServiceAccountToken: false
@@ -5360,15 +5370,17 @@ spec:
               value: "false"
             - name: GF_USERS_ALLOW_SIGN_UP
               value: "false"
+            - name: GOMEMLIMIT
+              value: "805306368B"
           ports:
             - name: web
               containerPort: 3001
           resources:
             requests:
               cpu: "100m"
-              memory: "512Mi"
+              memory: "1Gi"
             limits:
-              memory: "512Mi"
+              memory: "1Gi"
           readinessProbe:
             httpGet:
               path: /api/health
@@ -5448,7 +5460,7 @@ spec:
         - name: scratch-0
           emptyDir:
             medium: Memory
-            sizeLimit: "256Mi"
+            sizeLimit: "512Mi"
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
@@ -5492,6 +5504,14 @@ spec:
         - protocol: TCP
           port: web
   egress:
+    - to:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: federation
+              app.kubernetes.io/instance: minimal
+      ports:
+        - protocol: TCP
+          port: web
     - to:
         - podSelector:
             matchLabels:

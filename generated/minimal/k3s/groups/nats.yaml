@@ -41,10 +41,12 @@ data:
       ;;
     esac
     body=${3:-}
+    # Others ask at the same time, also on other servers.
+    inbox=_INBOX.$(od -An -N8 -tx1 /dev/urandom | tr -d ' ')
     answer=$(
       {
         printf 'CONNECT {"verbose":false,"pedantic":false,"lang":"sh","version":"0","protocol":1,"headers":true,"no_responders":true,"user":"%s","pass":%s}\r\n' "$1" "$password"
-        printf 'SUB _INBOX.ask 1\r\nPUB %s _INBOX.ask %s\r\n%s\r\n' "$2" "${#body}" "$body"
+        printf 'SUB %s 1\r\nPUB %s %s %s\r\n%s\r\n' "$inbox" "$2" "$inbox" "${#body}" "$body"
         # The server answers at once; it would not, were it told that nobody reads.
         sleep 2
       } | nc -w 5 nats-1.nats.lurus-minimal.svc.cluster.local 4222 | tr -d '\r' |
@@ -200,10 +202,12 @@ data:
       ;;
     esac
     body=${3:-}
+    # Others ask at the same time, also on other servers.
+    inbox=_INBOX.$(od -An -N8 -tx1 /dev/urandom | tr -d ' ')
     answer=$(
       {
         printf 'CONNECT {"verbose":false,"pedantic":false,"lang":"sh","version":"0","protocol":1,"headers":true,"no_responders":true,"user":"%s","pass":%s}\r\n' "$1" "$password"
-        printf 'SUB _INBOX.ask 1\r\nPUB %s _INBOX.ask %s\r\n%s\r\n' "$2" "${#body}" "$body"
+        printf 'SUB %s 1\r\nPUB %s %s %s\r\n%s\r\n' "$inbox" "$2" "$inbox" "${#body}" "$body"
         # The server answers at once; it would not, were it told that nobody reads.
         sleep 2
       } | nc -w 5 nats-2.nats.lurus-minimal.svc.cluster.local 4222 | tr -d '\r' |
@@ -359,10 +363,12 @@ data:
       ;;
     esac
     body=${3:-}
+    # Others ask at the same time, also on other servers.
+    inbox=_INBOX.$(od -An -N8 -tx1 /dev/urandom | tr -d ' ')
     answer=$(
       {
         printf 'CONNECT {"verbose":false,"pedantic":false,"lang":"sh","version":"0","protocol":1,"headers":true,"no_responders":true,"user":"%s","pass":%s}\r\n' "$1" "$password"
-        printf 'SUB _INBOX.ask 1\r\nPUB %s _INBOX.ask %s\r\n%s\r\n' "$2" "${#body}" "$body"
+        printf 'SUB %s 1\r\nPUB %s %s %s\r\n%s\r\n' "$inbox" "$2" "$inbox" "${#body}" "$body"
         # The server answers at once; it would not, were it told that nobody reads.
         sleep 2
       } | nc -w 5 nats-3.nats.lurus-minimal.svc.cluster.local 4222 | tr -d '\r' |
@@ -560,7 +566,7 @@ spec:
         app.kubernetes.io/part-of: nats-cluster
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "fc907488ce9d1248"
+        lurus/config: "9bbba16de5e667d0"
     spec:
       serviceAccountName: nats
       automountServiceAccountToken: false

@@ -41,6 +41,18 @@ data:
         - failures:
             usage: COUNTER
             description: "Reads of pages with a wrong checksum."
+    pg_wraparound:
+      query: "SELECT datname, counter, age FROM pg_database, LATERAL (VALUES ('transaction', age(datfrozenxid)), ('multixact', mxid_age(datminmxid))) AS oldest (counter, age)"
+      metrics:
+        - datname:
+            usage: LABEL
+            description: "The database."
+        - counter:
+            usage: LABEL
+            description: "The kind of ID."
+        - age:
+            usage: GAUGE
+            description: "IDs used since the oldest one that is not frozen."
 ---
 apiVersion: v1
 kind: Service
@@ -94,7 +106,7 @@ spec:
         app.kubernetes.io/part-of: pg-ha
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "7462949f0b79df0b"
+        lurus/config: "562b1c321442023e"
     spec:
       serviceAccountName: pg-exporter
       automountServiceAccountToken: false

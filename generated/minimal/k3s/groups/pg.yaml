@@ -115,6 +115,8 @@ data:
         ) THEN format('DROP OWNED BY %I; DROP ROLE %1$I', rolname)
       END
     FROM pg_roles WHERE oid >= 16384 AND rolname NOT IN (SELECT name FROM role)
+      -- Citus drops these when a shard has moved.
+      AND rolname !~ '^citus_shard_(move|split)_'
     UNION ALL
     -- The exporter asks each member. What an earlier release made for it goes.
     SELECT 6, true, 'role monitor cannot read what differs', made
@@ -444,6 +446,8 @@ data:
       -- Whoever has the rights of the owner makes tables, too.
       SELECT roles.oid AS id, rolname AS maker FROM own, pg_roles AS roles
       WHERE rolname = own.owner OR rolcanlogin AND NOT rolsuper AND pg_has_role(roles.oid, own.owner, 'USAGE')
+        -- Citus could not drop the temporary role of a shard move once that has default privileges.
+        AND rolname !~ '^citus_shard_(move|split)_'
     ), later AS (
       SELECT defaclrole AS maker, defaclobjtype::text AS kind, space AS within, grantee, privilege_type AS does
       FROM pg_default_acl LEFT JOIN space ON space.id = defaclnamespace, aclexplode(defaclacl)
@@ -733,11 +737,12 @@ data:
     end=${1:-}
     export here end
 
-    # compare DATABASE FILE: what the query in FILE finds in a database.
+    # compare DATABASE FILE [OPTION…]: what the query in FILE finds in a database. The OPTIONs are psql's.
     compare() {
-      file=$2
+      within=$1 file=$2
       export file
-      sql --dbname="$1" --file=- <<'SQL'
+      shift 2
+      sql --dbname="$within" "$@" --file=- <<'SQL'
     \set VERBOSITY terse
     \set described `cat "$here/contents.json"`
     \set differences `cat "$here/$file"`
@@ -799,6 +804,7 @@ data:
           *'|') ;;
           *) refused "$role" "$variable" || continue ;;
         esac
+        known=''
         if [ -n "$end" ]; then
           NEW=$(password "$variable") sql --set=role="$role" --file=- <<'SQL'
     \set password ''
@@ -809,11 +815,13 @@ data:
           refused "$role" "$variable" || continue
           failed=yes
         fi
-        known=''
         echo "role $role has another password than this member was given$mend"
       done
-      [ -z "$known" ] || verifiers >/tmp/verifiers
+      # Those that were checked: the server may have got others since.
+      [ -z "$known" ] || printf '%s\n' "$now" >/tmp/verifiers
     fi
+
+    [ ! -e "$here/citus-differences.sh" ] || . "$here/citus-differences.sh"
 
     if [ -n "$rest" ]; then
       # There is none while the cluster is created.
@@ -1071,6 +1079,7 @@ data:
     [ ! -e "$data/full" ] || echo "the disk of $member is nearly full, so it refuses writes until 512 MiB are free"
     # move.py removes this file whenever a database that is moving in has made progress. An alert matches the text.
     find /tmp/ -maxdepth 1 -name 'move-*.stalled' -mmin +2 | sed 's|.*/move-\(.*\)\.stalled$|the move of \1 has stalled|'
+    [ ! -e "$here/citus-own.sh" ] || sh "$here/citus-own.sh" || exit
     # The description says what is in the other files.
     sql --file=- <<'SQL'
     \set member `echo "$member"`
@@ -2452,6 +2461,8 @@ data:
     from stanza import SEGMENT_BYTES, Archive, Info, Refusal, Run, Segment, info, position
 
     LSN = re.compile("[0-9A-F]+/[0-9A-F]+")
+    # The name of a restore point, with its time and a bit for each group that has it.
+    POINT = re.compile(r"point_(\d{8}T\d{6}\.\d{3}Z)_([0-9a-f]+)")
 
 
     def shown(moment: float) -> str:
@@ -2570,6 +2581,8 @@ data:
 
 
     def seconds_of(target: str) -> float:
+        if point := POINT.fullmatch(target):
+            return datetime.strptime(point[1], "%Y%m%dT%H%M%S.%f%z").timestamp()
         done = subprocess.run(["date", "-d", target, "+%s.%N"], capture_output=True, text=True)
         if done.returncode:
             raise Refusal(f"{target!r} is not a time: write it as {shown(time.time())!r}.")
@@ -2626,12 +2639,19 @@ data:
             return Refusal("\n  ".join([f"{why} Choose a time:", *self.ranges()]))
 
         def route(self, target: str) -> Route:
-            """To a time, an LSN of the newest timeline, or the end of the archive."""
+            """To a time, a restore point, an LSN of the newest timeline, or the end of the archive."""
             if not self.branches:
                 raise Refusal(f"{self.stanza} has no backup with its WAL yet.")
             newest = self.branches[-1]
             if not target:
                 return Route(newest.spans[-1], newest.spans[-1].backups, newest.timeline, "")
+            if POINT.fullmatch(target):
+                # Only the members of a database with several groups have this module.
+                import points
+
+                if (point := points.Point.parse(target)) and (found := points.route(self, point)):
+                    return found
+                raise Refusal(f"No backup of {self.stanza} reaches the restore point {target}.")
             if LSN.fullmatch(target):
                 for span in newest.spans:
                     backups = [backup for backup in span.backups if position(backup["lsn"]["stop"]) <= position(target)]
@@ -2833,7 +2853,7 @@ data:
 
     import scratch
     import server
-    from history import LSN, History, Route, duration, seconds_of, shown, size
+    from history import LSN, POINT, History, Route, duration, seconds_of, shown, size
     from scratch import PAST
     from server import Database
     from stanza import Refusal, info
@@ -2842,10 +2862,10 @@ data:
 
 
     def find_route(target: str) -> Route:
-        """Archives the newest WAL first, if there is a primary."""
+        """Archives the newest WAL first, if there is a primary. A restore point was chosen from what is archived already."""
         server.script("link.sh", "/tmp/link")
         # Fails at once without a repository, for which the archiver would be awaited for a minute.
-        if info(STANZA)["backup"] and server.is_primary() and not server.archive_newest_wal():
+        if info(STANZA)["backup"] and not POINT.fullmatch(target) and server.is_primary() and not server.archive_newest_wal():
             print("warning: the newest WAL cannot be archived, so no restore can bring back what it holds.")
         return History(STANZA).route(target)
 
@@ -3063,6 +3083,7 @@ data:
       if pgbackrest help restore checksum-page-error >/dev/null 2>&1; then set -- "$@" --no-checksum-page-error; fi
       case $moment in
         '') ;;
+        point_*) set -- "$@" --type=name --target="$moment" --target-action=promote ;;
         [0-9A-F]*/[0-9A-F]*) set -- "$@" --type=lsn --target="$moment" --target-exclusive --target-action=promote ;;
         *) set -- "$@" --type=time --target="$moment" --target-action=promote ;;
       esac
@@ -3466,6 +3487,10 @@ data:
     [ "${1:-}" != --yes ] || { answer=yes; shift; }
     moment=${1:-}
     [ $# = 0 ] || shift
+    if [ -z "$moment" ] && [ -e /etc/pgbackrest/sharded.py ]; then
+      echo "The archives of the groups end at different times, which would leave half transactions: choose a restore point, as the runbook says." >&2
+      exit 1
+    fi
     # Where other members are: Patroni knows all of them, and a standby its primary. On a new site, Patroni waits for its store forever.
     others() {
       timeout 15 patronictl -c /etc/patroni/patroni.yml list -f json 2>/dev/null | grep -oE '"Host": "[^"]+' | cut -d '"' -f 4
@@ -4260,12 +4285,24 @@ data:
         arrived: float
         stored_bytes: int
 
+        @property
+        def waldump(self) -> str:
+            return f"/usr/lib/postgresql/{self.version}/bin/pg_waldump"
+
+        def restore_points(self) -> list[tuple[int, str]]:
+            """The position and the name of each."""
+            return self.records("XLOG", rb"RESTORE_POINT ([!-~]+)")
+
         def commits(self) -> list[tuple[int, float]]:
             """The position and the time of each commit."""
-            waldump = f"/usr/lib/postgresql/{self.version}/bin/pg_waldump"
-            if not os.path.exists(waldump):
+            if not os.path.exists(self.waldump):
                 # Such WAL can be listed here, but not replayed.
                 return [(2**64, self.arrived)]
+            return [(lsn, datetime.fromisoformat(f"{at}+00:00").timestamp()) for lsn, at in self.records("Transaction", rb"COMMIT (\S+ \S+)")]
+
+        def records(self, manager: str, description: bytes) -> list[tuple[int, str]]:
+            """The position of each record that matches, with the pattern's group."""
+            pattern = re.compile(rb"lsn: (\S+), prev \S+ desc: " + description)
             # `archive-get` needs a data directory of the same system. Images have this library for pgBackRest, but not always its program.
             packed, plain = pgbackrest(self.stanza, "repo-get", self.path), ctypes.create_string_buffer(SEGMENT_BYTES)
             if ctypes.CDLL("libzstd.so.1").ZSTD_decompress(plain, ctypes.c_size_t(len(plain)), packed, ctypes.c_size_t(len(packed))) != len(plain):
@@ -4274,12 +4311,12 @@ data:
                 with open(f"{folder}/{self.name}", "wb") as file:
                     file.write(plain)
                 # It fails at the end of the file, where the last record is cut off.
-                with subprocess.Popen([waldump, "--rmgr=Transaction", file.name], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env={"TZ": "UTC"}) as dump:
-                    found = (re.search(rb"lsn: (\S+), prev \S+ desc: COMMIT (\S+ \S+)", line) for line in dump.stdout or [])
-                    commits = [(position(it[1].decode()), datetime.fromisoformat(f"{it[2].decode()}+00:00").timestamp()) for it in found if it]
+                words = [self.waldump, f"--rmgr={manager}", file.name]
+                with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env={"TZ": "UTC"}) as dump:
+                    found = [(position(it[1].decode()), it[2].decode()) for line in dump.stdout or [] if (it := pattern.search(line))]
             if dump.returncode not in (0, 1):
                 raise Refusal(f"pg_waldump exited with {dump.returncode} on the WAL file {self.name}.")
-            return commits
+            return found
 
 
     @dataclass(frozen=True)
@@ -4847,7 +4884,7 @@ spec:
         app.kubernetes.io/managed-by: lurus
         lurus/scope: minimal-pg
       annotations:
-        lurus/config: "4b81fbb122c06be6"
+        lurus/config: "f9ab49744f6ef417"
         lurus/recipe: "f3d208a94dc64a7c"
     spec:
       serviceAccountName: pg

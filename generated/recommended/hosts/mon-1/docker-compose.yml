@@ -102,7 +102,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: mon-1
-      lurus.config: "9ee672d3dab97c3b"
+      lurus.config: "daa96b96bd507e89"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     pull_policy: never

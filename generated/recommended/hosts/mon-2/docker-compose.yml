@@ -251,6 +251,7 @@ services:
       GF_SERVER_HTTP_PORT: "3001"
       GF_UNIFIED_ALERTING_ENABLED: "false"
       GF_USERS_ALLOW_SIGN_UP: "false"
+      GOMEMLIMIT: "805306368B"
     volumes:
       - "./config/grafana-1/datasources:/etc/grafana/provisioning/datasources:ro"
       - "./config/grafana-1/dashboards:/etc/grafana/provisioning/dashboards:ro"
@@ -274,13 +275,13 @@ services:
     restart: unless-stopped
     read_only: true
     tmpfs:
-      - "/tmp:size=256m"
+      - "/tmp:size=512m"
     cap_drop:
       - ALL
     security_opt:
       - "no-new-privileges:true"
     stop_grace_period: "30s"
-    mem_limit: "512m"
+    mem_limit: "1g"
     ulimits:
       nofile: 1024
     logging:
@@ -291,7 +292,7 @@ services:
     labels:
       lurus.component: grafana
       lurus.host: mon-2
-      lurus.config: "c8c69b94058b0889"
+      lurus.config: "beb8a3f359cdfa77"
   node-exporter-mon-2:
     image: "prom/node-exporter:v1.12.1"
     command:

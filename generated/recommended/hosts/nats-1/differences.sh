@@ -101,7 +101,8 @@ differs() { # WHAT ACTION NAME [CONFIGURATION]
 answer=\$(sh /etc/nats/ask.sh app '\$JS.API.STREAM.LIST')
 complete=no
 case \$answer in
-*'\"missing\":['*) ;;
+# An error, as without a quorum, comes with an empty list.
+*'\"missing\":['* | *'\"error\":{'*) ;;
 *'\"streams\":['*) complete=yes ;;
 esac
 if [ \$complete = no ]; then

@@ -48,7 +48,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: nats-1
-      lurus.config: "f9320aa4dab424de"
+      lurus.config: "0ef72ff188f5a730"
   nats-1:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"

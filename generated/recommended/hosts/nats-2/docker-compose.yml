@@ -48,7 +48,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: nats-2
-      lurus.config: "06e297f7798dfeb4"
+      lurus.config: "876726fe94eadb87"
   nats-2:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"

@@ -48,7 +48,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: nats-3
-      lurus.config: "adb8a142134ff9c9"
+      lurus.config: "3bdbefc6aeac40b7"
   nats-3:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"

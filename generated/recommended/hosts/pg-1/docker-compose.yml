@@ -258,7 +258,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-1
-      lurus.config: "c1f9f78d5d190e0c"
+      lurus.config: "cbd9f7af93e27f18"
 volumes:
   consul-agents-pg-1-data: {}
   etcd-1-data: {}

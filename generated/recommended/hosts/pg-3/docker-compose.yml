@@ -258,7 +258,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-3
-      lurus.config: "c1f9f78d5d190e0c"
+      lurus.config: "cbd9f7af93e27f18"
 volumes:
   consul-agents-pg-3-data: {}
   etcd-3-data: {}

@@ -29,6 +29,7 @@ umask 022
 export LC_ALL=C DEBIAN_FRONTEND=noninteractive
 cd "$(dirname "$0")"
 home=/opt/lurus/recommended state=/opt/lurus/recommended.state firewall=/etc/nftables.conf daemon=/etc/docker/daemon.json
+data_unit=/etc/systemd/system/docker.service.d/61-lurus-recommended-data.conf
 
 compose() { docker compose --file docker-compose.yml "$@"; }
 fail() { echo "$*" >&2; exit 1; }
@@ -140,6 +141,12 @@ owns_docker() {
     [ "$sum" = 8707d8d834314dea565e7ece3228d288bd84cde06347ce51d6724c7662f89c23 ] || grep -qsx "$sum" "$state/daemon-sums" || cmp -s $daemon "$folder/system$daemon"
 }
 
+# Prints the folder of Docker's volumes if it is not the usual one, and its unit does not wait for it yet.
+unguarded_volumes() {
+    root=$(docker info --format '{{.DockerRootDir}}' 2> /dev/null) && [ -d /run/systemd/system ] || return 0
+    [ "${root:-/var/lib/docker}" = /var/lib/docker ] || grep -qsF "\"$root/volumes\"" $data_unit || echo "$root/volumes"
+}
+
 # One line for each finding: `refuse` or `note` and a sentence, or `port`, a port that the firewall would close, and its program.
 survey() {
     find_folder
@@ -174,6 +181,10 @@ survey() {
             fi 2> /dev/null
             ;;
     esac
+    unguarded_volumes | sed 's/^/note at boot, Docker will wait for the file system of /'
+    for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
+        case $path in */journald.conf.d/*) [ -e "$path" ] || echo "note the host's whole journal gets the size of \`.journal(…)\`, and no rate limit; its oldest entries make room" ;; esac
+    done
     # Before the first `apt-get update`, apt knows no packages; `set-up` then looks again.
     if ! has_compose && [ -n "$(candidate docker.io)" ] && ! compose_package > /dev/null; then echo "refuse $no_compose"; fi
     if ! is_installed chrony; then
@@ -198,6 +209,7 @@ has_firewall() {
 drift() {
     [ ! -e "$state/pending" ] || echo "a set-up was interrupted"
     [ ! -e "$state/timers" ] || echo "the timers of scheduled tasks have not been started"
+    unguarded_volumes | sed 's/^/at boot, Docker does not wait for the file system of /'
     has_firewall || echo "the firewall that is loaded is not the described one"
     for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
         cmp -s "system$path" "$path" || grep -qsxF "$path" "$state/left-alone" || echo "$path differs"
@@ -440,6 +452,8 @@ set_up() {
         for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do case $path in /etc/tmpfiles.d/*) systemd-tmpfiles --create "$path" ;; esac; done
         systemctl daemon-reload
     fi
+    if grep -q /journald.conf.d/ "$state/pending"; then systemctl restart systemd-journald && journalctl --flush || exit; fi
+    if grep -q /rsyslog.d/ "$state/pending" && systemctl is-active --quiet rsyslog; then systemctl restart rsyslog; fi
     for unit in chrony nftables lurus-recommended.differences.timer lurus-recommended.readiness.timer; do
         # It would load the file that is there, before the new one is confirmed.
         [ "$unit" != nftables ] || continue
@@ -452,6 +466,11 @@ set_up() {
     docker info > /dev/null 2>&1 || systemctl start docker
     # The reload turns on live-restore, so that containers outlive the restart.
     if grep -qxF $daemon "$state/pending"; then systemctl reload docker && systemctl restart docker || exit; fi
+    volumes=$(unguarded_volumes)
+    if [ -n "$volumes" ]; then
+        printf '# %s\n[Unit]\nRequiresMountsFor="%s"\n' 'Generated by `cargo xtask gen` from the cluster recommended; do not edit.' "$volumes" > $data_unit
+        systemctl daemon-reload
+    fi
     rm "$state/pending"
     # Last, so that nothing uses up the minute in which it has to be confirmed.
     if [ "${1:-}" != old-filter ] && ! has_firewall; then try_firewall; fi

@@ -10,7 +10,7 @@ from datetime import datetime, timezone
 
 import metrics
 from history import shown
-from repository import HERE, VOLUME, Problem, write_whole
+from repository import HERE, VOLUME, Problem, is_held, write_whole
 
 
 def parsed(moment):
@@ -62,7 +62,7 @@ def tidy(keepers, name, keep):
     """Deletes expired backups. Returns the time of the oldest that is left."""
     known = copies(keepers, name)
     # The newest of those that are too old covers the start of the retention period.
-    old = [copy for copy in known if copy.time < time.time() - keep][:-1]
+    old = [] if is_held() else [copy for copy in known if copy.time < time.time() - keep][:-1]
     oldest, tests = known[len(old)].time, metrics.of(name)
     passed = tests["last_proven_restore_timestamp_seconds"]
     if tests["last_failed_restore_timestamp_seconds"] > passed:

@@ -18,7 +18,6 @@ import s3
 from history import shown
 from repository import PASS, VOLUME, Problem, write_whole
 
-WORK = f"{VOLUME}/side/.restic"
 GIVEN_UP = "given-up"
 
 
@@ -54,14 +53,15 @@ def is_whole(path):
 
 
 class Restic:
-    def __init__(self, site, former):
+    def __init__(self, site, former, root=VOLUME):
+        self.root, self.work = root, f"{root}/side/.restic"
         self.opened, self.s3, self.former = None, site["s3"], former
         self.lookup = "dns" if site["s3_uri_style"] == "host" else "path"
         self.needed = any("program" in store for store in site["stores"].values())
         self.settings = {
-            "RESTIC_REPOSITORY": f"{VOLUME}/restic",
+            "RESTIC_REPOSITORY": f"{root}/restic",
             "TZ": "UTC",
-            "TMPDIR": WORK,
+            "TMPDIR": self.work,
             "GOGC": "20",  # Half the memory for a little more work.
             "GOMAXPROCS": "2",  # Otherwise restic has a worker with buffers for each core of the host, and outgrows its memory limit.
         }
@@ -75,9 +75,9 @@ class Restic:
 
     def ask(self, *words, folder=None):
         """What it prints."""
-        os.makedirs(WORK, exist_ok=True)
+        os.makedirs(self.work, exist_ok=True)
         # Each connection has a part of a copy in memory.
-        options = ["--cache-dir", f"{WORK}/cache", "-o", f"s3.bucket-lookup={self.lookup}", "-o", "s3.connections=2"]
+        options = ["--cache-dir", f"{self.work}/cache", "-o", f"s3.bucket-lookup={self.lookup}", "-o", "s3.connections=2"]
         env = {**os.environ, **self.settings, "RESTIC_PASSWORD": os.environ[PASS]}
         try:
             done = subprocess.run(["restic", *options, *words], cwd=folder, env=env, capture_output=True, text=True)
@@ -96,7 +96,7 @@ class Restic:
     @contextlib.contextmanager
     def alone(self):
         """Nobody else on this host changes the repository meanwhile."""
-        path = f"{VOLUME}/lock/restic.lock"
+        path = f"{self.root}/lock/restic.lock"
         os.makedirs(os.path.dirname(path), exist_ok=True)
         with open(path, "a") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
@@ -154,7 +154,7 @@ class Restic:
 
     def drop_damaged(self):
         """What is then missing in the index is stored again."""
-        for folder, _, files in [] if self.s3 else os.walk(f"{VOLUME}/restic/data"):
+        for folder, _, files in [] if self.s3 else os.walk(f"{self.root}/restic/data"):
             for name in files:
                 if not is_whole(f"{folder}/{name}"):
                     print(f"a pack file of the backups is damaged: {name}", flush=True)
@@ -208,7 +208,7 @@ class Restic:
 
     def renew(self, new):
         """Encrypts the master key with this passphrase only. An interrupted call can begin again."""
-        path = f"{WORK}/pass"
+        path = f"{self.work}/pass"
         write_whole(path, new.encode())
         try:
             with self.alone():

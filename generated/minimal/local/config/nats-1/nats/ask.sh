@@ -14,10 +14,12 @@ sys) password=$NATS_SYS_PASSWORD ;;
   ;;
 esac
 body=${3:-}
+# Others ask at the same time, also on other servers.
+inbox=_INBOX.$(od -An -N8 -tx1 /dev/urandom | tr -d ' ')
 answer=$(
   {
     printf 'CONNECT {"verbose":false,"pedantic":false,"lang":"sh","version":"0","protocol":1,"headers":true,"no_responders":true,"user":"%s","pass":%s}\r\n' "$1" "$password"
-    printf 'SUB _INBOX.ask 1\r\nPUB %s _INBOX.ask %s\r\n%s\r\n' "$2" "${#body}" "$body"
+    printf 'SUB %s 1\r\nPUB %s %s %s\r\n%s\r\n' "$inbox" "$2" "$inbox" "${#body}" "$body"
     # The server answers at once; it would not, were it told that nobody reads.
     sleep 2
   } | nc -w 5 nats-1 4222 | tr -d '\r' |

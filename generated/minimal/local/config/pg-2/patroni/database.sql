@@ -29,6 +29,8 @@ WITH own AS (
   -- Whoever has the rights of the owner makes tables, too.
   SELECT roles.oid AS id, rolname AS maker FROM own, pg_roles AS roles
   WHERE rolname = own.owner OR rolcanlogin AND NOT rolsuper AND pg_has_role(roles.oid, own.owner, 'USAGE')
+    -- Citus could not drop the temporary role of a shard move once that has default privileges.
+    AND rolname !~ '^citus_shard_(move|split)_'
 ), later AS (
   SELECT defaclrole AS maker, defaclobjtype::text AS kind, space AS within, grantee, privilege_type AS does
   FROM pg_default_acl LEFT JOIN space ON space.id = defaclnamespace, aclexplode(defaclacl)

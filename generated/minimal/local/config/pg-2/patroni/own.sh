@@ -14,6 +14,7 @@ fi
 [ ! -e "$data/full" ] || echo "the disk of $member is nearly full, so it refuses writes until 512 MiB are free"
 # move.py removes this file whenever a database that is moving in has made progress. An alert matches the text.
 find /tmp/ -maxdepth 1 -name 'move-*.stalled' -mmin +2 | sed 's|.*/move-\(.*\)\.stalled$|the move of \1 has stalled|'
+[ ! -e "$here/citus-own.sh" ] || sh "$here/citus-own.sh" || exit
 # The description says what is in the other files.
 sql --file=- <<'SQL'
 \set member `echo "$member"`

@@ -16,6 +16,8 @@ from functools import cached_property
 from stanza import SEGMENT_BYTES, Archive, Info, Refusal, Run, Segment, info, position
 
 LSN = re.compile("[0-9A-F]+/[0-9A-F]+")
+# The name of a restore point, with its time and a bit for each group that has it.
+POINT = re.compile(r"point_(\d{8}T\d{6}\.\d{3}Z)_([0-9a-f]+)")
 
 
 def shown(moment: float) -> str:
@@ -134,6 +136,8 @@ class Route:
 
 
 def seconds_of(target: str) -> float:
+    if point := POINT.fullmatch(target):
+        return datetime.strptime(point[1], "%Y%m%dT%H%M%S.%f%z").timestamp()
     done = subprocess.run(["date", "-d", target, "+%s.%N"], capture_output=True, text=True)
     if done.returncode:
         raise Refusal(f"{target!r} is not a time: write it as {shown(time.time())!r}.")
@@ -190,12 +194,19 @@ class History:
         return Refusal("\n  ".join([f"{why} Choose a time:", *self.ranges()]))
 
     def route(self, target: str) -> Route:
-        """To a time, an LSN of the newest timeline, or the end of the archive."""
+        """To a time, a restore point, an LSN of the newest timeline, or the end of the archive."""
         if not self.branches:
             raise Refusal(f"{self.stanza} has no backup with its WAL yet.")
         newest = self.branches[-1]
         if not target:
             return Route(newest.spans[-1], newest.spans[-1].backups, newest.timeline, "")
+        if POINT.fullmatch(target):
+            # Only the members of a database with several groups have this module.
+            import points
+
+            if (point := points.Point.parse(target)) and (found := points.route(self, point)):
+                return found
+            raise Refusal(f"No backup of {self.stanza} reaches the restore point {target}.")
         if LSN.fullmatch(target):
             for span in newest.spans:
                 backups = [backup for backup in span.backups if position(backup["lsn"]["stop"]) <= position(target)]

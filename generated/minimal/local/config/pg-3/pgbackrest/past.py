@@ -7,7 +7,7 @@ import time
 
 import scratch
 import server
-from history import LSN, History, Route, duration, seconds_of, shown, size
+from history import LSN, POINT, History, Route, duration, seconds_of, shown, size
 from scratch import PAST
 from server import Database
 from stanza import Refusal, info
@@ -16,10 +16,10 @@ STANZA = os.environ["PGBACKREST_STANZA"]
 
 
 def find_route(target: str) -> Route:
-    """Archives the newest WAL first, if there is a primary."""
+    """Archives the newest WAL first, if there is a primary. A restore point was chosen from what is archived already."""
     server.script("link.sh", "/tmp/link")
     # Fails at once without a repository, for which the archiver would be awaited for a minute.
-    if info(STANZA)["backup"] and server.is_primary() and not server.archive_newest_wal():
+    if info(STANZA)["backup"] and not POINT.fullmatch(target) and server.is_primary() and not server.archive_newest_wal():
         print("warning: the newest WAL cannot be archived, so no restore can bring back what it holds.")
     return History(STANZA).route(target)
 

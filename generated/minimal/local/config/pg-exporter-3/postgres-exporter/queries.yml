@@ -14,3 +14,15 @@ pg_checksum:
     - failures:
         usage: COUNTER
         description: "Reads of pages with a wrong checksum."
+pg_wraparound:
+  query: "SELECT datname, counter, age FROM pg_database, LATERAL (VALUES ('transaction', age(datfrozenxid)), ('multixact', mxid_age(datminmxid))) AS oldest (counter, age)"
+  metrics:
+    - datname:
+        usage: LABEL
+        description: "The database."
+    - counter:
+        usage: LABEL
+        description: "The kind of ID."
+    - age:
+        usage: GAUGE
+        description: "IDs used since the oldest one that is not frozen."

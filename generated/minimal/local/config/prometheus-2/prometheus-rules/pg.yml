@@ -132,6 +132,15 @@ groups:
           summary: "PostgreSQL {{ $labels.instance }} has corrupt pages"
           description: "Queries that read them fail, and its disk may be failing. Follow \"A member has corrupt pages\" in the runbook."
           runbook_url: "book/local/README.md#postgrescorrupt"
+      - alert: PostgresWraparound
+        expr: "max by (job, datname, counter) (pg_wraparound_age{job=\"pg-exporter\"}) > 1200000000"
+        for: "10m"
+        labels:
+          severity: critical
+        annotations:
+          summary: "database {{ $labels.datname }} is more than halfway to {{ $labels.counter }} ID wraparound"
+          description: "Vacuum is blocked or too slow, and writes fail at an age of 2.1 billion. Follow \"Transaction IDs are running out\" in the runbook."
+          runbook_url: "book/local/README.md#postgreswraparound"
       - alert: PostgresExporterDown
         expr: "up{job=\"pg-exporter\"} == 0"
         for: "2m"

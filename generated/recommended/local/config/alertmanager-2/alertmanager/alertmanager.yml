@@ -67,6 +67,36 @@ inhibit_rules:
     equal:
       - cluster
   - source_matchers:
+      - "alertname=~\"PostgresNoPrimary\""
+    target_matchers:
+      - "alertname=~\"PostgresWritesFail\""
+    equal:
+      - cluster
+  - source_matchers:
+      - "alertname=~\"RedisClusterDown|RedisClusterSlotsLost\""
+    target_matchers:
+      - "alertname=~\"RedisWritesFail\""
+    equal:
+      - cluster
+  - source_matchers:
+      - "alertname=~\"JetStreamNoMetaLeader\""
+    target_matchers:
+      - "alertname=~\"JetStreamRequestsFail\""
+    equal:
+      - cluster
+  - source_matchers:
+      - "alertname=~\"ClickHouseDown|ClickHouseInsertsRejected\""
+    target_matchers:
+      - "alertname=~\"ClickHouseInsertsFail\""
+    equal:
+      - cluster
+  - source_matchers:
+      - "alertname=~\"PrometheusDown\""
+    target_matchers:
+      - "alertname=~\"FederationSourceDown\""
+    equal:
+      - cluster
+  - source_matchers:
       - "alertname=~\"EtcdMemberDown\""
     target_matchers:
       - "alertname=~\"EtcdQuorumAtRisk\""

@@ -9,5 +9,5 @@ groups:
           severity: critical
         annotations:
           summary: "federation from {{ $labels.instance }} is failing"
-          description: "The Prometheus server {{ $labels.instance }}{{ with $labels.host }} on {{ . }}{{ end }} is not responding. If no other server of that Prometheus is left, no alerts are sent."
+          description: "The Prometheus server {{ $labels.instance }}{{ with $labels.host }} on {{ . }}{{ end }} is not responding. If no other server of that Prometheus is left, no other alerts are sent."
           runbook_url: "book/local/README.md#federationsourcedown"

@@ -19,7 +19,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "federation from a is failing"
-              description: "The Prometheus server a on h is not responding. If no other server of that Prometheus is left, no alerts are sent."
+              description: "The Prometheus server a on h is not responding. If no other server of that Prometheus is left, no other alerts are sent."
               runbook_url: "book/local/README.md#federationsourcedown"
   - name: "federation: FederationSourceDown is silent"
     interval: "1m"

@@ -11,3 +11,13 @@ datasources:
     editable: false
     jsonData:
       httpMethod: POST
+  - name: federation
+    uid: federation
+    type: prometheus
+    access: proxy
+    orgId: 1
+    url: "http://federation-1:9091"
+    isDefault: false
+    editable: false
+    jsonData:
+      httpMethod: POST

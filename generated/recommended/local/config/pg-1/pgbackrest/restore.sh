@@ -11,6 +11,10 @@ answer=
 [ "${1:-}" != --yes ] || { answer=yes; shift; }
 moment=${1:-}
 [ $# = 0 ] || shift
+if [ -z "$moment" ] && [ -e /etc/pgbackrest/sharded.py ]; then
+  echo "The archives of the groups end at different times, which would leave half transactions: choose a restore point, as the runbook says." >&2
+  exit 1
+fi
 # Where other members are: Patroni knows all of them, and a standby its primary. On a new site, Patroni waits for its store forever.
 others() {
   timeout 15 patronictl -c /etc/patroni/patroni.yml list -f json 2>/dev/null | grep -oE '"Host": "[^"]+' | cut -d '"' -f 4

@@ -74,6 +74,7 @@ restore_backup() {
   if pgbackrest help restore checksum-page-error >/dev/null 2>&1; then set -- "$@" --no-checksum-page-error; fi
   case $moment in
     '') ;;
+    point_*) set -- "$@" --type=name --target="$moment" --target-action=promote ;;
     [0-9A-F]*/[0-9A-F]*) set -- "$@" --type=lsn --target="$moment" --target-exclusive --target-action=promote ;;
     *) set -- "$@" --type=time --target="$moment" --target-action=promote ;;
   esac

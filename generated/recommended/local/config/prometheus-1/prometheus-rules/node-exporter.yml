@@ -155,3 +155,19 @@ groups:
           summary: "no instance of {{ $labels.service }} passes its readiness check"
           description: "Read the log of an instance. If the alerts of a store fire too, start with those."
           runbook_url: "book/local/README.md#serviceunavailable"
+      - alert: HostRaidDegraded
+        expr: "max by (job, host, device) (node_md_disks_required{job=\"node-exporter\"}) > max by (job, host, device) (node_md_disks{job=\"node-exporter\",state=\"active\"})"
+        for: "5m"
+        labels:
+          severity: warning
+        annotations:
+          summary: "RAID {{ $labels.device }} on {{ $labels.host }} is degraded"
+          description: "The next disk that fails may take its data. `cat /proc/mdstat` on the host shows which one is missing."
+      - alert: HostRebootPending
+        expr: "time() - min by (job, host) (reboot_required_since_seconds{job=\"node-exporter\"}) > 604800"
+        for: "15m"
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.host }} has needed a reboot for more than a week"
+          description: "It has installed updates, such as a kernel, that are not in effect yet."

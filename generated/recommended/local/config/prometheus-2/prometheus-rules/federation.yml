@@ -6,6 +6,23 @@ groups:
         expr: "max by (job) (prometheus_tsdb_head_series{job=\"federation\"})"
       - record: "job:prometheus_tsdb_head_samples_appended:rate5m"
         expr: "sum by (job) (rate(prometheus_tsdb_head_samples_appended_total{job=\"federation\"}[5m]))"
+      - alert: PrometheusNoAlertmanager
+        expr: "prometheus_notifications_alertmanagers_discovered{job=\"federation\"} < 1"
+        for: "5m"
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} is not connected to any Alertmanager"
+          description: "Its alerts are not delivered. Compare `alerting` in its configuration with the Alertmanager members. This alert was sent by another server."
+          runbook_url: "book/local/README.md#prometheusnoalertmanager"
+      - alert: PrometheusNotificationsDropped
+        expr: "increase(prometheus_notifications_dropped_total{job=\"federation\"}[5m]) > 0"
+        for: "5m"
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is dropping alert notifications"
+          description: "Alertmanager is not responding, or is too slow. Check the Alertmanager members and the network path to them."
       - alert: PrometheusDown
         expr: "up{job=\"federation\"} == 0"
         for: "2m"

@@ -11,6 +11,7 @@ import subprocess
 from datetime import datetime, timezone
 
 from repository import PASS, VOLUME, Problem
+from s3 import explained
 
 FORM = "%Y%m%dT%H%M%SZ"
 
@@ -58,7 +59,7 @@ class Former:
         except Problem as problem:
             reason = re.search("<Code>(.*?)</Code>\\s*<Message>(.*?)</Message>", str(problem), re.DOTALL)
             if reason:
-                raise Problem(f"the object store refuses to read the bucket: {': '.join(reason.groups())}")
+                raise Problem(f"the object store refuses to read the bucket: {explained(*reason.groups())}")
             _, error, why = str(problem).partition("ERROR: ")
             if error:
                 raise Problem(f"the bucket cannot be reached: {why}")

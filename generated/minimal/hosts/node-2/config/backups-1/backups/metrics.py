@@ -49,6 +49,11 @@ def text(site, ok):
     lines = [f"backup_repository_{key} {value}" for key, value in own.items()]
     stores = {store: of(store) for store in site["stores"]}
     lines += [f'backup_{key}{{store="{store}"}} {values[key]}' for key in OF_STORES for store, values in stores.items()]
+    if site.get("offsite"):
+        # Only a repository with an off-site copy has this module.
+        from offsite_state import State
+
+        lines += State(site).metrics()
     return "\n".join([*lines, ""])
 
 

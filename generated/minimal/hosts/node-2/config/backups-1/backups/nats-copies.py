@@ -35,6 +35,7 @@ AUTHORITY = os.environ.get("NATS_AUTHORITY")
 # In a restore test, nothing may leave a stream before it is counted, and none reserves room for more than it holds.
 KEPT = {"num_replicas": 1, "placement": None, "retention": "limits", "max_age": 0, "max_bytes": -1}
 KEPT |= {"allow_msg_ttl": False, "subject_delete_marker_ttl": 0, "allow_msg_schedules": False}
+KEPT |= {"max_consumers": -1, "consumer_limits": {}}
 
 
 class Nats:
@@ -68,7 +69,7 @@ class Nats:
 
     def message(self):
         """The next message: its subject, where to answer, its header and its text."""
-        while words := self.lines.readline().decode().split():
+        while words := self.lines.readline().decode(errors="surrogateescape").split():
             if words[0] == "PING":
                 self.socket.sendall(b"PONG\r\n")
             elif words[0] == "-ERR":
@@ -78,7 +79,7 @@ class Nats:
                 sizes = [int(word) for word in words[3:] if word.isdigit()]
                 data = self.lines.read(sizes[-1] + 2)[:-2]
                 header = sizes[0] if words[0] == "HMSG" else 0
-                return words[1], reply, data[:header].decode(), data[header:]
+                return words[1], reply, data[:header].decode(errors="surrogateescape"), data[header:]
         raise ConnectionError("the server has closed the connection")
 
     def ask(self, call, request=None):
@@ -143,6 +144,28 @@ class Nats:
         about = self.answer(f"the end of {name}")
         self.socket.settimeout(PATIENCE)
         return about["state"]
+
+    def count_intact(self, name, last):
+        """Counts the messages up to a sequence number by reading them: the server delivers only those that match their checksums.
+
+        Its own check (`jsck`) would be faster, but in NATS 2.10 it rejects sound snapshots of a busy stream.
+        """
+        config = {"ack_policy": "none", "headers_only": True, "mem_storage": True, "inactive_threshold": 600 * 10**9}
+        made = self.ask(f"CONSUMER.CREATE.{name}", {"stream_name": name, "config": config})
+        left, intact = made["num_pending"], 0
+        while batch := min(left, BATCH):
+            request = json.dumps({"batch": batch, "expires": 20 * 10**9}).encode()
+            self.publish(f"$JS.API.CONSUMER.MSG.NEXT.{name}.{made['name']}", request, f"{self.inbox}.next")
+            received = 0
+            while received < batch and (reply := self.message()[1]).startswith("$JS.ACK."):
+                words = reply.split(".")
+                sequence = int(words[5] if len(words) == 9 else words[7])
+                intact += sequence <= last
+                received += 1
+            if not received:
+                break
+            left -= received
+        return intact
 
     def read(self, name, policy):
         """Yields the time, subject, header and text of the messages of a stream: of `all`, or of the `last_per_subject`."""
@@ -209,7 +232,8 @@ def copy():
         messages += before["messages"]
         # Messages come and go during a backup, and some expire before the restore test.
         if not about["config"].get("allow_msg_ttl"):
-            things += max(after["messages"] - (after["last_seq"] - before["last_seq"]), 0)
+            saved[name]["at_least"] = max(after["messages"] - (after["last_seq"] - before["last_seq"]), 0)
+            things += saved[name]["at_least"]
     with open(LIST, "w") as file:
         json.dump(saved, file)
     print(f"{messages} messages in {len(saved)} streams")
@@ -272,7 +296,12 @@ def attempt():
     things = 0
     with served() as nats:
         for name, about in copied().items():
-            things += nats.load(name, about["config"] | KEPT, about["state"])["messages"]
+            nats.load(name, about["config"] | KEPT, about["state"])
+            # Messages that arrived during the backup must not make up for corrupt ones.
+            messages = nats.count_intact(name, about["state"]["last_seq"])
+            if messages < about.get("at_least", 0):
+                raise Refused(f"the backup of {name} is corrupt: only {messages} of {about['at_least']} messages are intact")
+            things += messages
             nats.ask(f"STREAM.DELETE.{name}")
     print(f"{things} messages in {len(copied())} streams")
     return things

@@ -21,4 +21,4 @@ case "${2:?}" in
   0.0.0.0) clients=0.0.0.0 ;;
   *) clients="127.0.0.1 $2" ;;
 esac
-exec consul agent -client="$clients" -config-file=/etc/consul/agent/agent.json -config-file=/tmp/gossip.json -config-dir="/etc/consul/on-${1:?}"
+exec consul agent -ui -client="$clients" -config-file=/etc/consul/agent/agent.json -config-file=/tmp/gossip.json -config-dir="/etc/consul/on-${1:?}"

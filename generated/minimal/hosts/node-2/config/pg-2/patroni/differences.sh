@@ -8,11 +8,12 @@ here=${0%/*}
 end=${1:-}
 export here end
 
-# compare DATABASE FILE: what the query in FILE finds in a database.
+# compare DATABASE FILE [OPTION…]: what the query in FILE finds in a database. The OPTIONs are psql's.
 compare() {
-  file=$2
+  within=$1 file=$2
   export file
-  sql --dbname="$1" --file=- <<'SQL'
+  shift 2
+  sql --dbname="$within" "$@" --file=- <<'SQL'
 \set VERBOSITY terse
 \set described `cat "$here/contents.json"`
 \set differences `cat "$here/$file"`
@@ -74,6 +75,7 @@ if [ "$now" != "$(cat /tmp/verifiers 2>/dev/null)" ]; then
       *'|') ;;
       *) refused "$role" "$variable" || continue ;;
     esac
+    known=''
     if [ -n "$end" ]; then
       NEW=$(password "$variable") sql --set=role="$role" --file=- <<'SQL'
 \set password ''
@@ -84,11 +86,13 @@ SQL
       refused "$role" "$variable" || continue
       failed=yes
     fi
-    known=''
     echo "role $role has another password than this member was given$mend"
   done
-  [ -z "$known" ] || verifiers >/tmp/verifiers
+  # Those that were checked: the server may have got others since.
+  [ -z "$known" ] || printf '%s\n' "$now" >/tmp/verifiers
 fi
+
+[ ! -e "$here/citus-differences.sh" ] || . "$here/citus-differences.sh"
 
 if [ -n "$rest" ]; then
   # There is none while the cluster is created.

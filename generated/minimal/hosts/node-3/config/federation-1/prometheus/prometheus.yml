@@ -8,6 +8,16 @@ global:
     replica: federation-1
 rule_files:
   - /etc/prometheus-rules/federation.yml
+alerting:
+  alert_relabel_configs:
+    - regex: replica
+      action: labeldrop
+  alertmanagers:
+    - static_configs:
+        - targets:
+            - "10.0.2.11:9093"
+            - "10.0.2.12:9093"
+            - "10.0.2.13:9093"
 scrape_configs:
   - job_name: federation
     honor_labels: true

@@ -21,3 +21,13 @@ datasources:
     editable: false
     jsonData:
       httpMethod: POST
+  - name: federation
+    uid: federation
+    type: prometheus
+    access: proxy
+    orgId: 1
+    url: "http://10.0.2.13:9091"
+    isDefault: false
+    editable: false
+    jsonData:
+      httpMethod: POST

@@ -10,7 +10,7 @@ import subprocess
 import time
 
 import s3
-from repository import HERE, PASS, VOLUME, Problem, write_whole
+from repository import HERE, PASS, PGBACKREST_PATH, VOLUME, Problem, is_held, write_whole
 from stanza import Archive, number_of
 
 CONFIG = f"{HERE}/pgbackrest.conf"
@@ -165,7 +165,7 @@ def copy(store, doubtful, adopted=None):
         # A repaired file may have its old size and time. Daily full backups would find it too, but fill the disk while none expires.
         back_up(archive, kind, adopted, *(["--delta"] if is_corrupt(known) else []))
         known = backups(archive)
-        if not (is_corrupt(known) and last_clean(known)):
+        if not (is_corrupt(known) and last_clean(known) or is_held()):
             pgbackrest(archive, "expire")
             known = backups(archive)
         size += known[-1]["info"]["repository"].get("size") or known[-1]["info"]["size"]
@@ -207,7 +207,11 @@ def renew(site, new, old):
 
 def listed(folder):
     """The names in a folder of the archives."""
-    return json.loads(pgbackrest(None, "repo-ls", folder, "--output=json")).keys() - {"."}
+    found = json.loads(pgbackrest(None, "repo-ls", folder, "--output=json"))
+    # Taken for an empty folder, it would leave the keys with the old passphrase, and nobody would know.
+    if found.get(".", {}).get("type") == "file":
+        raise Problem(f"the object store reports the folder {folder} as a file, so pgBackRest cannot list it")
+    return found.keys() - {"."}
 
 
 def repo_get(path, word, *options):
@@ -232,7 +236,7 @@ def encrypted(text, word):
 def put(site, path, data):
     """Replaces a file of the archives, for which pgBackRest has no command."""
     if not site["s3"]:
-        return write_whole(f"{VOLUME}/pgbackrest/{path}", data)
+        return write_whole(os.path.join(os.environ.get(PGBACKREST_PATH, f"{VOLUME}/pgbackrest"), path), data)
     s3.upload(site, f"pgbackrest/{path}", data)
 
 

@@ -72,6 +72,11 @@ def main(words):
             catalog.can_restore(keepers, name, store_of(site, name), moment, erases=not only)
         case ["copy" | "try" as word, name]:
             recorded(site, keepers, word, name)
+            if word == "try" and site.get("offsite"):
+                # Only a repository with an off-site copy has its modules.
+                import offsite_proof
+
+                offsite_proof.restore_test(site, name, store_of(site, name))
         case ["adopt", stanza, system]:
             names = [name for name, store in site["stores"].items() if stanza in store.get("archives", [])]
             if not names:
@@ -133,6 +138,10 @@ def run(site, keepers, word, name, store, side, adopted):
 def ready(site, keepers):
     """Ensures that there is a passphrase, a writable repository, and space for one more backup of each store."""
     owner.claim(site)
+    if site.get("formerly_s3"):
+        import offsite_import
+
+        offsite_import.take_keys(site)
     keepers[0].check()
     need = max(LEAST, sum(metrics.of(store)["size_bytes"] for store in site["stores"]))
     free = shutil.disk_usage(VOLUME).free

@@ -23,6 +23,14 @@ def left(site, keepers):
     return sorted(copied - site["stores"].keys() | archived - described)
 
 
+def is_still_needed(site, name):
+    """Whether it is a removed worker group of Citus, whose coordinator can still be restored to a time when the group ran."""
+    coordinator = name.rpartition("-worker-")[0]
+    if len(site["stores"].get(coordinator, {}).get("archives", [])) < 2:
+        return False
+    return any(oldest["timestamp"]["stop"] <= archive.state(name)[1] for oldest in archive.backups(coordinator)[:1])
+
+
 def compare(site, keepers):
     """A line for each difference. What follows a tab is a command that fixes it."""
     owner.claim(site)
@@ -34,10 +42,12 @@ def compare(site, keepers):
         for line in archive.corruption(store.get("archives", [])):
             print(line)
     for name in left(site, keepers):
+        if is_still_needed(site, name):
+            continue
         print(f"{name} has backups but is no longer backed up\tpython3 {HERE}/backups.py forget {name}")
     for folder in sorted(os.listdir(VOLUME)):
         if f"{VOLUME}/{folder}".startswith(ASIDE):
-            print(f"{folder} holds backups from before a passphrase change: delete it once nobody needs them\trm -r {VOLUME}/{folder}")
+            print(f"{folder} holds backups that were set aside: delete it once nobody needs them\trm -r {VOLUME}/{folder}")
 
 
 def forget(site, keepers, name):
@@ -85,6 +95,7 @@ def start_over(site, keepers):
         raise Problem("the backups are in a bucket: create an empty one, name it in `.s3(…)`, and deploy that")
     with no_runs(site), keepers[0].alone():
         set_aside(["pgbackrest", "restic", "copies", "proof"])
+        end_generation()
     print("the repository is empty: back up every store now")
 
 
@@ -94,6 +105,12 @@ def no_runs(site):
         for name in site["stores"]:
             runs.enter_context(alone(name))
         yield
+
+
+def end_generation():
+    """Tells the off-site copy that the next backups do not continue those that it has."""
+    with contextlib.suppress(FileNotFoundError):
+        os.unlink(f"{VOLUME}/generation")
 
 
 def set_aside(names):

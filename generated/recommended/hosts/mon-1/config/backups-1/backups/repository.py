@@ -6,11 +6,15 @@ import fcntl
 import os
 import shutil
 import tempfile
+import time
 
 VOLUME = "/var/lib/postgresql/data"
 # The files beside this one. Tasks use those that the repository has put into its volume.
 HERE = os.path.dirname(os.path.abspath(__file__))
 PASS = "PGBACKREST_REPO1_CIPHER_PASS"
+PGBACKREST_PATH = "PGBACKREST_REPO1_PATH"
+# Has the time until which no backup expires, because old ones were fetched from the off-site copy.
+HELD = f"{VOLUME}/lock/offsite.held-until"
 
 
 class Problem(Exception):
@@ -31,6 +35,40 @@ def write_whole(path, data):
     except BaseException:
         os.unlink(new)
         raise
+
+
+def is_held():
+    with contextlib.suppress(FileNotFoundError), open(HELD) as file:
+        return float(file.read()) > time.time()
+    return False
+
+
+@contextlib.contextmanager
+def variable(name, value):
+    """Sets a variable for the programs that are started meanwhile."""
+    before = os.environ.get(name)
+    os.environ[name] = value
+    try:
+        yield
+    finally:
+        if before is None:
+            del os.environ[name]
+        else:
+            os.environ[name] = before
+
+
+def pgbackrest_in(root):
+    """Lets pgBackRest use a copy of the volume."""
+    return variable(PGBACKREST_PATH, f"{root}/pgbackrest")
+
+
+@contextlib.contextmanager
+def locked(name):
+    """The lock of `alone`, without its folder. No store has a dot in its name."""
+    os.makedirs(f"{VOLUME}/lock", exist_ok=True)
+    with open(f"{VOLUME}/lock/{name}", "a") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
 
 
 @contextlib.contextmanager

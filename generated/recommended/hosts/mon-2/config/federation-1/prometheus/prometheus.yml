@@ -8,6 +8,15 @@ global:
     replica: federation-1
 rule_files:
   - /etc/prometheus-rules/federation.yml
+alerting:
+  alert_relabel_configs:
+    - regex: replica
+      action: labeldrop
+  alertmanagers:
+    - static_configs:
+        - targets:
+            - "10.0.2.51:9093"
+            - "10.0.2.52:9093"
 scrape_configs:
   - job_name: federation
     honor_labels: true

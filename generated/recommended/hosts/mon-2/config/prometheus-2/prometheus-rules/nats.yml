@@ -83,3 +83,12 @@ groups:
           summary: "NATS {{ $labels.instance }} is not connected to all other servers"
           description: "A server is down, or there is a network partition. Streams work while a majority is connected. Check which server is missing from the routes of the others."
           runbook_url: "book/hosts/README.md#natsclustersizechanged"
+      - alert: JetStreamRequestsFail
+        expr: "max by (component, probe) (client_probe_success{component=\"nats\"}) == 0"
+        for: "150s"
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.component }}: {{ $labels.probe }} fails"
+          description: "Applications cannot log in, or a stream is missing or has no leader. `cargo xtask status` prints the error."
+          runbook_url: "book/hosts/README.md#jetstreamrequestsfail"

@@ -851,6 +851,36 @@ tests:
       - eval_time: "7m"
         alertname: ClickHouseQueriesFailing
         exp_alerts: []
+  - name: "clickhouse: ClickHouseInsertsFail fires"
+    interval: "1m"
+    input_series:
+      - series: "client_probe_success{component=\"clickhouse\",probe=\"p\",host=\"h\"}"
+        values: "0x60"
+      - series: "client_probe_success{component=\"clickhouse\",probe=\"p\",host=\"i\"}"
+        values: "0x60"
+    alert_rule_test:
+      - eval_time: "270s"
+        alertname: ClickHouseInsertsFail
+        exp_alerts:
+          - exp_labels:
+              component: clickhouse
+              probe: p
+              severity: critical
+            exp_annotations:
+              summary: "clickhouse: p fails"
+              description: "Applications cannot store their logs. `cargo xtask status` prints the error that they get."
+              runbook_url: "book/hosts/README.md#clickhouseinsertsfail"
+  - name: "clickhouse: ClickHouseInsertsFail is silent"
+    interval: "1m"
+    input_series:
+      - series: "client_probe_success{component=\"clickhouse\",probe=\"p\",host=\"h\"}"
+        values: "0x60"
+      - series: "client_probe_success{component=\"clickhouse\",probe=\"p\",host=\"i\"}"
+        values: "1x60"
+    alert_rule_test:
+      - eval_time: "270s"
+        alertname: ClickHouseInsertsFail
+        exp_alerts: []
   - name: "consul: ConsulServerDown fires"
     interval: "1m"
     input_series:
@@ -952,6 +982,36 @@ tests:
     alert_rule_test:
       - eval_time: "7m"
         alertname: ConsulLeaderContactSlow
+        exp_alerts: []
+  - name: "consul: ConsulReadsFail fires"
+    interval: "1m"
+    input_series:
+      - series: "client_probe_success{component=\"consul\",probe=\"p\",host=\"h\"}"
+        values: "0x60"
+      - series: "client_probe_success{component=\"consul\",probe=\"p\",host=\"i\"}"
+        values: "0x60"
+    alert_rule_test:
+      - eval_time: "270s"
+        alertname: ConsulReadsFail
+        exp_alerts:
+          - exp_labels:
+              component: consul
+              probe: p
+              severity: critical
+            exp_annotations:
+              summary: "consul: p fails"
+              description: "The servers have probably lost their quorum, so the catalogue is out of date. `cargo xtask status` prints the error."
+              runbook_url: "book/hosts/README.md#consulreadsfail"
+  - name: "consul: ConsulReadsFail is silent"
+    interval: "1m"
+    input_series:
+      - series: "client_probe_success{component=\"consul\",probe=\"p\",host=\"h\"}"
+        values: "0x60"
+      - series: "client_probe_success{component=\"consul\",probe=\"p\",host=\"i\"}"
+        values: "1x60"
+    alert_rule_test:
+      - eval_time: "270s"
+        alertname: ConsulReadsFail
         exp_alerts: []
   - name: "consul-agents: ConsulAgentDown fires"
     interval: "1m"
@@ -1235,6 +1295,57 @@ tests:
     alert_rule_test:
       - eval_time: "7m"
         alertname: EtcdQuorumAtRisk
+        exp_alerts: []
+  - name: "federation: PrometheusNoAlertmanager fires"
+    interval: "1m"
+    input_series:
+      - series: "prometheus_notifications_alertmanagers_discovered{job=\"federation\",instance=\"a\"}"
+        values: "0x60"
+    alert_rule_test:
+      - eval_time: "7m"
+        alertname: PrometheusNoAlertmanager
+        exp_alerts:
+          - exp_labels:
+              job: federation
+              instance: a
+              severity: critical
+            exp_annotations:
+              summary: "a is not connected to any Alertmanager"
+              description: "Its alerts are not delivered. Compare `alerting` in its configuration with the Alertmanager members. This alert was sent by another server."
+              runbook_url: "book/hosts/README.md#prometheusnoalertmanager"
+  - name: "federation: PrometheusNoAlertmanager is silent"
+    interval: "1m"
+    input_series:
+      - series: "prometheus_notifications_alertmanagers_discovered{job=\"federation\",instance=\"a\"}"
+        values: "1x60"
+    alert_rule_test:
+      - eval_time: "7m"
+        alertname: PrometheusNoAlertmanager
+        exp_alerts: []
+  - name: "federation: PrometheusNotificationsDropped fires"
+    interval: "1m"
+    input_series:
+      - series: "prometheus_notifications_dropped_total{job=\"federation\",instance=\"a\"}"
+        values: "0+1x60"
+    alert_rule_test:
+      - eval_time: "7m"
+        alertname: PrometheusNotificationsDropped
+        exp_alerts:
+          - exp_labels:
+              job: federation
+              instance: a
+              severity: warning
+            exp_annotations:
+              summary: "a is dropping alert notifications"
+              description: "Alertmanager is not responding, or is too slow. Check the Alertmanager members and the network path to them."
+  - name: "federation: PrometheusNotificationsDropped is silent"
+    interval: "1m"
+    input_series:
+      - series: "prometheus_notifications_dropped_total{job=\"federation\",instance=\"a\"}"
+        values: "7x60"
+    alert_rule_test:
+      - eval_time: "7m"
+        alertname: PrometheusNotificationsDropped
         exp_alerts: []
   - name: "federation: PrometheusDown fires"
     interval: "1m"
@@ -1951,6 +2062,36 @@ tests:
       - eval_time: "4m"
         alertname: NATSClusterSizeChanged
         exp_alerts: []
+  - name: "nats: JetStreamRequestsFail fires"
+    interval: "1m"
+    input_series:
+      - series: "client_probe_success{component=\"nats\",probe=\"p\",host=\"h\"}"
+        values: "0x60"
+      - series: "client_probe_success{component=\"nats\",probe=\"p\",host=\"i\"}"
+        values: "0x60"
+    alert_rule_test:
+      - eval_time: "270s"
+        alertname: JetStreamRequestsFail
+        exp_alerts:
+          - exp_labels:
+              component: nats
+              probe: p
+              severity: critical
+            exp_annotations:
+              summary: "nats: p fails"
+              description: "Applications cannot log in, or a stream is missing or has no leader. `cargo xtask status` prints the error."
+              runbook_url: "book/hosts/README.md#jetstreamrequestsfail"
+  - name: "nats: JetStreamRequestsFail is silent"
+    interval: "1m"
+    input_series:
+      - series: "client_probe_success{component=\"nats\",probe=\"p\",host=\"h\"}"
+        values: "0x60"
+      - series: "client_probe_success{component=\"nats\",probe=\"p\",host=\"i\"}"
+        values: "1x60"
+    alert_rule_test:
+      - eval_time: "270s"
+        alertname: JetStreamRequestsFail
+        exp_alerts: []
   - name: "nginx: EdgeRequestsFail fires"
     interval: "1m"
     input_series:
@@ -2573,6 +2714,61 @@ tests:
       - eval_time: "4m"
         alertname: ServiceUnavailable
         exp_alerts: []
+  - name: "node-exporter: HostRaidDegraded fires"
+    interval: "1m"
+    input_series:
+      - series: "node_md_disks_required{job=\"node-exporter\",instance=\"a\",host=\"h\",device=\"md0\"}"
+        values: "2x60"
+      - series: "node_md_disks{job=\"node-exporter\",instance=\"a\",host=\"h\",device=\"md0\",state=\"active\"}"
+        values: "1x60"
+    alert_rule_test:
+      - eval_time: "7m"
+        alertname: HostRaidDegraded
+        exp_alerts:
+          - exp_labels:
+              job: node-exporter
+              host: h
+              device: md0
+              severity: warning
+            exp_annotations:
+              summary: "RAID md0 on h is degraded"
+              description: "The next disk that fails may take its data. `cat /proc/mdstat` on the host shows which one is missing."
+  - name: "node-exporter: HostRaidDegraded is silent"
+    interval: "1m"
+    input_series:
+      - series: "node_md_disks_required{job=\"node-exporter\",instance=\"a\",host=\"h\",device=\"md0\"}"
+        values: "2x60"
+      - series: "node_md_disks{job=\"node-exporter\",instance=\"a\",host=\"h\",device=\"md0\",state=\"active\"}"
+        values: "2x60"
+    alert_rule_test:
+      - eval_time: "7m"
+        alertname: HostRaidDegraded
+        exp_alerts: []
+  - name: "node-exporter: HostRebootPending fires"
+    interval: "1m"
+    input_series:
+      - series: "reboot_required_since_seconds{job=\"node-exporter\",instance=\"a\",host=\"h\"}"
+        values: "-691200x60"
+    alert_rule_test:
+      - eval_time: "17m"
+        alertname: HostRebootPending
+        exp_alerts:
+          - exp_labels:
+              job: node-exporter
+              host: h
+              severity: warning
+            exp_annotations:
+              summary: "h has needed a reboot for more than a week"
+              description: "It has installed updates, such as a kernel, that are not in effect yet."
+  - name: "node-exporter: HostRebootPending is silent"
+    interval: "1m"
+    input_series:
+      - series: "reboot_required_since_seconds{job=\"node-exporter\",instance=\"a\",host=\"h\"}"
+        values: "-518400x60"
+    alert_rule_test:
+      - eval_time: "17m"
+        alertname: HostRebootPending
+        exp_alerts: []
   - name: "pg: PatroniDown fires"
     interval: "1m"
     input_series:
@@ -2998,6 +3194,33 @@ tests:
     alert_rule_test:
       - eval_time: "3m"
         alertname: PostgresCorrupt
+        exp_alerts: []
+  - name: "pg-exporter: PostgresWraparound fires"
+    interval: "1m"
+    input_series:
+      - series: "pg_wraparound_age{job=\"pg-exporter\",instance=\"a\",server=\"x\",datname=\"d\",counter=\"multixact\"}"
+        values: "1300000000x60"
+    alert_rule_test:
+      - eval_time: "12m"
+        alertname: PostgresWraparound
+        exp_alerts:
+          - exp_labels:
+              job: pg-exporter
+              datname: d
+              counter: multixact
+              severity: critical
+            exp_annotations:
+              summary: "database d is more than halfway to multixact ID wraparound"
+              description: "Vacuum is blocked or too slow, and writes fail at an age of 2.1 billion. Follow \"Transaction IDs are running out\" in the runbook."
+              runbook_url: "book/hosts/README.md#postgreswraparound"
+  - name: "pg-exporter: PostgresWraparound is silent"
+    interval: "1m"
+    input_series:
+      - series: "pg_wraparound_age{job=\"pg-exporter\",instance=\"a\",server=\"x\",datname=\"d\",counter=\"multixact\"}"
+        values: "1000000000x60"
+    alert_rule_test:
+      - eval_time: "12m"
+        alertname: PostgresWraparound
         exp_alerts: []
   - name: "pg-exporter: PostgresExporterDown fires"
     interval: "1m"
@@ -3872,6 +4095,36 @@ tests:
     alert_rule_test:
       - eval_time: "7m"
         alertname: RedisMasterWithoutReplica
+        exp_alerts: []
+  - name: "redis: RedisWritesFail fires"
+    interval: "1m"
+    input_series:
+      - series: "client_probe_success{component=\"redis\",probe=\"p\",host=\"h\"}"
+        values: "0x60"
+      - series: "client_probe_success{component=\"redis\",probe=\"p\",host=\"i\"}"
+        values: "0x60"
+    alert_rule_test:
+      - eval_time: "270s"
+        alertname: RedisWritesFail
+        exp_alerts:
+          - exp_labels:
+              component: redis
+              probe: p
+              severity: critical
+            exp_annotations:
+              summary: "redis: p fails"
+              description: "Applications cannot write some or all keys. `cargo xtask status` names the master and prints its error."
+              runbook_url: "book/hosts/README.md#rediswritesfail"
+  - name: "redis: RedisWritesFail is silent"
+    interval: "1m"
+    input_series:
+      - series: "client_probe_success{component=\"redis\",probe=\"p\",host=\"h\"}"
+        values: "0x60"
+      - series: "client_probe_success{component=\"redis\",probe=\"p\",host=\"i\"}"
+        values: "1x60"
+    alert_rule_test:
+      - eval_time: "270s"
+        alertname: RedisWritesFail
         exp_alerts: []
   - name: "sync: ServiceInstanceDown fires"
     interval: "1m"

@@ -82,12 +82,24 @@ class Segment:
     arrived: float
     stored_bytes: int
 
+    @property
+    def waldump(self) -> str:
+        return f"/usr/lib/postgresql/{self.version}/bin/pg_waldump"
+
+    def restore_points(self) -> list[tuple[int, str]]:
+        """The position and the name of each."""
+        return self.records("XLOG", rb"RESTORE_POINT ([!-~]+)")
+
     def commits(self) -> list[tuple[int, float]]:
         """The position and the time of each commit."""
-        waldump = f"/usr/lib/postgresql/{self.version}/bin/pg_waldump"
-        if not os.path.exists(waldump):
+        if not os.path.exists(self.waldump):
             # Such WAL can be listed here, but not replayed.
             return [(2**64, self.arrived)]
+        return [(lsn, datetime.fromisoformat(f"{at}+00:00").timestamp()) for lsn, at in self.records("Transaction", rb"COMMIT (\S+ \S+)")]
+
+    def records(self, manager: str, description: bytes) -> list[tuple[int, str]]:
+        """The position of each record that matches, with the pattern's group."""
+        pattern = re.compile(rb"lsn: (\S+), prev \S+ desc: " + description)
         # `archive-get` needs a data directory of the same system. Images have this library for pgBackRest, but not always its program.
         packed, plain = pgbackrest(self.stanza, "repo-get", self.path), ctypes.create_string_buffer(SEGMENT_BYTES)
         if ctypes.CDLL("libzstd.so.1").ZSTD_decompress(plain, ctypes.c_size_t(len(plain)), packed, ctypes.c_size_t(len(packed))) != len(plain):
@@ -96,12 +108,12 @@ class Segment:
             with open(f"{folder}/{self.name}", "wb") as file:
                 file.write(plain)
             # It fails at the end of the file, where the last record is cut off.
-            with subprocess.Popen([waldump, "--rmgr=Transaction", file.name], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env={"TZ": "UTC"}) as dump:
-                found = (re.search(rb"lsn: (\S+), prev \S+ desc: COMMIT (\S+ \S+)", line) for line in dump.stdout or [])
-                commits = [(position(it[1].decode()), datetime.fromisoformat(f"{it[2].decode()}+00:00").timestamp()) for it in found if it]
+            words = [self.waldump, f"--rmgr={manager}", file.name]
+            with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env={"TZ": "UTC"}) as dump:
+                found = [(position(it[1].decode()), it[2].decode()) for line in dump.stdout or [] if (it := pattern.search(line))]
         if dump.returncode not in (0, 1):
             raise Refusal(f"pg_waldump exited with {dump.returncode} on the WAL file {self.name}.")
-        return commits
+        return found
 
 
 @dataclass(frozen=True)

@@ -106,7 +106,9 @@ def each(proxies: Iterable[Any], act: Callable[[Any], None]) -> list[Any]:
             act(proxy)
             return proxy
         except (OSError, psycopg2.Error) as error:
-            messages.append(f"warning: clients of {proxy.name} may notice the switchover: {' '.join(str(error).split())}")
+            # A router that does not run, as on a new host, has no clients.
+            if not isinstance(getattr(error, "reason", None), ConnectionRefusedError):
+                messages.append(f"warning: clients of {proxy.name} may notice the switchover: {' '.join(str(error).split())}")
             return None
 
     with ThreadPoolExecutor(256) as threads:

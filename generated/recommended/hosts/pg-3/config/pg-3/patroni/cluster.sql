@@ -88,6 +88,8 @@ SELECT 5, false, format('role %s is not described', rolname),
     ) THEN format('DROP OWNED BY %I; DROP ROLE %1$I', rolname)
   END
 FROM pg_roles WHERE oid >= 16384 AND rolname NOT IN (SELECT name FROM role)
+  -- Citus drops these when a shard has moved.
+  AND rolname !~ '^citus_shard_(move|split)_'
 UNION ALL
 -- The exporter asks each member. What an earlier release made for it goes.
 SELECT 6, true, 'role monitor cannot read what differs', made
