@@ -202,14 +202,22 @@ killed() {
     killed_after_each_write "1 2"
     restores "1 2"
     has_book 2
+}
 
-    # The WAL of a repository with other keys must not get into the old copy.
+# The WAL of a repository with other keys must not get into the old copy.
+new_keys() {
+    protect
+    back_up 1
+    add_row 1
+    offsite live
+    add_row 2
+    send_wal
     backups start-over
     back_up 3
     add_row 3
     send_wal
     echo 8 >/tmp/allowed
-    says 124 "" repository timeout 25 python3 offsite.py live
+    says 124 "sending signal" repository timeout --verbose 25 python3 offsite.py live
     [ -e /tmp/stalled ]
     rm /tmp/allowed
     offsite fetch-site "$(moment)"

@@ -107,7 +107,8 @@ def find_live(bucket: Bucket, moment: float | None) -> Copy:
         elif damaged:
             raise Problem(
                 f"the off-site copy was overwritten or deleted at {shown(damaged.time)}. The bucket still has the one of {shown(version.time)},"
-                f" with later WAL: name a time before the break-in, such as `--offsite '{shown(max(version.time + 1, damaged.time - 600))}'`"
+                f" with later WAL: name a time before the break-in, such as `--offsite '{shown(max(version.time + 1, damaged.time - 600))}'`."
+                " What was written after it is lost, so choose the latest that you trust"
             )
         else:
             # What another owner has added is the WAL of other backups.

@@ -23,7 +23,10 @@ fn has(cluster: &Cluster, code: &str) -> bool {
 fn only_one_container_in_production_has_the_key() {
     let readers = |target| {
         let mut workloads = plan(&with_copy(|backups| backups), target).workloads;
-        workloads.retain(|own| own.secrets().any(|name| name.as_str().contains("offsite")));
+        workloads.retain(|own| {
+            own.secrets()
+                .any(|(name, _)| name.as_str().contains("offsite"))
+        });
         Vec::from_iter(workloads.iter().map(|own| own.name.to_string()))
     };
     assert_eq!(readers("hosts"), ["backups-offsite"]);
