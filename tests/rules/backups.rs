@@ -85,3 +85,17 @@ pub(crate) fn l1309() -> Cluster {
     cluster.add(sound().of(&pg).data("40GiB").disk("300GiB"));
     cluster
 }
+
+/// Backups that their own host can delete.
+pub(crate) fn l1310() -> Cluster {
+    of(sound().survives_break_in())
+}
+
+/// An off-site copy of an empty disk, with retention periods in the wrong units.
+pub(crate) fn l1311() -> Cluster {
+    of(sound()
+        .s3(Bucket::new("https://s3.example.com", "backups"))
+        .offsite(Bucket::new("https://s3.example.com", "offsite"))
+        .offsite_keep("30m")
+        .offsite_months(365))
+}

@@ -297,6 +297,8 @@ const CASES: &[(&str, Case)] = &[
     ("L1307", Case::Described(backups::l1307)),
     ("L1308", Case::Described(backups::l1308)),
     ("L1309", Case::Described(backups::l1309)),
+    ("L1310", Case::Described(backups::l1310)),
+    ("L1311", Case::Described(backups::l1311)),
     ("L1401", Case::Described(postgres::l1401)),
     ("L1402", Case::Described(postgres::l1402)),
     ("L1403", Case::Described(postgres::l1403)),
