@@ -1,5 +1,5 @@
 use crate::component::Cluster;
-use crate::fixture::{codes, plan};
+use crate::fixture::{codes, in_pods, plan};
 use crate::model::{Described as _, OptionCost, Recovery};
 use crate::plan::{RotationStep, Workload};
 use crate::product::backups::tests::{WITH, whole};
@@ -95,8 +95,8 @@ fn leaving_a_bucket_endangers_its_backups_unless_they_are_imported() {
 }
 
 #[test]
-fn kubernetes_is_refused() {
-    assert!(has(&with_copy(|backups| backups).target("k3s"), "L1311"));
+fn pods_are_refused() {
+    assert!(has(&in_pods(with_copy(|backups| backups)), "L1311"));
 }
 
 #[test]

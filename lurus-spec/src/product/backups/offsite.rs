@@ -33,7 +33,7 @@ pub(super) const WAL_DELAY: Duration = Duration::minutes(2);
 const MEMORY: Size = Size::mib(512);
 
 const PROGRAM: &str = "/etc/backups/offsite.py";
-const ENGLISH: &str = include_str!("runbook.md.hbs");
+const ENGLISH: &str = include_str!("offsite/runbook.md.hbs");
 
 /// The variables with the bucket's key, and the suffixes of their secrets.
 const KEY: [(&str, &str); 2] = [
@@ -42,7 +42,7 @@ const KEY: [(&str, &str); 2] = [
 ];
 
 macro_rules! modules {
-    ($($name:literal),*) => { [$(($name, include_str!(concat!("../files/", $name)))),*] };
+    ($($name:literal),*) => { [$(($name, include_str!(concat!("files/", $name)))),*] };
 }
 
 /// What the repository's program gets in addition.
@@ -188,7 +188,7 @@ impl<'a> Offsite<'a> {
     }
 
     pub(super) fn operations(&self, lowering: &Lowering<'_>) -> Vec<Procedure> {
-        let chinese = include_str!("runbook.zh.md.hbs");
+        let chinese = include_str!("offsite/runbook.zh.md.hbs");
         let data = self.data(lowering);
         data.map_or_else(Vec::new, |data| runbook(ENGLISH, chinese, &data))
     }
