@@ -41,7 +41,7 @@ fn the_template_on_one_host_warns_until_its_backups_leave_it() {
         if let Some(backups) = component.downcast_mut::<Backups>() {
             *backups = backups
                 .clone()
-                .s3(Bucket::new("https://s3.eu-central-1.amazonaws.com", "shop"));
+                .offsite(Bucket::new("https://s3.eu-central-1.amazonaws.com", "shop"));
         }
     }
     assert!(check(&cluster).unwrap().warnings.is_empty());

@@ -9,6 +9,7 @@ type Edit = (&'static str, &'static str);
 
 const WEB_HOSTS: &str = "images::WEB)\n            .on(on())";
 const EDGE_HOSTS: &str = "Nginx::new(\"edge\")\n            .on(on().take(3))";
+const TOLD_PORT: &str = r#".env("PORT", Own::port("http"))"#;
 const PORT: &str = r#".port("http", 8000)"#;
 const MEMORY: &str = r#".memory("256MiB")"#;
 const BEFORE_WEB: &str = "let web =";
@@ -27,7 +28,7 @@ const CASES: &[(&str, &[Edit], &[Edit])] = &[
     ("L0204", &[(WEB_HOSTS, "images::WEB).on([hosts[0]])")], &[(".on([hosts[0]])", "«.on(on().take(2))»")]),
     ("L0204", &[(EDGE_HOSTS, r#"Nginx::new("edge").on([hosts[0]])"#)], &[(CLAIM, "@«.except(&edge)»")]),
     ("L0204", &[("on().take(2))", "on().take(1))")], &[(CLAIM, "@«.except(&prometheus)»")]),
-    ("L0301", &[(PORT, r#".port("http", 80)"#)], &[(r#".port("http", 80)"#, r#"«.port("http", 8000).fixed_port("http", 80)»"#)]),
+    ("L0301", &[(PORT, r#".port("http", 80)"#), (TOLD_PORT, "")], &[(r#".port("http", 80)"#, r#"«.port("http", 8000).fixed_port("http", 80)»"#)]),
     ("L0406", &[(PORT, r#"@.env("A", secret!("mail"))"#)], &[(BEFORE_WEB, r#"«cluster.secret("mail")»; @"#)]),
     ("L0408", &[(".etcd(&etcd)", "")], &[(".database(app)", "@«.etcd(&etcd)»")]),
     (
@@ -42,8 +43,8 @@ const CASES: &[(&str, &[Edit], &[Edit])] = &[
         &[(MEMORY, PASSWORD)],
         &[(BEFORE_WEB, r#"«cluster.secret("smtp-pass")»; @"#), (PASSWORD, r#"«.env("SMTP_PASS", secret!("smtp-pass"))»"#)],
     ),
-    ("L1215", &[(r#".env("PORT", Own::port("http"))"#, ".replicas(2)")], &[(PORT, r#"@«.env("PORT", Own::port("http"))»"#)]),
-    ("L1215", &[(PORT, "@.replicas(2)")], &[(PORT, r#"@«.fixed_port("http", 8000)»"#)]),
+    ("L1215", &[(TOLD_PORT, ".replicas(2)")], &[(PORT, r#"@«.env("PORT", Own::port("http"))»"#)]),
+    ("L1215", &[(TOLD_PORT, ".replicas(2)")], &[(PORT, r#"@«.fixed_port("http", 8000)»"#)]),
     ("L1221", &[API, (PORT, r#"@.env("A", "http://api")"#)], &[(r#""http://api""#, "«api.url()»")]),
     ("L1221", &[(PORT, r#"@.env("PGHOST", "pg-1")"#)], &[(r#""pg-1""#, "«pg.primary().host()»")]),
     ("L1229", &[(PORT, r#"@.migrate(["true"]).migrate_timeout("1h")"#)], &[(PROXY, r#"@«.session_timeout("1h")»"#)]),

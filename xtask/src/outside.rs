@@ -1,5 +1,6 @@
 //! Requests the site from the operator's machine. Every other check runs on the hosts, and passes although no user gets through.
 
+use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv6Addr, UdpSocket};
 use std::process::Command;
@@ -16,6 +17,8 @@ pub(crate) struct Entrance<'p> {
     pub(crate) member: &'p Member,
     name: String,
     port: u16,
+    /// The virtual IP addresses that lead to its edge.
+    floating: Vec<IpAddr>,
     /// Otherwise it admits only some networks, or only the PROXY protocol.
     pub(crate) is_open: bool,
 }
@@ -26,6 +29,12 @@ pub(crate) fn entrances(plan: &Plan) -> Vec<Entrance<'_>> {
         let mut openings = plan.ingress.iter();
         Some(Entrance {
             member,
+            floating: plan
+                .floating
+                .iter()
+                .filter(|one| one.group == edge.name)
+                .map(|one| one.ip.addr().into())
+                .collect(),
             name: name.replace('*', "www"),
             port: member.port(port)?.get(),
             is_open: !plan.details_of(edge).needs_proxy_protocol
@@ -47,16 +56,31 @@ enum Answer {
 /// The lines about all entrances, except those on hosts that are down. It asks no DNS, which may still lead to another site.
 pub(crate) fn report(plan: &Plan, is_down: impl Fn(&str) -> bool) -> String {
     let entrances = entrances(plan);
-    let mut requests = Vec::new();
+    let mut requests = BTreeMap::new();
     for entrance in entrances
         .iter()
         .filter(|one| !is_down(one.member.host.as_str()))
     {
-        match &public_addresses(&plan.inventory, &entrance.member.host)[..] {
-            [] => requests.push((entrance, entrance.member.address.addr().into())),
-            named => requests.extend(named.iter().map(|public| (entrance, public.ip))),
+        let named = public_addresses(&plan.inventory, &entrance.member.host);
+        let mut addresses = Vec::from_iter(named.iter().map(|public| public.ip));
+        addresses.extend(
+            entrance
+                .floating
+                .iter()
+                .filter(|ip| named.is_empty() || is_public(**ip)),
+        );
+        if addresses.is_empty() {
+            addresses.push(entrance.member.address.addr().into());
+        }
+        for ip in addresses {
+            requests.entry((ip, entrance.port)).or_insert(entrance);
         }
     }
+    let requests = Vec::from_iter(
+        requests
+            .into_iter()
+            .map(|((ip, _), entrance)| (entrance, ip)),
+    );
     let answers = each(&requests, |(entrance, ip)| request(entrance, *ip));
     let mut lines: Vec<((String, String), Vec<String>)> = Vec::new();
     for ((entrance, ip), answer) in requests.into_iter().zip(answers) {

@@ -324,7 +324,7 @@ fn unknown_keys() {
     assert_snapshot!(with("cores = 4", "cores = 4\ncolour = \"red\""), @"
     `colour` is not a key of host node-1
     spec/minimal.toml:7:1
-    help: write one of `addresses`, `instance`, `cores`, `memory`, `disk`, `disk_kind`, `zone`, `public`, `ssh_address`, `ssh_user`, `ssh_port`, `open_ports`
+    help: write one of `addresses`, `instance`, `cores`, `memory`, `disk`, `disk_kind`, `zone`, `public`, `public_ipv6`, `public_nat`, `ssh_address`, `ssh_user`, `ssh_port`, `open_ports`
     ");
     assert_snapshot!(with("[hosts.node-1]", "[host.node-1]"), @"
     `host` is not a key of a site

@@ -28,7 +28,7 @@ place the clusters on different hosts. If a site's inventory file was copied, gi
 
 A virtual IP address points to one of the hosts that claim it, so each cluster needs its own.
 
-A cluster that only ever runs on local Docker may name the hosts of another one. Call `.development()` on it. Two
+A cluster that only ever runs on local Docker may name the hosts of another one. Call `.disposable()` on it. Two
 clusters may run in one Kubernetes cluster, but only if you set up its hosts yourself: what Lurus writes for K3S has
 firewall rules for one cluster. Sites whose hosts have different names may have equal addresses if they are separate
 networks. Accept the warning in these cases:
@@ -182,7 +182,7 @@ fn on_same_hosts(cluster: &Cluster, other: &Cluster, hosts: &BTreeSet<&HostName>
         false => (
             APART.error(title),
             format!(
-                "{merge}; if `{second_name}` runs only on local Docker, write `.development()` after `Cluster::new(\"{second_name}\", …)`"
+                "{merge}; if `{second_name}` runs only on local Docker, write `.disposable()` after `Cluster::new(\"{second_name}\", …)`"
             ),
         ),
     };

@@ -105,9 +105,9 @@ pub fn undeclared_risk(cluster: &Cluster) -> Option<String> {
     );
     let backups = backups_for(databases.first()?);
     Some(format!(
-        "{} has no backups of {}, and `cargo xtask copy` may overwrite it, because spec/ marks it `.development()`\n    \
+        "{0} has no backups of {1}, and `cargo xtask copy` may overwrite it, because spec/ marks it `.development()`\n    \
          if it is production, write `.without_failover()` instead, and above that {backups}\n    \
-         if its data may be lost, write `.disposable()` instead",
+         if its data may be lost, add `.disposable()` after `Cluster::new(\"{0}\", …)`",
         cluster.name.value,
         ticked(databases.iter())
     ))

@@ -319,6 +319,10 @@ pub(super) mod tests {
             begun,
             "# mine\nA=it's `new`\n# Old value, needed until `cargo xtask secrets rotate shop` has ended: A=old=1 \nAB=2\n"
         );
+        let old = Old {
+            command: old.command + " --on local",
+            ..old
+        };
         assert_eq!(olds(&begun), BTreeMap::from([("A".to_owned(), old)]));
         // A release that does not know of it reads the new value.
         assert_eq!(parse(&begun).0["A"].0, "it's `new`");

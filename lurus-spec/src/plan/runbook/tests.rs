@@ -43,14 +43,15 @@ pub(super) fn note(english: &str, chinese: &str, data: &impl Serialize) {
 /// A cluster without components whose PostgreSQL can be backed up, and upgraded to another major version.
 fn with_backups() -> Cluster {
     let patroni = "ghcr.io/lurus/patroni:4.1.3-pg16-from15-backrest2.60.1";
-    let images = inventory_with(&[("patroni", patroni)]);
+    let citus = "ghcr.io/lurus/citus:4.1.5-citus12.1-backrest2.60.1";
+    let images = inventory_with(&[("patroni", patroni), ("citus", citus)]);
     on_one_engine(Cluster::new("test", images).network(DATA))
         .trusts(APP)
         .trusts(DATA)
 }
 
 /// Every product, so that each list of a runbook has an item in one of these clusters.
-fn clusters() -> [Cluster; 5] {
+fn clusters() -> [Cluster; 6] {
     let mut stores = with_backups();
     let etcd = stores.add(Etcd::new("etcd").on(NODES));
     let pg = stores.add(Patroni::new("pg").on(NODES).etcd(&etcd).database("shop"));
@@ -135,7 +136,25 @@ fn clusters() -> [Cluster; 5] {
     small.add(HaProxy::new("haproxy").on([NODES[0]]).postgres(&pg));
     let backups = Backups::new("backups").on([NODES[2]]).of(&pg);
     small.add(backups.passphrase_stored("a safe"));
-    [stores, many, edge, others, small]
+
+    let mut sharded = with_backups().disposable();
+    let etcd = sharded.add(Etcd::new("etcd").on([NODES[0]]));
+    let pg = sharded.add(
+        Citus::new("pg")
+            .on(NODES)
+            .workers(1)
+            .replicas(0)
+            .etcd(&etcd)
+            .database("shop"),
+    );
+    sharded.add(
+        Backups::new("backups")
+            .on([NODES[2]])
+            .of(&pg)
+            .disk("30GiB")
+            .passphrase_stored("a safe"),
+    );
+    [stores, many, edge, others, small, sharded]
 }
 
 /// The same data with one condition turned round, for each that it has.

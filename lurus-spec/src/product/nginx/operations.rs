@@ -30,7 +30,7 @@ pub(super) fn operations(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Procedur
         "acme": lowering.members(&nginx.meta.derive("acme")).iter().map(|member| &member.name).collect::<Vec<_>>(),
         "proxy_protocol": Proxies::of(nginx, lowering).protocol,
         "floating": !floating.is_empty(),
-        "records": dns::records(nginx, lowering),
+        "records": Vec::from_iter(dns::records(nginx, lowering).iter().map(ToString::to_string)).join(", "),
         "requests": requests.collect::<Vec<Value>>(),
         "names": hosts.map(|host| &host.name).collect::<Vec<_>>(),
         "port": nginx.https_port_or_default().value,

@@ -43,7 +43,8 @@ fn public(view: &View<'_>, report: &mut Report) {
         let ports = || service.ports.iter().map(|set| set.value.name);
         let hosts = service.meta.hosts().iter();
         let mut hosts = hosts.filter_map(|host| view.site.host(*host));
-        let has_address = hosts.any(|host| host.public.is_some());
+        let has_address =
+            hosts.any(|host| !view.site.inventory.bound_addresses(&host.name).is_empty());
         let bound = service
             .placed_values()
             .filter(|(value, _)| value.parts().contains(&Part::Own(Own::Bind)));

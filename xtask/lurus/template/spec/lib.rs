@@ -44,13 +44,17 @@ pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Clus
     let data = || on().take(3);
     let etcd = cluster.add(Etcd::new("etcd").on(data()));
     let app = SqlDatabase::new("app").extension("pg_stat_statements");
+    let memory = match is_alone {
+        true => "50% above 6GiB",
+        false => "50% above 4GiB",
+    };
     let pg = cluster.add(
         Patroni::new("pg")
             .on(data())
             .etcd(&etcd)
             .database(app)
             // Its settings follow the size of the hosts. What is set aside is for the other programs.
-            .memory_share("50% above 4GiB")
+            .memory_share(memory)
             .disk_share("50% above 20GiB"),
     );
     let haproxy = cluster.add(HaProxy::new("haproxy").on(on()).postgres(&pg));
@@ -62,7 +66,7 @@ pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Clus
     let web = cluster.add(
         Service::new("web", images::WEB)
             .on(on())
-            // A second instance serves while the first is replaced.
+            // A second instance serves while the first is replaced. Each has to listen on its `PORT`.
             .replicas(if is_alone { 2 } else { 1 })
             // An instance is killed above this limit. Rails, Django and Java usually need 1GiB.
             .memory("256MiB")

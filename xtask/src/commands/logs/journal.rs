@@ -15,7 +15,7 @@ pub(super) fn line(host: &str, tag: &str, since: Timestamp, follow: bool) -> Str
         tag,
         &since,
         "--output=json",
-        "--output-fields=MESSAGE,CONTAINER_ID,IMAGE_NAME",
+        "--output-fields=MESSAGE,CONTAINER_ID,CONTAINER_PARTIAL_MESSAGE,IMAGE_NAME",
     ];
     if follow {
         // Without `--merge`, it would keep to the current boot.
@@ -28,6 +28,8 @@ pub(super) fn line(host: &str, tag: &str, since: Timestamp, follow: bool) -> Str
 pub(super) struct Reader {
     /// That of the entry before.
     container: String,
+    /// Docker splits a line at 16 KiB.
+    message: Vec<u8>,
 }
 
 impl Reader {
@@ -40,6 +42,7 @@ impl Reader {
         let mut lines = Vec::new();
         if self.container != field("CONTAINER_ID") {
             self.container = field("CONTAINER_ID").to_owned();
+            self.message.clear();
             lines.push(format!(
                 "-- container {} of {} --",
                 self.container,
@@ -48,9 +51,13 @@ impl Reader {
         }
         // A message with colours is an array of bytes.
         let bytes = serde_json::from_value::<Vec<u8>>(entry["MESSAGE"].clone());
-        let message = bytes
-            .as_deref()
-            .map_or(field("MESSAGE").into(), String::from_utf8_lossy);
+        self.message
+            .extend(bytes.unwrap_or_else(|_| field("MESSAGE").into()));
+        if field("CONTAINER_PARTIAL_MESSAGE") == "true" {
+            return lines;
+        }
+        let message = std::mem::take(&mut self.message);
+        let message = String::from_utf8_lossy(&message);
         let time =
             Timestamp::from_microsecond(field("__REALTIME_TIMESTAMP").parse().unwrap_or_default());
         lines.push(format!(
@@ -71,7 +78,8 @@ mod tests {
             )
         };
         let printed = [
-            entry(1, "\"up\""),
+            entry(1, r#""u","CONTAINER_PARTIAL_MESSAGE":"true""#),
+            entry(1, "\"p\""),
             entry(1, "[27,255,33]"),
             entry(2, "\"\""),
             "Connection closed".to_owned(),

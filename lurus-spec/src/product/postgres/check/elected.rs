@@ -77,8 +77,8 @@ pub(super) const VERSIONS: Rule = Rule {
     explain: r"No registry offers a Patroni image, so a Dockerfile is generated for it. It builds on the image
 that the inventory calls `postgres`. The major version of that image decides where programs are and which settings exist.
 PostgreSQL 15 to 18 are supported. Older versions lack `wal_compression: lz4`, and a server refuses the data directory of
-another major version. The Citus Dockerfile builds on the image called `citus-base`, which must be Citus 12.1 with
-PostgreSQL 16.
+another major version. The Citus Dockerfile builds on the image called `citus-base`, which must be Citus 12.1,
+or 14.0 to 14.2.
 
 The base must be a Debian variant, such as `16.16-bookworm`, because the Dockerfile installs Debian packages.
 
