@@ -30,7 +30,7 @@ use crate::yaml::{Node, map};
 pub(super) const WAL_DELAY: Duration = Duration::minutes(2);
 
 /// WAL, a backup and a download can be under way at once, each with an rclone of its own.
-const MEMORY: Size = Size::mib(512);
+const MEMORY: Size = Size::mib(384);
 
 const PROGRAM: &str = "/etc/backups/offsite.py";
 const ENGLISH: &str = include_str!("offsite/runbook.md.hbs");

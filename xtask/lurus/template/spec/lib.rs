@@ -44,17 +44,13 @@ pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Clus
     let data = || on().take(3);
     let etcd = cluster.add(Etcd::new("etcd").on(data()));
     let app = SqlDatabase::new("app").extension("pg_stat_statements");
-    let memory = match is_alone {
-        true => "50% above 6GiB",
-        false => "50% above 4GiB",
-    };
     let pg = cluster.add(
         Patroni::new("pg")
             .on(data())
             .etcd(&etcd)
             .database(app)
             // Its settings follow the size of the hosts. What is set aside is for the other programs.
-            .memory_share(memory)
+            .memory_share("50% above 4GiB")
             .disk_share("50% above 20GiB"),
     );
     let haproxy = cluster.add(HaProxy::new("haproxy").on(on()).postgres(&pg));
@@ -94,6 +90,7 @@ pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Clus
     let prometheus = cluster.add(
         Prometheus::new("prometheus")
             .on(on().take(2))
+            .memory(if is_alone { "384MiB" } else { "1GiB" })
             .alertmanager(&alertmanager),
     );
     let node_exporter = cluster.add(NodeExporter::new("node-exporter").on(on()));
@@ -104,7 +101,7 @@ pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Clus
     // PostgreSQL backups and WAL archiving. Point-in-time recovery covers the last two weeks.
     let backups = cluster.add(
         Backups::new("backups")
-            .on(data().last())
+            .on(data().rev().take(1))
             .of(&pg)
             .disk(if is_alone { "26GiB" } else { "30GiB" })
             .passphrase_stored("the password manager of the team"),
