@@ -4,6 +4,7 @@ import sys
 import time
 import unittest
 from pathlib import Path
+from unittest.mock import patch
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).parents[3] / "lurus-spec/src/product/postgres/common/archive"))
@@ -58,6 +59,14 @@ def chosen(groups, moment=None):
     return point and point.name
 
 
+def by_clock(groups, target, first_backups):
+    def info(stanza):
+        return {"backup": [{"timestamp": {"stop": first_backups[stanza]}}] if stanza in first_backups else []}
+
+    with patch.object(points, "info", info):
+        return points.by_clock(groups, target)
+
+
 class Points(unittest.TestCase):
     def test_the_shortest_archive_decides(self):
         self.assertEqual(chosen([Group("pg", ALL), Group("a", range(1, 90))]), name(89, 3))
@@ -89,7 +98,21 @@ class Points(unittest.TestCase):
             chosen([Group("pg", ALL, lambda _: 0), Group("a", ALL)])
         old = [Group("pg", ALL, lambda _: None), Group("a", range(1, 90), lambda _: None)]
         self.assertIsNone(chosen(old))
-        self.assertEqual(points.by_clock(old, ""), shown(at(89) + 9))
+        self.assertEqual(by_clock(old, "", {}), shown(at(89) + 9))
+
+    def test_a_removed_group_is_asked_for_without_points_too(self):
+        old = [Group("pg", ALL, lambda _: None), Group("a", ALL, lambda _: None)]
+        self.assertEqual(by_clock(old, shown(at(50)), {"pg-worker-2": at(60)}), shown(at(50)))
+        with self.assertRaisesRegex(Refusal, r"workers\(2\)"):
+            by_clock(old, shown(at(50)), {"pg-worker-2": at(40)})
+
+    def test_the_minute_before_the_first_point_goes_by_clock_only_after_an_upgrade(self):
+        upgraded = [Group(stanza, ALL, lambda minute: None if minute < 50 else 3) for stanza in ("pg", "a")]
+        self.assertIsNone(chosen(upgraded, at(50) - 30))
+        self.assertIsNone(chosen(upgraded, at(50) + 4))
+        self.assertEqual(chosen(upgraded, at(50) + 5), name(50, 3))
+        with self.assertRaisesRegex(Refusal, "No restore point"):
+            chosen([Group("pg", ALL), Group("a", ALL)], at(1))
 
     def test_two_weeks_of_wal_are_not_read(self):
         weeks = range(1, 20_000)

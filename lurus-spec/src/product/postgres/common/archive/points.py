@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from history import POINT, History, Route, Span, seconds_of, shown
-from stanza import SEGMENT_BYTES, Refusal, Segment, position
+from stanza import SEGMENT_BYTES, Refusal, Segment, info, position
 
 # A point is written at most so many seconds after the time in its name.
 LATEST = 5
@@ -110,7 +110,8 @@ def common(groups: list[History], target: str) -> Point | None:
     span, time = groups[0].route(target).span, seconds_of(target) if target else float("inf")
     has_points = False
     for point in before(span, time + SKEW):
-        has_points = True
+        # A later point may be the first one after an upgrade, unless the WAL begins with it.
+        has_points |= point.time + LATEST <= time or point.time <= span.start + SKEW
         if not point.groups or point.time + LATEST > time:
             continue
         if (last := point.groups[-1]) >= len(groups):
@@ -128,4 +129,11 @@ def by_clock(groups: list[History], target: str) -> str:
     target = target or shown(min(group.route("").span.end for group in groups) - 1)
     for group in groups:
         group.route(target)
+    # Without a point, nothing says which groups had shards.
+    removed = f"{groups[0].stanza}-worker-{len(groups)}"
+    if any(backup["timestamp"]["stop"] <= seconds_of(target) for backup in info(removed)["backup"][:1]):
+        raise Refusal(
+            f"{removed} has backups from before {target}, and may have had shards then: deploy `.workers({len(groups)})` again, and then restore."
+            ' If it had been removed by then, see "Restore" in docs/citus.md.'
+        )
     return target
