@@ -60,6 +60,9 @@ match words:
             print(key, version)
     case ["overwrite", part]:
         overwrite(part)
+    case ["delete", part]:
+        for key in {key for key, _, _ in versions(part)}:
+            hosts.request("DELETE", key).checked()
     case ["expire", part]:
         for key, version, _ in versions(part):
             owner.request("DELETE", key, {"versionId": version}).checked()

@@ -11,7 +11,7 @@ OFFSITE=yes BUCKET_URL=http://10.0.0.1:8333 CARGO_MANIFEST_DIR=$PWD/tests/shop \
     "${PROGRAMS:-${CARGO_TARGET_DIR:-target}/debug}/shop-edited" --generated "$work/generated" gen >/dev/null
 host=$work/generated/shop/hosts/node-2
 image=$(docker build --quiet "$host/build/patroni-backups")
-[ $# -gt 0 ] || set -- protection break_in killed new_keys old_copies outage from_s3
+[ $# -gt 0 ] || set -- protection break_in killed new_keys old_copies outage from_s3 second_attempt killed_download monthly_of_groups
 for scenario; do
     tar -c -C lurus-spec/src product/backups/files product/postgres/common -C "$PWD/tests/servers" offsite restore/server.sh \
         -C "$host/config/backups-offsite-1/backups" bucket-policy.json lifecycle.json |

@@ -15,6 +15,8 @@ bucket() { PYTHONPATH=$PWD python3 /tmp/offsite/bucket.py http://127.0.0.1:8333 
 describe() { python3 -c "import json; site = json.load(open('backups.json')); $1; json.dump(site, open('backups.json', 'w'))"; }
 with_site() { repository python3 -c "import json, metrics, offsite_upload; site = json.load(open('backups.json')); $1"; }
 send_wal() { with_site 'offsite_upload.upload_wal(site, set())'; }
+# serve_once WORK: one round of a thread of `offsite serve`.
+serve_once() { with_site "import offsite; offsite.Server(site).$1()"; }
 has_metric() { says 0 "$1" with_site 'print(metrics.text(site, True))'; }
 eventually() {
     local end=$((SECONDS + 300))
@@ -150,7 +152,6 @@ break_in() {
     offsite fetch-site "$before"
     restores "1 2"
     has_book 1
-    says 0 "is not used" offsite fetch-site
 
     offsite live
     lose_disk
@@ -315,6 +316,7 @@ outage() {
 from_s3() {
     local old versions
     protect
+    back_up 0
     name=former
     bucket create
     bucket versioning
@@ -338,7 +340,7 @@ from_s3() {
     restart_receiver
     says 1 "has no backups of test" backups check
     describe "site['formerly_s3']['bucket'] = 'former'"
-    backups check
+    says 0 "moved pgbackrest" backups check
     add_row 3
     back_up 2
     says 0 "still being imported" offsite compare
@@ -353,6 +355,96 @@ from_s3() {
     restores 1 "$old"
     restores "1 2 3"
     has_book 1 "$old"
+
+    # `.formerly_s3(…)` comes only after the disk has got backups with keys of its own.
+    lose_disk
+    start
+    describe "site['later'] = site.pop('formerly_s3')"
+    back_up 5
+    describe "site['formerly_s3'] = site.pop('later')"
+    backups check
+    says 1 "cannot be added to the newer ones" offsite import
+    says 0 "keep that bucket" offsite compare
+    has_book 5
+    restores "1 2 3"
+}
+
+# A restore that is interrupted, takes the wrong copy, or meets deleted WAL loses nothing.
+second_attempt() {
+    local segment versions
+    protect
+    back_up 1
+    add_row 1
+    offsite monthly
+    offsite live
+    # This expires WAL, whose deletion is no break-in.
+    back_up 2
+    offsite live
+    add_row 2
+    send_wal
+    segment=$(sql 'SELECT last_archived_wal FROM pg_stat_archiver')
+    stop
+    says 0 "is not used" offsite fetch-site
+    versions=$(bucket versions)
+    lose_disk
+
+    says 9 Downloads with_site "import offsite_restore, os
+rename = os.rename
+os.rename = lambda old, new: os._exit(9) if new == '$volume/restic' else rename(old, new)
+offsite_restore.fetch_for_site(site)"
+    says 1 "a restore was interrupted" offsite live
+    offsite fetch-site "" "$(date +%Y-%m)"
+    backups check
+    serve_once copies
+    [ "$(bucket versions)" = "$versions" ]
+    says 0 "Downloads the live copy" offsite fetch-site
+    has_book 2
+
+    bucket delete "$segment"
+    says 1 "WAL of the off-site copy was deleted at" offsite fetch-site
+    offsite fetch-site "$(grep -oP "offsite '\K[^']+" said)"
+    restores "1 2"
+
+    start
+    add_row 3
+    says 0 "is not used" offsite fetch-site
+    says 0 "is complete" serve_once copies
+    offsite can-fetch "" "" ""
+}
+
+killed_download() {
+    local test
+    protect
+    back_up 1
+    mkdir /tmp/killer
+    printf '#!/bin/sh\nkill -KILL $PPID\n' >/tmp/killer/rclone
+    chmod +x /tmp/killer/rclone
+    with_site "offsite_upload.State(site).write('alive')"
+    says 1 "killed by signal 9" backups try shelf &
+    test=$!
+    eventually test -e $volume/offsite/request.json
+    PATH=/tmp/killer:$PATH serve_once downloads
+    wait $test
+}
+
+# The second group is a copy of the first one's files.
+monthly_of_groups() {
+    local kind root=$volume/pgbackrest
+    protect
+    back_up 1
+    # A restore of Citus asks for a group that may never have existed.
+    says 0 "[]" python3 -c "import stanza; print(stanza.info('pg-worker-1')['backup'])"
+    for kind in archive backup; do cp -a "$root/$kind/pg" "$root/$kind/pg-worker-1"; done
+    describe "site['stores']['pg']['archives'].append('pg-worker-1')"
+    touch -d '10 minutes ago' "$root"/backup/pg/*F/backup.manifest "$root"/archive/pg/*/*/*
+    touch -d '5 minutes ago' "$root"/backup/pg-worker-1/*F/backup.manifest
+    offsite live
+    serve_once copies
+    has_metric "offsite_backup_failing 0"
+    says 1 "not every group of pg" offsite monthly
+    [ -z "$(bucket versions monthly/)" ]
+    add_row 1
+    says 0 "the monthly copy" serve_once copies
 }
 
 # measured LABEL STATEMENT: prints the peak memory of Python, and of its largest child.

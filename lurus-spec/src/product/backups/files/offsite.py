@@ -37,7 +37,7 @@ import offsite_upload
 from history import shown
 from offsite_bucket import Bucket
 from offsite_state import State, age
-from repository import HERE, Problem
+from repository import HERE, VOLUME, Problem, locked
 from s3 import Site
 from stanza import Refusal
 
@@ -143,14 +143,25 @@ class Server:
 
     def copies(self) -> None:
         state, last = self.state, self.state.time("live")
+        # An old copy must not become the newest one just because it was downloaded.
+        if offsite_restore.is_only_fetched(state):
+            return
         is_current = state.read("live").get("signature") == offsite_upload.signature()
         state.write("current", time=time.time() if is_current else max(last, state.time("current")))
         # Without any change, a daily run still repairs what was overwritten, long before the good version expires.
         if not is_current or state.problem("live") or last < max(time.time() - DAY, state.time("damaged")):
             if self.may_retry("live"):
                 self.run("live")
-        elif self.is_monthly_due() and self.may_retry("monthly", 600):
+        elif self.is_monthly_due() and self.may_retry("monthly", 600) and self.has_common_points():
             self.run("monthly")
+
+    def has_common_points(self) -> bool:
+        for name, store in self.site["stores"].items():
+            # The upload would wait for a running backup too, and then have no WAL after it.
+            with locked(name):
+                if not offsite_upload.has_common_point(VOLUME, store.get("archives", [])):
+                    return False
+        return True
 
     def is_monthly_due(self) -> bool:
         if not self.site["offsite"]["months"]:
@@ -168,9 +179,18 @@ class Server:
     def downloads(self) -> None:
         is_imported = self.state.time("import.result") and not self.state.problem("import")
         if offsite_proof.is_wanted(self.state):
-            self.run("download")
+            self.download()
         elif self.site.get("formerly_s3") and not is_imported and self.may_retry("import"):
             self.run("import")
+
+    def download(self) -> None:
+        """Answers the request if the job has died without doing so."""
+        request, answer = self.state.read("request").get("id"), self.state.read("download")
+        self.state.ended("download", "")
+        self.run("download")
+        if self.state.read("download") == answer:
+            why = self.state.problem("download") or "the log of the off-site container says why"
+            offsite_proof.give_up(self.state, request, f"the download has failed: {why}")
 
     def tidy(self) -> None:
         if offsite_proof.is_stale(self.state) and not offsite_proof.is_wanted(self.state):

@@ -59,6 +59,10 @@ def xml(answer: s3.Answer) -> ElementTree.Element:
     return root
 
 
+def modified(entry: ElementTree.Element) -> float:
+    return datetime.fromisoformat(entry.findtext("LastModified", "")).timestamp()
+
+
 def rclone(client: s3.Client, *words: str, files: list[str] | None = None) -> None:
     """Runs it with the object store as the remote `store:`, on these files or on all."""
     remote = {"TYPE": "s3", "PROVIDER": "Other", "ENDPOINT": client.endpoint, "REGION": client.region}
@@ -136,14 +140,23 @@ class Bucket:
                 if FILE.fullmatch(path) and found.findtext("StorageClass") not in ARCHIVED:
                     yield path, int(found.findtext("Size", "0")), found.findtext("ETag", "").strip('"')
 
+    def version_pages(self, prefix: str) -> Iterator[ElementTree.Element]:
+        return self.pages({"versions": "", "prefix": prefix}, {"key-marker": "NextKeyMarker", "version-id-marker": "NextVersionIdMarker"})
+
+    def deletions(self, folder: str, top: str) -> Iterator[tuple[float, str]]:
+        """The time and the path of each delete marker below one entry of a repository."""
+        for page in self.version_pages(f"{ROOT}/{folder}/{top}/"):
+            for entry in page.iter("DeleteMarker"):
+                if FILE.fullmatch(path := entry.findtext("Key", "").removeprefix(f"{ROOT}/{folder}/")):
+                    yield modified(entry), path
+
     def versions(self, path: str) -> list[Version]:
         """Those of one object, the oldest first."""
         key, found = f"{ROOT}/{path}", []
-        for page in self.pages({"versions": "", "prefix": key}, {"key-marker": "NextKeyMarker", "version-id-marker": "NextVersionIdMarker"}):
+        for page in self.version_pages(key):
             for entry in page:
                 if entry.findtext("Key") == key:
-                    time = datetime.fromisoformat(entry.findtext("LastModified", "")).timestamp()
-                    version = Version(path, entry.findtext("VersionId", ""), time, entry.tag == "DeleteMarker")
+                    version = Version(path, entry.findtext("VersionId", ""), modified(entry), entry.tag == "DeleteMarker")
                     found.append((entry.findtext("IsLatest") == "true", version))
         # Times may be whole seconds. Within one, the listing has the newest first.
         return [version for _, version in sorted(reversed(found), key=lambda pair: (pair[0], pair[1].time))]

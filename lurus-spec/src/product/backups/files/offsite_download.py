@@ -114,8 +114,27 @@ def find_live(bucket: Bucket, moment: float | None) -> Copy:
             # What another owner has added is the WAL of other backups.
             changes = [change.time - 0.001 for change in bucket.versions(offsite_owner.OWNER) if change.time > version.time]
             copy.until = min([until, *changes])
+            must_have_later_wal(bucket, copy)
             return copy
     raise Problem(f"the bucket {bucket.name} has no intact copy from before {shown(until)} any more: choose a monthly copy")
+
+
+def must_have_later_wal(bucket: Bucket, copy: Copy) -> None:
+    """No list names that WAL, so a restore would just end earlier. The repository itself deletes only WAL that is older than its list's."""
+
+    def archive_of(path: str) -> tuple[str, ...]:
+        return tuple(path.split("/")[:4])
+
+    top = "pgbackrest/archive"
+    # The list is sorted by path.
+    newest = {archive_of(file.path): file.path for file in copy.files() if file.path.startswith(top)}
+    recent = ((at, path) for at, path in bucket.deletions("live", top) if copy.version.time <= at <= copy.until)
+    for at, path in sorted((at, path) for at, path in recent if path > newest.get(archive_of(path), path)):
+        if not any(at < version.time <= copy.until for version in bucket.written(f"live/{path}")):
+            raise Problem(
+                f"WAL of the off-site copy was deleted at {shown(at)}, such as {path}."
+                f" Name a time before the break-in, at the latest `--offsite '{shown(at - 1)}'`"
+            )
 
 
 def as_of(moment: float) -> str:

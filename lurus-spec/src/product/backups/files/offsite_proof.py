@@ -44,10 +44,14 @@ def download(site: Site) -> None:
         whole.keys()
         whole.rest()
     except Exception as problem:
-        shutil.rmtree(TREE, ignore_errors=True)
-        state.write("download", request=request, problem=str(problem) or repr(problem))
+        give_up(state, request, str(problem) or repr(problem))
         raise
     state.write("download", request=request, copy=whole.copy.version.time)
+
+
+def give_up(state: State, request: str | None, problem: str) -> None:
+    shutil.rmtree(TREE, ignore_errors=True)
+    state.write("download", request=request, problem=problem)
 
 
 def discard(site: Site) -> None:

@@ -15,7 +15,7 @@ from former import Former
 from offsite_bucket import TREES, Bucket
 from offsite_download import Download, find
 from offsite_state import FOLDER, WORK, State
-from offsite_upload import has_backups, keep_full_backups, link, stanzas, store_of
+from offsite_upload import BACKUPS, has_backups, keep_full_backups, last_change, link, stanzas, store_of
 from repository import HELD, PASS, VOLUME, Problem, locked, pgbackrest_in, variable, write_whole
 from restic import Restic
 from s3 import Site
@@ -81,16 +81,29 @@ def replace(site: Site, bucket: Bucket, tree: str) -> None:
     """Makes the copy the repository, and this repository the one that continues the copy."""
     state = State(site)
     with locked("offsite.upload"), locked("offsite.wal"):
-        offsite_owner.take_over(site, bucket)
         with changes.no_runs(site), locked("restic.lock"):
             state.write("replacing", is_unfinished=True)
+            changes.end_generation()
             write_whole(KEYS_SETTLED, b"")
             changes.set_aside(TREES if has_backups(VOLUME) else [])
             for top in TREES:
                 shutil.rmtree(f"{VOLUME}/{top}", ignore_errors=True)
                 if os.path.exists(f"{tree}/{top}"):
                     os.rename(f"{tree}/{top}", f"{VOLUME}/{top}")
-            state.write("replacing")
+            fetched = last_arrivals()
+        offsite_owner.take_over(site, bucket)
+        state.write("replacing", fetched=fetched)
+
+
+def last_arrivals() -> list[float]:
+    """When the repository got its last backup, and its last WAL."""
+    return [last_change(VOLUME, *BACKUPS), last_change(VOLUME, "pgbackrest/archive/*/*/*/")]
+
+
+def is_only_fetched(state: State) -> bool:
+    """Whether the repository is a download that no store has continued. The operator may still choose another copy."""
+    fetched = state.read("replacing").get("fetched")
+    return bool(fetched and fetched == last_arrivals())
 
 
 def must_fit(tree: str) -> None:
@@ -128,7 +141,9 @@ def fetch(site: Site, moment: str, month: str, swap: bool) -> None:
 
 def fetch_for_site(site: Site, moment: str = "", month: str = "") -> None:
     """A disk that has survived has newer WAL than the bucket."""
-    if not (moment or month) and has_backups(VOLUME) and not State(site).read("replacing").get("is_unfinished"):
+    state = State(site)
+    is_download = state.read("replacing").get("is_unfinished") or is_only_fetched(state)
+    if not (moment or month or is_download) and has_backups(VOLUME):
         print("The repository has backups, so the off-site copy is not used. `--offsite TIME` would use it.")
     else:
         fetch(site, moment, month, swap=True)

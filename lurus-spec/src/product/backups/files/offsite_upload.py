@@ -37,6 +37,10 @@ GONE = "CREATE TABLE scratch.gone AS SELECT path FROM remote WHERE path NOT IN (
 MISSING = "SELECT path FROM local LEFT JOIN remote USING (path) WHERE remote.size IS NOT local.size"
 # A segment gets its name some time after it was last written to.
 WAL_MARGIN = 120
+# So many seconds of WAL have a restore point of all groups.
+POINT_MARGIN = 180
+# One file of each backup.
+BACKUPS = ["pgbackrest/backup/*/*/backup.manifest", "restic/snapshots/*", "copies/*/*"]
 
 
 def files(root: str, top: str) -> Iterator[str]:
@@ -72,7 +76,24 @@ def store_of(site: Site, stanza: str) -> str:
 
 
 def has_backups(root: str) -> bool:
-    return any(glob.glob(f"{root}/{pattern}") for pattern in ["pgbackrest/backup/*/*/backup.manifest", "restic/snapshots/*", "copies/*/*"])
+    return any(glob.glob(f"{root}/{pattern}") for pattern in BACKUPS)
+
+
+def last_change(root: str, *patterns: str) -> float:
+    """0 if nothing matches."""
+    last = 0.0
+    for path in (path for pattern in patterns for path in glob.iglob(f"{root}/{pattern}")):
+        with contextlib.suppress(FileNotFoundError):
+            last = max(last, os.path.getmtime(path))
+    return last
+
+
+def has_common_point(root: str, groups: list[str]) -> bool:
+    """Whether the groups of a store can be restored together from their newest full backups, which end at different times."""
+    if len(groups) < 2:
+        return True
+    ends = [last_change(root, f"pgbackrest/backup/{stanza}/*F/backup.manifest") for stanza in groups]
+    return all(ends) and all(last_change(root, f"pgbackrest/archive/{stanza}/*/*/*.zst") >= max(ends) + POINT_MARGIN for stanza in groups)
 
 
 def signature() -> str:
@@ -156,6 +177,8 @@ def upload(site: Site, folder: str) -> None:
     """Makes a complete copy in `live` or `monthly`."""
     bucket, state = Bucket(site), State(site)
     with locked("offsite.upload"), state.recording(folder):
+        if state.read("replacing").get("is_unfinished"):
+            raise Problem("a restore was interrupted while it replaced the repository, so the bucket is left as it is: run that restore again")
         bucket.must_have_versioning()
         offsite_owner.claim(site, bucket)
         with workplace(folder) as (tree, lists):
@@ -167,6 +190,9 @@ def upload(site: Site, folder: str) -> None:
                 raise Problem("the repository has no backup yet, so the bucket is left as it is")
             offsite_owner.claim(site, bucket, own)
             if folder == "monthly":
+                for name, store in site["stores"].items():
+                    if not has_common_point(tree, store.get("archives", [])):
+                        raise Problem(f"not every group of {name} has a full backup with some minutes of WAL after it yet: the copy is tried again")
                 thin_out(tree)
             list_local(lists, tree)
             # A provider can also damage an object without changing its ETag.
