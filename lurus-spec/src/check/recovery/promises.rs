@@ -109,6 +109,19 @@ fn losing(view: &View<'_>, report: &mut Report) {
                 gap.promised_at.clone(),
                 format!("`{option}` of `{backups}` allows {promised}"),
             );
+        let mut keepers = view
+            .declared
+            .iter()
+            .filter(|(keeper, _)| name_of(*keeper) == backups);
+        if keepers.any(|(keeper, _)| {
+            keeper
+                .promises_after_break_in(&view.site, stores[0])
+                .is_some()
+        }) {
+            finding = finding.note(
+                "the claim includes a break-in, so the upload to the off-site copy counts too",
+            );
+        }
         if let (true, Some(first)) = (gap.is_general, stores.first()) {
             finding = finding.note(format!(
                 "components with other needs can have a claim of their own, with `.of(&{})`",

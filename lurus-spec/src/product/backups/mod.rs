@@ -387,7 +387,7 @@ impl Component for Backups {
             Some(_) => |option, _, after| {
                 (option == "s3" && after.is_none()).then_some(ChangeCost {
                     cost: OptionCost::Recreate,
-                    told: Some("`.formerly_s3(…)` imports the bucket's backups; keep it until `status` says that it has"),
+                    told: Some("the bucket's backups are imported only with `.formerly_s3(…)`; keep that until `status` says that they are"),
                 })
             },
         }

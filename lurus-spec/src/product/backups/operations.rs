@@ -73,6 +73,7 @@ fn data(backups: &Backups, lowering: &Lowering<'_>) -> Option<Value> {
         // One of the servers that send their log all the time.
         "sender": archives.next().map(|group| &group["first"]),
         "on_one_host": alone.map(|store| store.name).collect::<Vec<_>>(),
+    "only_host": lowering.site.inventory.hosts().len() == 1,
         "bucket": bucket.is_some(),
         "offsite": offsite,
         // The description has a bucket, which this target does not use.
