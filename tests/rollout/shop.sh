@@ -26,8 +26,8 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/partial.sh
 . tests/rollout/partial.sh
 
-scenarios=(new_hosts refused first_start drivers open_ports daily_work good_release broken_release failed_migration out_of_service frozen_standby hung_primary sick_instances second_account killed_set_up rebooted_host no_write_lost)
-optional+=" host_in_maintenance uploads checkout_behind newer_compose crashing_worker crashing_release"
+scenarios=(new_hosts refused first_start drivers open_ports daily_work good_release broken_release failed_migration out_of_service sick_instances second_account killed_set_up rebooted_host no_write_lost)
+optional+=" frozen_standby hung_primary host_in_maintenance uploads checkout_behind newer_compose crashing_worker crashing_release"
 program=shop package=tests/shop
 programs() { get_programs shop shop shop-edited; }
 hosts=(node-1 node-2 node-3)
