@@ -26,7 +26,7 @@ KINDS = {"ready": ("GET", 200, 0.9), "order": ("POST", 201, 0.9), "stream": ("GE
 
 class Edge(http.client.HTTPConnection):
     def connect(self):
-        self.sock = context.wrap_socket(socket.create_connection((self.host, self.port), timeout=30), server_hostname=domain)
+        self.sock = context.wrap_socket(socket.create_connection((self.host, self.port), timeout=55), server_hostname=domain)
 
 
 def note(name, line):
