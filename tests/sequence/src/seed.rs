@@ -58,15 +58,24 @@ impl Known {
         let failing = lists_in(&folder.join("failing"))?;
         let last_steps = failing.iter().filter_map(|list| list.last());
         Ok(Self {
-            tried: lists_in(folder)?.iter().flatten().map(Step::pair).collect(),
-            failing: last_steps.map(Step::pair).collect(),
+            tried: lists_in(folder)?
+                .iter()
+                .flatten()
+                .flat_map(Step::pairs)
+                .collect(),
+            failing: last_steps.flat_map(Step::pairs).collect(),
         })
     }
 
     fn fails(&self, step: &Step) -> bool {
-        let undisturbed = (step.pair().0, String::new());
-        self.failing.contains(&step.pair()) || self.failing.contains(&undisturbed)
+        let undisturbed = (pair(step).0, String::new());
+        self.failing.contains(&pair(step)) || self.failing.contains(&undisturbed)
     }
+}
+
+/// The steps of a seed have at most one disturbance.
+fn pair(step: &Step) -> (String, String) {
+    step.pairs().swap_remove(0)
 }
 
 fn lists_in(folder: &Path) -> Result<Vec<Vec<Step>>> {
@@ -104,19 +113,19 @@ pub(crate) fn list(seed: u64, length: usize, mut known: Known) -> String {
                 && (*operation != Operation::Revert || hosts_before_edit.is_some())
         });
         random.shuffle(&mut steps);
-        steps.sort_by_key(|step| (known.fails(step), known.tried.contains(&step.pair())));
+        steps.sort_by_key(|step| (known.fails(step), known.tried.contains(&pair(step))));
         let step = steps.swap_remove(0);
-        let is_undone = step.pair().1 == "reverted" || step.operation == Operation::BadRelease;
+        let is_undone = pair(&step).1 == "reverted" || step.operation == Operation::BadRelease;
         if step.operation.is_edit() && !is_undone {
             let before = hosts_before_edit.replace(hosts);
-            hosts = match step.pair().0.as_str() {
+            hosts = match pair(&step).0.as_str() {
                 "grow" => 5,
                 "shrink" => 3,
                 "revert" => before.unwrap_or(hosts),
                 _ => hosts,
             };
         }
-        known.tried.insert(step.pair());
+        known.tried.insert(pair(&step));
         lines.push(step.text);
     }
     lines.extend((1..=hosts).map(|place| format!("idle, host-returns {place} at start")));
@@ -153,7 +162,7 @@ mod tests {
         let mut seen = known();
         assert!(!seen.tried.is_empty());
         for step in &parse_list(&text).unwrap()[1..=12] {
-            let is_new = seen.tried.insert(step.pair());
+            let is_new = seen.tried.insert(pair(step));
             assert!(is_new && !seen.fails(step), "{}", step.text);
         }
     }

@@ -1,4 +1,4 @@
-//! A step of a list: `OPERATION [, DISTURBANCE at MOMENT]`.
+//! A step of a list: `OPERATION [, DISTURBANCE at MOMENT [; DISTURBANCE at MOMENT]…]`.
 
 use anyhow::{Context as _, Result, bail, ensure};
 use clap::{Parser, ValueEnum};
@@ -7,7 +7,7 @@ use clap::{Parser, ValueEnum};
 pub(crate) struct Step {
     pub(crate) text: String,
     pub(crate) operation: Operation,
-    pub(crate) disturbance: Option<(Disturbance, Moment)>,
+    pub(crate) disturbances: Vec<(Disturbance, Moment)>,
 }
 
 /// What the operator wants. A HOST is its place in the inventory, from 1, or `primary` or `standby`.
@@ -131,35 +131,57 @@ pub(crate) fn parse_list(text: &str) -> Result<Vec<Step>> {
 
 impl Step {
     pub(crate) fn parse(text: &str) -> Result<Self> {
-        let (operation, disturbance) = match text.split_once(',') {
-            Some((operation, rest)) => (operation, Some(parse_disturbance(rest)?)),
-            None => (text, None),
-        };
+        let (operation, disturbances) = split(text);
         let operation: Operation = parse_words(operation)?;
-        if let Some((disturbance, moment)) = &disturbance {
+        let disturbances: Vec<_> = disturbances
+            .into_iter()
+            .map(parse_disturbance)
+            .collect::<Result<_>>()?;
+        for (place, (disturbance, moment)) in disturbances.iter().enumerate() {
             operation.admits(disturbance, moment)?;
+            let fits = match moment {
+                Moment::Percent(_) | Moment::Title(_) => true,
+                Moment::Start => place == 0,
+                Moment::Each | Moment::End => disturbances.len() == 1,
+            };
+            ensure!(
+                fits,
+                "of several disturbances, the first may strike `at start`, and the others at a stage"
+            );
         }
         let text = text.to_owned();
         Ok(Self {
             text,
             operation,
-            disturbance,
+            disturbances,
         })
     }
 
-    /// The operation and the disturbance, without hosts and moments.
-    pub(crate) fn pair(&self) -> (String, String) {
-        let (operation, disturbance) = self.text.split_once(',').unwrap_or((&self.text, ""));
+    /// The operation with each disturbance, or with an empty one, without hosts and moments.
+    pub(crate) fn pairs(&self) -> Vec<(String, String)> {
+        let (operation, mut disturbances) = split(&self.text);
+        if disturbances.is_empty() {
+            disturbances.push("");
+        }
         let has_kind = matches!(
             self.operation,
             Operation::Rotate { .. } | Operation::Restore { .. }
         );
         let first =
             |text: &str, count| Vec::from_iter(text.split_whitespace().take(count)).join(" ");
-        (
-            first(operation, if has_kind { 2 } else { 1 }),
-            first(disturbance, 1),
+        let operation = first(operation, if has_kind { 2 } else { 1 });
+        Vec::from_iter(
+            disturbances
+                .iter()
+                .map(|text| (operation.clone(), first(text, 1))),
         )
+    }
+}
+
+fn split(step: &str) -> (&str, Vec<&str>) {
+    match step.split_once(',') {
+        Some((operation, rest)) => (operation, rest.split(';').collect()),
+        None => (step, Vec::new()),
     }
 }
 
@@ -227,9 +249,17 @@ mod tests {
     #[test]
     fn a_title_may_have_commas() {
         let step = Step::parse("rotate ca, host-lost standby at node-1, for new").unwrap();
-        assert_eq!(step.pair(), ("rotate ca".into(), "host-lost".into()));
+        assert_eq!(step.pairs(), [("rotate ca".into(), "host-lost".into())]);
         let title = Moment::Title("node-1, for new".into());
-        assert_eq!(step.disturbance.unwrap().1, title);
+        assert_eq!(step.disturbances[0].1, title);
+    }
+
+    #[test]
+    fn later_disturbances_strike_at_a_stage() {
+        let step = Step::parse("grow, unready 1 at start; killed at 30%").unwrap();
+        assert_eq!(step.pairs()[1], ("grow".into(), "killed".into()));
+        assert!(Step::parse("grow, killed at 30%; unready 1 at start").is_err());
+        assert!(Step::parse("grow, killed at each; other-clone at 30%").is_err());
     }
 
     #[test]

@@ -136,13 +136,13 @@ impl Trial<'_> {
         if !self.fault.has_struck && !is_bad && !has_succeeded {
             bail!("the command failed, although nothing had disturbed it");
         }
-        let is_missed = self.step.disturbance.is_some() && !self.fault.has_struck;
+        self.get_out(first.filter(|outcome| !outcome.succeeded()))?;
         // A bad release ends before most of its stages.
         ensure!(
-            !is_missed || is_bad,
-            "the moment of the disturbance never came"
+            self.fault.next_moment().is_none() || is_bad,
+            "the moment of a disturbance never came"
         );
-        self.get_out(first.filter(|outcome| !outcome.succeeded()))
+        Ok(())
     }
 
     /// The cluster has to survive a disturbance without anybody's help.
@@ -172,7 +172,9 @@ impl Trial<'_> {
         };
         goal.take_if(|_| self.commands.last().is_some_and(is_done));
         let mut next = self.heal()?;
-        if is_bad || self.is_disturbed_by(&Disturbance::Reverted) {
+        let is_regretted =
+            self.is_disturbed_by(&Disturbance::Reverted) && self.fault.next_moment().is_none();
+        if (is_bad || is_regretted) && !self.is_reverted {
             self.site.describe(self.before.description.clone())?;
             self.is_reverted = true;
             (goal, next) = (Some(ROLLOUT.to_owned()), Some(ROLLOUT.to_owned()));
@@ -188,6 +190,7 @@ impl Trial<'_> {
             }
             if next.is_none() {
                 if !std::mem::replace(&mut is_tidy, true) {
+                    self.heal()?;
                     operation::tidy(self.site, &self.step.operation)?;
                 }
                 next = self.advised_by_status()?;
@@ -199,6 +202,9 @@ impl Trial<'_> {
                 bail!("{MOST_COMMANDS} commands did not get out; the next would be `{line}`");
             }
             let outcome = self.type_line(&line)?;
+            if self.fault.has_hit_command {
+                return self.get_out(Some(outcome).filter(|outcome| !outcome.succeeded()));
+            }
             if outcome.is_refusal() {
                 refused.insert(line.clone());
             } else {
@@ -234,13 +240,13 @@ impl Trial<'_> {
             if status.succeeded() {
                 return Ok(None);
             }
+            println!("$ {STATUS}\n{}", status.text);
             let advice = status.advice().into_iter().next();
             if self.fault.has_struck && advice.is_some() && advice == earlier {
-                println!("$ {STATUS}\n{}", status.text);
                 return Ok(advice);
             }
             earlier = advice;
-            bail!("`status` is not clean:\n{}", status.text)
+            bail!("`status` is not clean")
         })
     }
 

@@ -1,5 +1,6 @@
 //! Causes a disturbance, and ends it.
 
+use std::collections::VecDeque;
 use std::process::Child;
 
 use anyhow::{Result, ensure};
@@ -12,111 +13,142 @@ use crate::requests::now;
 use crate::site::{ROLLOUT, Site, eventually};
 use crate::step::{Disturbance, Moment, Step};
 
+/// The hosts that a disturbance hits, each with the number of its members.
+type Victims = Vec<(usize, Host)>;
+
 #[derive(Default)]
 pub(super) struct Fault {
-    /// The hosts that it hits, each with the number of its members.
-    victims: Vec<(usize, Host)>,
+    /// The disturbances that are still to come.
+    pending: VecDeque<(Disturbance, Moment, Victims)>,
+    /// Those that have struck, and have not ended.
+    active: Vec<(Disturbance, Victims)>,
     pub(super) has_struck: bool,
-    /// The stage at which it has last struck.
+    /// The stage at which one has last struck.
     pub(super) stage: usize,
-    /// Whether a command may be waiting for its end.
-    pub(super) is_lasting: bool,
+    /// Whether one has struck the latest command. The next one waits for another command.
+    pub(super) has_hit_command: bool,
     pub(super) has_dead_host: bool,
 }
 
 impl Fault {
     /// `primary` and `standby` mean the roles at the beginning of the step.
     pub(super) fn aim(site: &Site, step: &Step) -> Result<Self> {
-        use Disturbance::{EtcdRemoved, Frozen, HostLost, HostReturns, Unready};
-        let hosts = match step.disturbance.as_ref().map(|(what, _)| what) {
-            Some(
-                HostReturns { host } | HostLost { host } | Frozen { host } | EtcdRemoved { host },
-            ) => std::slice::from_ref(host),
-            Some(Unready { hosts }) => hosts,
-            _ => &[],
+        use Disturbance::{
+            EtcdRemoved, Frozen, HostLost, HostReturns, Killed, LostAnswer, OtherClone, Reverted,
+            Unready,
         };
         let mut fault = Self::default();
-        for host in hosts {
-            let place = site.place(host)?;
-            fault
-                .victims
-                .push((place + 1, site.description.hosts[place]));
+        for (disturbance, moment) in step.disturbances.iter().cloned() {
+            let hosts = match &disturbance {
+                HostReturns { host }
+                | HostLost { host }
+                | Frozen { host }
+                | EtcdRemoved { host } => std::slice::from_ref(host),
+                Unready { hosts } => hosts,
+                Killed | LostAnswer | OtherClone | Reverted => &[],
+            };
+            let mut victims = Vec::new();
+            for host in hosts {
+                let place = site.place(host)?;
+                victims.push((place + 1, site.description.hosts[place]));
+            }
+            fault.pending.push_back((disturbance, moment, victims));
         }
         Ok(fault)
+    }
+
+    pub(super) fn next_moment(&self) -> Option<&Moment> {
+        self.pending.front().map(|(_, moment, _)| moment)
+    }
+
+    /// Whether a command may be waiting for the end of a disturbance.
+    pub(super) fn is_lasting(&self) -> bool {
+        self.active.iter().any(|(what, victims)| {
+            !victims.is_empty() && !matches!(what, Disturbance::EtcdRemoved { .. })
+        })
+    }
+
+    /// Goes on to the disturbance after the next one.
+    pub(super) fn pass(&mut self) {
+        self.pending.pop_front();
     }
 }
 
 impl Trial<'_> {
     pub(super) fn strikes_at(&self, moment: &Moment) -> bool {
-        matches!(&self.step.disturbance, Some((_, when)) if when == moment)
+        self.fault.next_moment() == Some(moment)
     }
 
     pub(super) fn is_disturbed_by(&self, disturbance: &Disturbance) -> bool {
-        matches!(&self.step.disturbance, Some((what, _)) if what == disturbance)
+        self.step
+            .disturbances
+            .iter()
+            .any(|(what, _)| what == disturbance)
     }
 
+    /// Causes the next disturbance.
     pub(super) fn strike(&mut self, command: Option<&mut Child>) -> Result<()> {
-        let Some((disturbance, _)) = &self.step.disturbance else {
+        let Some((disturbance, moment, victims)) = self.fault.pending.front().cloned() else {
             return Ok(());
         };
-        println!("!! {disturbance:?} {:?}", self.fault.victims);
-        self.fault.has_struck = true;
-        let (machines, victims) = (&mut self.site.machines, &self.fault.victims);
+        println!("!! {disturbance:?} {victims:?}");
+        (self.fault.has_struck, self.fault.has_hit_command) = (true, command.is_some());
+        let machines = &mut self.site.machines;
         if !victims.is_empty() {
             self.shocks.push(now());
         }
         match disturbance {
             Disturbance::Killed | Disturbance::OtherClone => command.map_or(Ok(()), Child::kill)?,
             Disturbance::Reverted => command.map_or(Ok(()), |child| interrupt(child))?,
+            Disturbance::LostAnswer if moment == Moment::Each => {
+                fs::create_dir_all(machines.path("drops/kinds"))?
+            }
             Disturbance::LostAnswer => {
                 fs::create_dir_all(machines.path("drops"))?;
                 fs::write(machines.path("drops/next"), "")?;
             }
             Disturbance::HostReturns { .. } | Disturbance::HostLost { .. } => {
                 machines.power_off(victims[0].1)?;
-                (self.fault.is_lasting, self.fault.has_dead_host) = (true, true);
+                self.fault.has_dead_host = true;
             }
-            Disturbance::Frozen { .. } => {
-                self.on_victims("freeze")?;
-                self.fault.is_lasting = true;
-            }
-            Disturbance::Unready { .. } => {
-                self.on_victims("sicken")?;
-                self.fault.is_lasting = true;
-            }
-            Disturbance::EtcdRemoved { .. } => self.on_victims("leave_etcd")?,
+            Disturbance::Frozen { .. } => self.on_victims(&victims, "freeze")?,
+            Disturbance::Unready { .. } => self.on_victims(&victims, "sicken")?,
+            Disturbance::EtcdRemoved { .. } => self.on_victims(&victims, "leave_etcd")?,
+        }
+        self.fault.active.push((disturbance, victims));
+        if moment != Moment::Each {
+            self.fault.pass();
         }
         Ok(())
     }
 
-    /// "Fix the cause." Returns the command that the manual then asks for, if any.
+    /// "Fix the cause" of the last command's end. Returns the command that the manual then asks for, if any.
     pub(super) fn heal(&mut self) -> Result<Option<String>> {
-        let struck = self.step.disturbance.as_ref();
-        let Some((disturbance, _)) = struck.filter(|_| self.fault.has_struck) else {
-            return Ok(None);
+        let (mut next, was_lasting) = (None, self.fault.is_lasting());
+        let is_cut_short = self.fault.has_hit_command
+            && self.commands.last().is_some_and(|last| !last.succeeded());
+        let staying = if is_cut_short {
+            self.fault.active.len().saturating_sub(1)
+        } else {
+            0
         };
-        let mut next = None;
-        match disturbance {
-            Disturbance::Killed | Disturbance::Reverted | Disturbance::EtcdRemoved { .. } => {}
-            Disturbance::OtherClone => self.site.change_clone()?,
-            Disturbance::LostAnswer => fs::remove_dir_all(self.site.machines.path("drops"))?,
-            Disturbance::HostReturns { .. } => {
-                self.site.machines.power_on(self.fault.victims[0].1)?;
+        for (disturbance, victims) in self.fault.active.split_off(staying) {
+            match disturbance {
+                Disturbance::Killed | Disturbance::Reverted | Disturbance::EtcdRemoved { .. } => {}
+                Disturbance::OtherClone => self.site.change_clone()?,
+                Disturbance::LostAnswer => fs::remove_dir_all(self.site.machines.path("drops"))?,
+                Disturbance::HostReturns { .. } => self.site.machines.power_on(victims[0].1)?,
+                Disturbance::HostLost { .. }
+                    if !self.site.description.hosts.contains(&victims[0].1) => {}
+                Disturbance::HostLost { .. } => {
+                    self.site.machines.install(&[victims[0].1])?;
+                    next = Some(ROLLOUT.to_owned());
+                }
+                Disturbance::Frozen { .. } => self.on_victims(&victims, "thaw")?,
+                Disturbance::Unready { .. } => self.on_victims(&victims, "cure")?,
             }
-            Disturbance::HostLost { .. }
-                if !self
-                    .site
-                    .description
-                    .hosts
-                    .contains(&self.fault.victims[0].1) => {}
-            Disturbance::HostLost { .. } => {
-                self.site.machines.install(&[self.fault.victims[0].1])?;
-                next = Some(ROLLOUT.to_owned());
-            }
-            Disturbance::Frozen { .. } => self.on_victims("thaw")?,
-            Disturbance::Unready { .. } => self.on_victims("cure")?,
         }
-        if std::mem::take(&mut self.fault.is_lasting) {
+        if was_lasting && !self.fault.is_lasting() {
             println!("!! healed");
             // An unfinished operation may keep members unhealthy: then the commands have to say what helps.
             eventually(60.0, || self.members_are_ready()).ok();
@@ -124,8 +156,8 @@ impl Trial<'_> {
         Ok(next)
     }
 
-    fn on_victims(&self, function: &str) -> Result<()> {
-        for (number, host) in &self.fault.victims {
+    fn on_victims(&self, victims: &Victims, function: &str) -> Result<()> {
+        for (number, host) in victims {
             self.site
                 .machines
                 .ask(*host, &[function, &number.to_string()])?;

@@ -68,10 +68,10 @@ impl Trial<'_> {
         let operation = &self.step.operation;
         let promotions = timeline(self.site)? - self.before.timeline;
         // Stopped between two members, a command has no reason to repeat anything.
-        let is_orderly = match &self.step.disturbance {
-            Some((Disturbance::Killed, Moment::Title(_))) | None => true,
-            Some(_) => false,
-        };
+        let is_orderly = matches!(
+            self.step.disturbances[..],
+            [] | [(Disturbance::Killed, Moment::Title(_))]
+        );
         if let Operation::Reboot { .. } = operation {
             for &host in &self.intent.hosts {
                 let boots = self.changes(host, "boot");

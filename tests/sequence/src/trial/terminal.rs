@@ -27,18 +27,16 @@ impl Trial<'_> {
             self.site.machines.path("drops"),
         );
         if repeats && self.is_disturbed_by(&Disturbance::LostAnswer) {
-            fs::create_dir_all(drops.join("kinds"))?;
-            self.fault.has_struck = true;
+            self.strike(None)?;
         }
         loop {
             let outcome = self.type_line(line)?;
             let has_lost_answer = fs::remove_file(drops.join("lost")).is_ok();
             fs::remove_file(drops.join("current")).ok();
-            if outcome.code.is_none() {
-                let result = self.interruption_is_known(&outcome);
-                self.note("interruption", result);
-            }
             if !repeats || outcome.succeeded() || (outcome.code.is_some() && !has_lost_answer) {
+                if repeats && self.fault.has_struck {
+                    self.fault.pass();
+                }
                 return Ok(outcome);
             }
         }
@@ -47,6 +45,7 @@ impl Trial<'_> {
     pub(super) fn type_line(&mut self, line: &str) -> Result<Outcome> {
         let before = self.snapshot()?;
         println!("$ {line}");
+        self.fault.has_hit_command = false;
         // What a killed command leaves running would keep a pipe open.
         let path = self.site.machines.path("terminal");
         fs::remove_file(&path).ok();
@@ -69,6 +68,10 @@ impl Trial<'_> {
         // A rotation changes the sealed secrets.
         self.site.commit()?;
         self.commands.push(outcome.clone());
+        if outcome.code.is_none() {
+            let result = self.interruption_is_known(&outcome);
+            self.note("interruption", result);
+        }
         let is_misused = outcome.code.is_some_and(|code| (2..128).contains(&code));
         ensure!(!is_misused, "`{line}` exits with {:?}", outcome.code);
         Ok(outcome)
@@ -99,7 +102,7 @@ impl Trial<'_> {
             if has_ended {
                 return Ok(text + &line);
             }
-            let patience = match self.fault.is_lasting {
+            let patience = match self.fault.is_lasting() {
                 true => PATIENCE_WITH_FAULT,
                 false => PATIENCE,
             };
@@ -112,12 +115,14 @@ impl Trial<'_> {
     }
 
     fn is_due(&self, stage: &Stage<'_>) -> bool {
-        let is_first = self.commands.is_empty() && !self.fault.has_struck;
-        match &self.step.disturbance {
-            Some((Disturbance::Killed, Moment::Each)) => stage.number > self.fault.stage,
-            Some((_, Moment::Percent(share))) => is_first && stage.number * 100 >= share * stage.of,
-            Some((_, Moment::Title(text))) => is_first && stage.title.contains(text),
-            _ => false,
+        match self.fault.next_moment() {
+            Some(Moment::Each) => {
+                self.is_disturbed_by(&Disturbance::Killed) && stage.number > self.fault.stage
+            }
+            _ if self.fault.has_hit_command => false,
+            Some(Moment::Percent(share)) => stage.number * 100 >= share * stage.of,
+            Some(Moment::Title(text)) => stage.title.contains(text),
+            Some(Moment::Start | Moment::End) | None => false,
         }
     }
 }
