@@ -12,8 +12,9 @@ use super::runner::Shell;
 use super::watch::Watch;
 use crate::remote::each;
 
-/// The shortest time between two questions.
+/// The shortest time between two questions while a leader is replaced, and while another member is.
 const OFTEN: Duration = Duration::from_millis(500);
+const SELDOM: Duration = Duration::from_secs(3);
 
 /// How long a new member may take to lead after the work is done.
 const LATE: Duration = Duration::from_secs(60);
@@ -57,7 +58,8 @@ pub(crate) fn watching<R>(
         return (work(), Duration::ZERO);
     };
     let leads = |line: &str| shell.ask(line).is_ok();
-    during(leaders(&watch.lines, &leads), work)
+    let interval = if watch.is_leader { OFTEN } else { SELDOM };
+    during(interval, leaders(&watch.lines, &leads), work)
 }
 
 /// Finds the members that lead. Each question starts a program in a member, so all are only asked while a leader is missing.
@@ -84,6 +86,7 @@ fn leaders<'a>(
 }
 
 fn during<'a, R>(
+    interval: Duration,
     mut leading: impl FnMut() -> Vec<&'a str> + Send,
     work: impl FnOnce() -> R,
 ) -> (R, Duration) {
@@ -115,7 +118,7 @@ fn during<'a, R>(
                     }
                 }
                 // Hosts that answer slowly are busy, and each question starts a program in every member.
-                thread::park_timeout(OFTEN.max(asked.elapsed() * 2));
+                thread::park_timeout(interval.max(asked.elapsed() * 2));
             }
         });
         let result = work();
@@ -135,13 +138,13 @@ mod tests {
     fn a_component_without_its_leader_is_noticed() {
         let leaders = AtomicUsize::new(2);
         let leading = || ["a", "b"][..leaders.load(Ordering::Relaxed)].to_vec();
-        let ((), pause) = during(leading, || {
+        let ((), pause) = during(OFTEN, leading, || {
             leaders.store(1, Ordering::Relaxed);
             thread::sleep(OFTEN * 2);
             leaders.store(2, Ordering::Relaxed);
         });
         assert!(pause >= OFTEN, "{pause:?}");
-        let ((), pause) = during(leading, || thread::sleep(OFTEN));
+        let ((), pause) = during(OFTEN, leading, || thread::sleep(OFTEN));
         assert_eq!(pause, Duration::ZERO);
     }
 
@@ -149,7 +152,7 @@ mod tests {
     fn a_change_of_leader_between_two_questions_is_a_pause() {
         let leader = AtomicUsize::new(0);
         let leading = || vec![["a", "b"][leader.load(Ordering::Relaxed)]];
-        let ((), pause) = during(leading, || leader.store(1, Ordering::Relaxed));
+        let ((), pause) = during(OFTEN, leading, || leader.store(1, Ordering::Relaxed));
         assert_ne!(pause, Duration::ZERO);
     }
 
