@@ -328,7 +328,7 @@ impl<'p> Builder<'p, '_> {
             .map(|(host, members)| self.restarts(host, members, Reason::Changed))
             .collect();
         let is_running = hosts.iter().flatten().any(|one| one.is_running);
-        self.resume(component, is_running);
+        self.resume(component);
         let mut others = Vec::new();
         let (mut joining, hosts): (Vec<_>, Vec<_>) = hosts
             .into_iter()
@@ -403,16 +403,19 @@ impl<'p> Builder<'p, '_> {
 
     fn restart(&mut self, component: &Name, members: &[Restart<'p>]) {
         let mut rolling = self.rolling(component, false);
-        // No other replica may stop while a new one is still cloning.
-        rolling.is_resumed = members.iter().any(|one| {
-            let is_new = self
-                .hosts
-                .get(one.host())
-                .is_some_and(|facts| !facts.has_container(one.name()));
-            is_new
+        // No other replica may stop while one is still cloning or catching up.
+        let starts_replica = members.iter().any(|one| {
+            !one.is_running
                 && one.workload.switchover.is_some()
                 && self.plan.details_of(one.workload).is_rebuilt_by_peers
         });
+        let mut resumed = self
+            .known
+            .resumed
+            .iter()
+            .filter_map(|name| self.member(name));
+        rolling.is_resumed =
+            starts_replica || resumed.any(|(group, _)| group.component == *component);
         let stages = rolling.stages(members);
         self.stages.extend(stages);
         self.released
@@ -458,7 +461,7 @@ impl<'p> Builder<'p, '_> {
     }
 
     /// Waits for the members that an interrupted rollout has started: one that was never ready would else be passed over.
-    fn resume(&mut self, component: &Name, goes_on: bool) {
+    fn resume(&mut self, component: &Name) {
         let resumed = self.plan.members().filter(|(workload, member)| {
             // A scheduled task has no container between its runs.
             let has_container = !matches!(workload.kind, Kind::Scheduled(_));
@@ -481,11 +484,7 @@ impl<'p> Builder<'p, '_> {
             .that(Does::Start, workload, member)
         });
         let steps: Vec<Step> = steps.collect();
-        let is_resumed = !steps.is_empty();
         self.stages.push(Stage::of(steps));
-        if is_resumed && goes_on {
-            self.check(component, false);
-        }
     }
 
     /// The lines that let members of a host into a group which ran without them. One that has a container has joined, and may have data.

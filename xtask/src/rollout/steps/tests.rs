@@ -496,3 +496,16 @@ fn the_architecture_of_an_application_is_checked_before_files_are_installed() {
         ],
     );
 }
+
+#[test]
+fn a_resumed_rollout_starts_a_lost_replica_before_it_waits_for_all() {
+    let images = SavedImages::default();
+    let mut known = known(&["pg-1"], &images);
+    known.resumed.insert("pg-3".to_owned());
+    let stages = staged("pg", &["pg-1", "pg-3"], &known);
+    let titles = stages.iter().map(|stage| &stage.steps[0].title[..4]);
+    assert_eq!(
+        Vec::from_iter(titles.filter(|title| title.starts_with("pg"))),
+        ["pg-3", "pg-2", "pg i", "pg-1", "pg i"]
+    );
+}
