@@ -40,7 +40,7 @@ pub(super) struct Place<'c> {
     pub(super) input: Option<Utf8PathBuf>,
 }
 
-/// States of a service that a new start would not mend.
+/// States of a service that a new start would not fix.
 const AT_WORK: [&str; 4] = ["starting", "unhealthy", "restarting", "running"];
 
 /// An application may crash once or twice while its stores start.
@@ -53,8 +53,8 @@ enum Files {
     Current,
     /// Compose can start those that the older files have.
     Older,
-    /// The files are not where the usual commands expect them.
-    Elsewhere,
+    /// The files are not where the usual commands expect them, or an unfinished rollout has to start members in its own order.
+    ForRollout,
 }
 
 impl Place<'_> {
@@ -63,6 +63,7 @@ impl Place<'_> {
         let answers = answers(answer);
         let answer = |name: &str| answers.get(name).copied().unwrap_or(Err(""));
         let unfinished = self.host.and_then(|host| unfinished(plan, host, &answers));
+        let is_unfinished = unfinished.is_some();
         let mut findings = Vec::from_iter(unfinished);
         let out = answer("maintenance").ok().map(Purpose::read);
         let pending = out.or(answer("reboot").ok().map(|_| Purpose::Reboot));
@@ -84,8 +85,8 @@ impl Place<'_> {
         if let Some(host) = self.host {
             findings.extend(self.folder.secrets(plan, host, &answers));
             let drift = self.folder.drift(plan, host, &answers);
-            if answer("folder").is_ok_and(|at| at.trim() != Hosts::folder(plan)) {
-                files = Files::Elsewhere;
+            if is_unfinished || answer("folder").is_ok_and(|at| at.trim() != Hosts::folder(plan)) {
+                files = Files::ForRollout;
             } else if drift.is_some() {
                 files = Files::Older;
             }
@@ -151,7 +152,7 @@ impl Place<'_> {
         let has_files = stopped.iter().all(|name| digests.contains_key(name));
         let start = match files {
             Files::Older if has_files => self.up(plan, &stopped, Files::Current),
-            Files::Current | Files::Older | Files::Elsewhere => self.up(plan, &stopped, files),
+            Files::Current | Files::Older | Files::ForRollout => self.up(plan, &stopped, files),
         };
         let finding = |kind, says, types| Finding {
             subject: None,

@@ -410,6 +410,17 @@ fn a_running_or_unfinished_rollout_is_named() {
 }
 
 #[test]
+fn only_the_unfinished_rollout_starts_its_members() {
+    let answer =
+        ANSWER.replace("running\tUp 2 minutes (healthy)", "created\tCreated") + "==> before 0\n";
+    let (findings, _) = place(Some("node-1")).judge(&plan(On::Hosts), &answer);
+    let created = findings
+        .iter()
+        .find(|one| one.says == "redis-1 on node-1: created");
+    assert_eq!(created.unwrap().types, ["cargo xtask rollout mini"]);
+}
+
+#[test]
 fn a_new_member_needs_the_new_files() {
     let is_of_new = |line: &str| line.contains("\tredis-1\t") || line.starts_with("redis-1 ");
     let lines: Vec<&str> = ANSWER.lines().filter(|line| !is_of_new(line)).collect();

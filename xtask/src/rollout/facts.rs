@@ -325,8 +325,9 @@ impl HostFacts {
         self.containers.iter().filter_map(|made| {
             let own = &made.container;
             let how = own.shortfall(ServiceKind::Server)?;
-            // An interrupted rollout leaves one that is on its way, and the next one waits for it.
-            (own.state != "exited" && own.health != "starting").then_some((made, how))
+            // An interrupted rollout leaves one that is created or on its way, and the next one starts it.
+            (!["exited", "created"].contains(&own.state.as_str()) && own.health != "starting")
+                .then_some((made, how))
         })
     }
 
@@ -427,6 +428,20 @@ home=/nowhere state=/nowhere folder=/nowhere
                 (Some(room), Some(9999 * 1024))
             );
         }
+    }
+
+    #[test]
+    fn a_container_that_never_started_does_not_block_the_next_rollout() {
+        let broken = |state: &str| {
+            let containers = ObservedContainer::read(&format!("1\tpg-1\t{state}\t\ti\td\tf"));
+            HostFacts {
+                containers,
+                ..HostFacts::default()
+            }
+            .broken()
+            .count()
+        };
+        assert_eq!(["created", "paused"].map(broken), [0, 1]);
     }
 
     #[test]
