@@ -28,6 +28,6 @@ impl Answer {
 }
 
 /// Whether an exit code means that no answer came, as `is_unknown` of `calls.sh` has it.
-pub(super) fn is_unknown(code: Option<i32>) -> bool {
+pub(crate) fn is_unknown(code: Option<i32>) -> bool {
     code.is_none_or(|code| code == 75 || code >= 124)
 }

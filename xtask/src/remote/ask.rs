@@ -52,7 +52,9 @@ pub(crate) fn ask_within(
         let (status, out, error) = run(line, input, hidden, longest)
             .map_err(|error| format!("cannot run a shell: {error}"))?;
         let is_dropped = status.and_then(|status| status.code()) == Some(255)
-            && !LASTING.iter().any(|lasting| error.contains(lasting));
+            && !LASTING
+                .iter()
+                .any(|lasting| error.contains(lasting) || out.contains(lasting));
         match pauses.next().filter(|_| is_dropped) {
             Some(pause) => thread::sleep(pause),
             None => break (status, out, error),

@@ -108,11 +108,15 @@ pub(crate) fn rotate(
             sealed::open(workspace, compiled)?;
         }
         let shell = Shell::new(workspace.runbook_root("rotate")?, plan);
+        let mut without = without.to_vec();
+        if on == On::Hosts && !super::unfinished(workspace, compiled, scope)?.is_empty() {
+            without.extend(without::empty_hosts(plan, &shell, &without));
+        }
         let cluster = RunningCluster {
             compiled,
             plan,
             on,
-            runtime: &*runtime::with_readiness(on, plan, without, |_| true, &|line| {
+            runtime: &*runtime::with_readiness(on, plan, &without, |_| true, &|line| {
                 shell.ask(line)
             }),
             ask: &|line| shell.ask(line),

@@ -2,18 +2,37 @@
 
 use std::collections::BTreeSet;
 
+use lurus_spec::ir::Plan;
 use lurus_spec::plan::{Kind, Member};
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::change::Change;
 use super::cluster::{Progress, RunningCluster};
-use crate::deploy::runner::Secrets;
+use crate::deploy::answer::Answer;
+use crate::deploy::runner::{Secrets, Shell};
 use crate::deploy::stage::Stage;
 use crate::deploy::{drain, missed};
 use crate::outcome::Failure;
 use crate::remote::{Root, each};
 use crate::secrets::hosts;
 use crate::terminal::{WARNING, eprint};
+
+/// The hosts that were replaced during a rotation. Only a rollout can give them the new values, and that waits for the rotation.
+pub(super) fn empty_hosts(plan: &Plan, shell: &Shell<'_>, down: &[String]) -> Vec<String> {
+    let (mut hosts, folder) = (hosts::names(plan), Hosts::folder(plan));
+    hosts.retain(|host| down.iter().all(|down| down != host));
+    let answers = each(&hosts, |host| {
+        Answer::to(shell, &Root(host).run(&["test", "-d", &folder]))
+    });
+    if !answers.iter().any(|answer| matches!(answer, Answer::Yes)) {
+        return Vec::new();
+    }
+    let empty = hosts
+        .into_iter()
+        .zip(answers)
+        .filter(|(_, answer)| matches!(answer, Answer::No));
+    empty.map(|(host, _)| host.to_owned()).collect()
+}
 
 impl RunningCluster<'_> {
     pub(super) fn is_left_out(&self, host: &str) -> bool {
