@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Kind, Member, Workload};
-use lurus_spec::targets::hosts::Hosts;
+use lurus_spec::record::{NAME, Record};
+use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::change::Change;
 use super::lists::ListChange;
@@ -15,7 +16,7 @@ use super::steps::{Known, share_certificates, stages};
 use super::{Rollout, certificates, membership, order};
 use crate::changes::Action;
 use crate::deploy::runtime::serves;
-use crate::deploy::stage::Stage;
+use crate::deploy::stage::{Stage, Step, StepKind};
 use crate::deploy::{drain, missed};
 use crate::remote::Root;
 
@@ -106,6 +107,7 @@ impl Rollout<'_> {
             self.put_back(observed, &change),
             self.keep_out_again(observed, &change),
             self.caught_up(observed),
+            self.share_settings(observed, &change),
         ]);
         all.extend(moving.leave());
         all.retain(|stage| !stage.is_empty());
@@ -228,6 +230,42 @@ impl Rollout<'_> {
         ));
         let names = Vec::from_iter(servers.iter().map(Name::as_str)).join(", ");
         Stage::alone(format!("end the drain of {names}"), lines.collect())
+    }
+
+    /// The next rollout may read the deployed settings from any host, also from one whose files stay as they are.
+    fn share_settings(&self, observed: &Observed, change: &Change<'_>) -> Stage {
+        if change.concerned.is_empty() {
+            return Stage::default();
+        }
+        let mut outdated = observed.settings();
+        outdated.retain(|text| {
+            !Record::parse(text)
+                .changes(&self.compiled.record)
+                .is_empty()
+        });
+        let behind = observed.hosts.iter().filter(|(host, facts)| {
+            !change.concerned.contains(*host)
+                && facts.settings.iter().any(|text| outdated.contains(text))
+        });
+        let (state, home) = (Hosts::state_folder(self.plan), Hosts::folder(self.plan));
+        let pack = quoted(&[
+            "tar",
+            "-cf",
+            "-",
+            "-C",
+            &format!("generated/{}", self.plan.folder),
+            NAME,
+        ]);
+        let steps = behind.map(|(host, _)| {
+            let save = Root(host).script(include_str!("settings.sh"), &[&state, &home]);
+            let title = format!("{host} notes the deployed settings");
+            Step::new(
+                StepKind::Prepare,
+                title,
+                vec![quoted(&["piped", &pack, &save])],
+            )
+        });
+        Stage::of(steps.collect())
     }
 
     fn caught_up(&self, observed: &Observed) -> Stage {

@@ -314,3 +314,18 @@ fn an_edge_with_a_placeholder_gets_the_certificate_of_a_peer() {
         assert_eq!(lines.count(), copies, "with {valid} valid certificates");
     }
 }
+
+#[test]
+fn hosts_whose_files_stay_get_the_new_settings() {
+    let larger = edited(|mut cluster| {
+        for component in &mut cluster.components {
+            let component: &mut dyn std::any::Any = component.as_mut();
+            if let Some(cache) = component.downcast_mut::<lurus_spec::prelude::Redis>() {
+                *cache = cache.clone().max_memory("300MiB");
+            }
+        }
+        cluster
+    });
+    let (before, after) = (Commit::of(&TEMPLATE), Commit::of(&larger));
+    assert_plan("change-on-one-host", &after.plan(&before.deployed(), &[]));
+}
