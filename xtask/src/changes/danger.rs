@@ -20,7 +20,7 @@ use super::key::costs;
 use super::objects::Objects;
 use super::renamed::Renamed;
 use super::resized::{Earlier, earlier};
-use super::{Compose, by_place, compose_at, compose_files, lines_at};
+use super::{Compose, by_place, compose_at, compose_files, lines_at, relocated};
 use crate::description::Description;
 use crate::sync::{Comparison, FileDiff};
 
@@ -63,7 +63,14 @@ pub(crate) fn dangers(
             }
             let recorded = comparison.before(&format!("{cluster}/{NAME}"));
             let said = recorded.map(|old| Record::parse(&old).changes(&compiled.record));
-            finding(cluster, &found, &said.unwrap_or_default())
+            let (cluster, finding) = finding(cluster, &found, &said.unwrap_or_default())?;
+            let notes = earlier
+                .get(cluster.as_str())
+                .map(|(before, _)| relocated::cautions(compiled, before));
+            Some((
+                cluster,
+                notes.into_iter().flatten().fold(finding, Diagnostic::note),
+            ))
         });
     dangers.collect()
 }

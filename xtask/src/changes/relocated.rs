@@ -1,11 +1,13 @@
 //! Finds members with data that a change puts on another machine, and says how their data gets there.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
-use lurus_spec::ir::Plan;
+use lurus_spec::ir::{Compiled, Plan};
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Member, Workload};
+use lurus_spec::plan::{Member, Platform as _, Workload};
 use lurus_spec::record::{Change, Record, Subject};
+use lurus_spec::targets::hosts::Hosts;
 
 /// A member that was on another host, or at another address.
 pub(crate) struct Relocation<'p> {
@@ -152,21 +154,42 @@ pub(crate) fn is_routine(
                 .iter()
                 .any(|other| other.from == one.member.host.as_str())
     });
-    let is_new = |host: &str| {
-        !before.has_members_on(host)
-            || all
-                .iter()
-                .any(|one| one.keeps_host_name() && one.from == host)
-    };
-    // Only a host that stays knows of the others.
-    let is_known = plan
-        .members()
-        .any(|(_, member)| !is_new(member.host.as_str()));
-    is_known
+    keeps_a_host(plan, before, all)
         && !is_shifted
         && match transport(plan, moved.workload) {
             Some(Transport::Rebuilt) => peers.len() * 2 <= moved.workload.members.len(),
             Some(Transport::Copied) => true,
             None => false,
         }
+}
+
+/// Only a host that stays knows of the others.
+fn keeps_a_host(plan: &Plan, before: &Record, all: &[Relocation<'_>]) -> bool {
+    let is_new = |host: &str| {
+        !before.has_members_on(host)
+            || all
+                .iter()
+                .any(|one| one.keeps_host_name() && one.from == host)
+    };
+    plan.members()
+        .any(|(_, member)| !is_new(member.host.as_str()))
+}
+
+/// What whoever allows these moves in `gen` has to know about their rollout.
+pub(super) fn cautions(compiled: &Compiled, before: &Record) -> BTreeSet<String> {
+    let Some(plan) = compiled.plans.get(Hosts.name()) else {
+        return BTreeSet::new();
+    };
+    let mut all = relocations(plan, before, &compiled.record);
+    let is_known = keeps_a_host(plan, before, &all);
+    all.retain(|moved| !moved.keeps_host_name());
+    let obstacles = all
+        .iter()
+        .filter_map(|moved| obstacle(plan, moved.workload));
+    let mut notes =
+        BTreeSet::from_iter(obstacles.map(|why| format!("`rollout` refuses this move: {why}")));
+    if let Some(moved) = all.first().filter(|_| !is_known && notes.is_empty()) {
+        notes.insert(format!("no host stays: `cargo xtask rollout {} --from {}` takes the data along, and without `--from` an empty cluster starts", plan.folder, moved.from));
+    }
+    notes
 }

@@ -113,8 +113,11 @@ impl Before {
             None => Cow::Borrowed(tree),
         };
         let changes = compare(&whole, &self.disk);
+        // An edited file stays on the disk, but leaves the cluster all the same, with any volumes that it has.
+        let mut leaving = changes.clone();
+        leaving.stray.extend(changes.kept.iter().cloned());
         Ok(Comparison {
-            diffs: diff(&whole, &self.disk, &changes),
+            diffs: diff(&whole, &self.disk, &leaving),
             changes,
             before: self.disk,
         })

@@ -4,9 +4,11 @@
 
 use std::collections::BTreeMap;
 
+use lurus_spec::model::OptionCost;
+
 use super::{Price, row};
-use crate::changes::Summary;
 use crate::changes::effect::Severity;
+use crate::changes::{Summary, cost};
 use crate::terminal::{HEADING, count};
 
 /// The size of a screen, without the lines of the prompt and of the closing hint.
@@ -78,10 +80,17 @@ fn shortened(summary: &Summary, targets: &Targets<'_>, most: usize) -> String {
     let mut out = String::new();
     for reason in &summary.reasons {
         let text = reason.text();
-        let mut lines = text.lines();
-        let shown = lines.by_ref().take(1 + 2 * most);
-        out.extend(shown.map(|line| clipped(line, COLUMNS) + "\n"));
-        if let more @ 1.. = lines.count() {
+        let mut more = 0;
+        for (number, line) in text.lines().enumerate() {
+            if line.contains(cost(OptionCost::DataDanger)) {
+                out += &format!("{line}\n");
+            } else if number <= 2 * most {
+                out += &(clipped(line, COLUMNS) + "\n");
+            } else {
+                more += 1;
+            }
+        }
+        if more > 0 {
             out += &format!("    and {}\n", count(more, "more line"));
         }
     }
