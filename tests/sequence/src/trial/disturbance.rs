@@ -25,7 +25,7 @@ pub(super) struct Fault {
     pub(super) has_struck: bool,
     /// The stage at which one has last struck.
     pub(super) stage: usize,
-    /// Whether one has struck the latest command. The next one waits for another command.
+    /// Whether one has struck the latest command.
     pub(super) has_hit_command: bool,
     pub(super) has_dead_host: bool,
 }
@@ -59,6 +59,11 @@ impl Fault {
 
     pub(super) fn next_moment(&self) -> Option<&Moment> {
         self.pending.front().map(|(_, moment, _)| moment)
+    }
+
+    /// Whether the next disturbance has to wait for another command. One may outlive a lost answer.
+    pub(super) fn ends_command(&self) -> bool {
+        self.has_hit_command && !matches!(self.active.last(), Some((Disturbance::LostAnswer, _)))
     }
 
     /// Whether a command may be waiting for the end of a disturbance.

@@ -85,8 +85,10 @@ impl Trial<'_> {
             let has_ended = child.try_wait()?.is_some();
             while terminal.read_line(&mut line)? > 0 && line.ends_with('\n') {
                 print!("{line}");
-                if let Some(stage) = Stage::parse(&line) {
+                if !line.trim_start().starts_with("still: ") {
                     last_progress = now();
+                }
+                if let Some(stage) = Stage::parse(&line) {
                     self.stages.push((now(), stage.title.to_owned()));
                     let is_noticed = stage.number > 0 && !is_preparation(stage.title);
                     if is_noticed && !std::mem::replace(&mut has_begun, true) {
@@ -119,7 +121,7 @@ impl Trial<'_> {
             Some(Moment::Each) => {
                 self.is_disturbed_by(&Disturbance::Killed) && stage.number > self.fault.stage
             }
-            _ if self.fault.has_hit_command => false,
+            _ if self.fault.ends_command() => false,
             Some(Moment::Percent(share)) => stage.number * 100 >= share * stage.of,
             Some(Moment::Title(text)) => stage.title.contains(text),
             Some(Moment::Start | Moment::End) | None => false,
