@@ -13,13 +13,13 @@ use lurus_spec::ir::Plan;
 use lurus_spec::plan::{Kind, Member, Workload};
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
-use self::state::{BOOT_ID, HostState, as_root};
+use self::state::{BOOT_ID, HostState, MARKS};
 use crate::deploy::checks::{When, health_check};
 use crate::deploy::drain;
 use crate::deploy::fail_back::fail_back;
 use crate::deploy::restart::{Reason, Restart};
 use crate::deploy::runtime::{Runtime, restart_time};
-use crate::deploy::stage::{Stage, Step, StepKind};
+use crate::deploy::stage::{Does, Stage, Step, StepKind};
 use crate::deploy::watch::{Alerts, Watch};
 use crate::out_of_service::Purpose;
 use crate::remote::Root;
@@ -50,7 +50,7 @@ impl Maintenance<'_> {
             Step::new(
                 StepKind::Change,
                 format!("{} is marked for a reboot", host.name),
-                vec![as_root(&host.name, &format!("cat {BOOT_ID} >{mark}"))],
+                vec![Root(&host.name).script(MARKS, &["remember_boot", &mark])],
             )
         });
         let mut stages = vec![
@@ -80,7 +80,7 @@ impl Maintenance<'_> {
             Step::new(
                 StepKind::Change,
                 format!("{} is done", host.name),
-                vec![as_root(&host.name, &format!("rm -f {mark}"))],
+                vec![Root(&host.name).run(&["rm", "-f", &mark])],
             )
         });
         stages.push(Stage::of(forget.collect()));
@@ -98,9 +98,9 @@ impl Maintenance<'_> {
 
     /// Puts a host back, and abandons its reboot. The checks can pass only if all other hosts are in service.
     pub(crate) fn end(&self, host: &HostState, is_last: bool) -> Vec<Stage> {
-        let forget = format!("rm -f {}", Hosts::reboot_mark(self.plan()));
+        let mark = Hosts::reboot_mark(self.plan());
         let mut back = self.put_back(host);
-        back.lines.push(as_root(&host.name, &forget));
+        back.lines.push(Root(&host.name).run(&["rm", "-f", &mark]));
         let mut stages = vec![Stage::of(vec![back])];
         if is_last {
             stages.extend([self.healthy(), fail_back(self.runtime, &self.members(host))]);
@@ -111,8 +111,8 @@ impl Maintenance<'_> {
 
     fn take_out(&self, host: &HostState, purpose: Purpose) -> Vec<Stage> {
         let (plan, name) = (self.plan(), host.name.as_str());
-        let mark = format!("echo {} >{}", purpose.word(), Hosts::maintenance_mark(plan));
-        let mut lines = vec![as_root(name, &mark)];
+        let mark = Hosts::maintenance_mark(plan);
+        let mut lines = vec![Root(name).script(MARKS, &["take_out", &mark, purpose.word()])];
         let stop = if self.on == On::K3s {
             lines.push(format!("kubectl cordon {name}"));
             let drain = format!(
@@ -130,16 +130,22 @@ impl Maintenance<'_> {
                 drain,
             ]
         } else {
-            let label = "label=com.docker.compose";
-            let project = plan.identity().project();
-            let runs = format!(
-                "docker ps -f {label}.project={project} -f {label}.oneoff=True --format '{{{{.Names}}}}'"
+            let project = format!(
+                "label=com.docker.compose.project={}",
+                plan.identity().project()
             );
-            let runs = awaits(
-                &format!("the runs on {name} to end"),
-                900,
-                &as_root(name, &runs),
-            );
+            let one_off = "label=com.docker.compose.oneoff=True";
+            let runs = Root(name).run(&[
+                "docker",
+                "ps",
+                "-f",
+                &project,
+                "-f",
+                one_off,
+                "--format",
+                "{{.Names}}",
+            ]);
+            let runs = awaits(&format!("the runs on {name} to end"), 900, &runs);
             lines.extend((!self.anyway).then_some(runs));
             self.stop(host)
         };
@@ -147,15 +153,12 @@ impl Maintenance<'_> {
         first.notes.clone_from(&host.warnings);
         let mut stages = vec![first];
         stages.extend(self.switchovers(host));
-        stages.push(
-            Step::new(
-                StepKind::Restart,
-                format!("the members on {name} stop"),
-                stop,
-            )
-            .allowing(self.restart_time(host))
-            .alone(),
+        let step = Step::new(
+            StepKind::Restart,
+            format!("the members on {name} stop"),
+            stop,
         );
+        stages.push(self.for_members(step, host, &Does::Stop).alone());
         stages
     }
 
@@ -228,10 +231,7 @@ impl Maintenance<'_> {
     /// The exit code of ssh does not tell whether a host has rebooted. Its boot ID does.
     fn reboot(&self, host: &HostState) -> Stage {
         let (name, mark) = (host.name.as_str(), Hosts::reboot_mark(self.plan()));
-        let script = format!(
-            "before=$(cat {mark}); if [ \"$before\" = \"$(cat {BOOT_ID})\" ]; then systemctl --no-block reboot; echo shutting down; fi"
-        );
-        let line = as_root(name, &script);
+        let line = Root(name).script(MARKS, &["reboot_once", &mark]);
         let lines = vec![
             format!("{line} || [ $? = 255 ]"),
             awaits(&format!("{name} to boot"), 1800, &line),
@@ -270,12 +270,13 @@ impl Maintenance<'_> {
             ));
             lines.extend(self.units("start", host));
         }
-        lines.push(as_root(
-            name,
-            &format!("rm -f {}", Hosts::maintenance_mark(plan)),
-        ));
+        lines.push(Root(name).run(&["rm", "-f", &Hosts::maintenance_mark(plan)]));
         let title = format!("{name} is put back into service");
-        Step::new(StepKind::Restart, title, lines).allowing(self.restart_time(host))
+        self.for_members(
+            Step::new(StepKind::Restart, title, lines),
+            host,
+            &Does::Start,
+        )
     }
 
     /// The checks before the first host. They cannot pass if that one is out already.
@@ -319,11 +320,14 @@ impl Maintenance<'_> {
         .alone()
     }
 
-    fn restart_time(&self, host: &HostState) -> u64 {
+    /// A step with this effect on each member of a host, and with the time for all of them.
+    fn for_members(&self, step: Step, host: &HostState, does: &Does) -> Step {
         self.members(host)
-            .iter()
-            .map(|(group, _)| restart_time(group, None))
-            .sum()
+            .into_iter()
+            .fold(step, |step, (group, one)| {
+                step.that(does.clone(), group, one)
+                    .allowing(restart_time(group, None))
+            })
     }
 
     fn plan(&self) -> &Plan {
@@ -372,15 +376,18 @@ impl Maintenance<'_> {
         let containers = members
             .iter()
             .map(|one| format!("{project}-{}-1", one.name()));
-        let containers = containers.collect::<Vec<_>>().join(" ");
-        (!members.is_empty()).then(|| format!("ssh {} sudo docker {verb} {containers}", host.name))
+        let containers = Vec::from_iter(containers);
+        let words = ["docker", verb]
+            .into_iter()
+            .chain(containers.iter().map(String::as_str));
+        (!members.is_empty()).then(|| Root(&host.name).run(&Vec::from_iter(words)))
     }
 
     /// The lines for the programs that run on a host itself, such as the holder of a virtual IP.
     fn units(&self, verb: &str, host: &HostState) -> Vec<String> {
         let services = self.plan().host_services.iter();
         let own = services.filter(|service| service.member.host.as_str() == host.name);
-        own.map(|service| format!("ssh {} sudo systemctl {verb} {}", host.name, service.unit))
+        own.map(|service| Root(&host.name).run(&["systemctl", verb, &service.unit.to_string()]))
             .collect()
     }
 }

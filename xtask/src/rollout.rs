@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | observe | [`observe`], [`roles`] | what runs on described and former hosts; who leads among the members that restart |
 //! | plan | [`change`], [`plan`] | what has to change, and the stages that do it. Neither asks a host |
-//! | check | [`check`] | a refusal, or notes on outages |
+//! | check | [`check`], [`safety`] | a refusal, or notes on outages |
 //! | run | [`Session`] | |
 //!
 //! What the hosts run is read from them and not from the last commit: they may be behind it, and not all equally. Steps may be repeated, so
@@ -57,6 +57,7 @@ use crate::commit::Checkout;
 use crate::deploy::history::{Deployment, ROLLOUT};
 use crate::deploy::lock::HostLock;
 use crate::deploy::runner::Shell;
+use crate::deploy::safety;
 use crate::deploy::session::{Consent, Session, refuse};
 use crate::deploy::stage::{Stage, StepKind};
 use crate::description::Description;
@@ -157,7 +158,7 @@ impl Rollout<'_> {
         let roles = self.roles(observed, &change, anyway)?;
         let cluster = check::cluster(self.plan, observed, &roles.leaders);
         let mut stages = self.stages(observed, change, roles, anyway);
-        check::check(self.plan, cluster, &mut stages, options.anyway)?;
+        safety::check(self.plan, On::Hosts, cluster, &mut stages, options.anyway)?;
         Ok(stages)
     }
 
@@ -213,8 +214,9 @@ impl Rollout<'_> {
                 changes: self.summary(options, hosts)?,
             });
         if stages.is_empty() {
-            // Otherwise the next rollout would need the flag again.
-            if options.rolls_back && options.consent.plan.is_none() {
+            // Otherwise the next rollout would need the flag again. A host that was down when a command ended still has its lock.
+            let is_locked = hosts.values().any(|facts| !facts.lock.is_empty());
+            if (options.rolls_back || is_locked) && options.consent.plan.is_none() {
                 lock.during(|| Ok(()))?;
             }
             let hosts = count(hosts.len(), "host");

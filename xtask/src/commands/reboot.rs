@@ -1,9 +1,12 @@
 //! `reboot` and `maintenance`: choose the hosts, and refuse what the cluster cannot afford.
 
+use std::collections::BTreeSet;
+
 use clap::{ArgGroup, Args};
 use lurus_spec::check::{check, loss};
 
 use crate::deploy::runtime::{self, Runtime};
+use crate::deploy::safety::{self, Cluster};
 use crate::deploy::session::{Consent, refuse};
 use crate::deploy::stage::Stage;
 use crate::deploy::watch::{Alerts, leaders};
@@ -88,7 +91,7 @@ pub(crate) fn reboot(workspace: &Workspace, arguments: &Reboot) -> Result<Verdic
         return Ok(Verdict::Fine);
     }
     let runtime = survey.runtime();
-    survey.must_afford(&*runtime, &chosen, arguments.anyway)?;
+    let observed = survey.must_afford(&*runtime, &chosen, arguments.anyway)?;
     for host in chosen.iter().filter(|host| host.has_rebooted()) {
         print(&format!(
             "{} has rebooted since the interrupted run began\n",
@@ -97,7 +100,14 @@ pub(crate) fn reboot(workspace: &Workspace, arguments: &Reboot) -> Result<Verdic
     }
     let mut maintenance = survey.maintenance(&*runtime, arguments.anyway)?;
     maintenance.updates = arguments.update;
-    let stages = maintenance.reboots(&chosen);
+    let mut stages = maintenance.reboots(&chosen);
+    safety::check(
+        &cluster.plan,
+        cluster.on,
+        observed,
+        &mut stages,
+        arguments.anyway,
+    )?;
     let advice = "fix the cause and run the command again: it skips the hosts that are done";
     survey.run(&arguments.consent, ["reboot", "rebooted", advice], &stages)
 }
@@ -115,8 +125,16 @@ pub(crate) fn maintenance(workspace: &Workspace, arguments: &Service) -> Result<
         let is_last = survey.silent.is_empty() && others.iter().all(|host| host.out.is_none());
         (maintenance.end(own[0], is_last), "back in service")
     } else {
-        survey.must_afford(&*runtime, &own, arguments.anyway)?;
-        (maintenance.begin(own[0]), "out of service")
+        let observed = survey.must_afford(&*runtime, &own, arguments.anyway)?;
+        let mut stages = maintenance.begin(own[0]);
+        safety::check(
+            &cluster.plan,
+            cluster.on,
+            observed,
+            &mut stages,
+            arguments.anyway,
+        )?;
+        (stages, "out of service")
     };
     let done = format!("{} is {done}", arguments.host);
     let advice = "fix the cause and run the command again";
@@ -185,13 +203,13 @@ impl<'a> Survey<'a> {
         })
     }
 
-    /// Fails if taking the chosen hosts out, one at a time, would leave the cluster short of more than that one.
+    /// Fails if taking the chosen hosts out, one at a time, would leave the cluster short of more than that one. Returns what the checker has to know.
     fn must_afford(
         &self,
         runtime: &dyn Runtime,
         chosen: &[&HostState],
         anyway: bool,
-    ) -> Result<(), Failure> {
+    ) -> Result<Cluster, Failure> {
         let Running { plan, on, .. } = self.cluster;
         let silent = self.silent.iter();
         let mut problems: Vec<String> = silent
@@ -205,27 +223,42 @@ impl<'a> Survey<'a> {
                 problems.push(format!("{says}: run `{command}` first"));
             }
         }
+        let mut observed = Cluster::new();
         if problems.is_empty() && chosen.iter().all(|host| host.out.is_none()) {
             let (shell, names) = (self.cluster.deploy_shell(), self.names());
             problems = match runtime.observe(&names, &|line| shell.ask(line)) {
-                Ok(states) => states
-                    .into_values()
-                    .filter_map(|state| state.problem)
-                    .collect(),
+                Ok(states) => {
+                    // Each member is asked for its role when its host's turn comes.
+                    observed = safety::in_place(runtime, &states, &BTreeSet::new());
+                    states
+                        .into_values()
+                        .filter_map(|state| state.problem)
+                        .collect()
+                }
                 Err(silent) => silent,
             };
             problems.dedup();
         }
+        // The warnings of the hosts already name what has only one.
+        observed.retain(|_, group| {
+            group.running.iter().any(|one| {
+                group
+                    .running
+                    .first()
+                    .is_some_and(|first| first.host != one.host)
+            })
+        });
         if anyway || problems.is_empty() {
-            return Ok(());
+            return Ok(observed);
         }
         problems.push("to accept an outage, add `--anyway`".to_owned());
-        refuse(problems)
+        refuse(problems).map(|()| observed)
     }
 
     fn runtime(&self) -> Box<dyn Runtime + 'a> {
         let down = Vec::from_iter(self.silent.iter().map(|(host, _)| host.clone()));
-        runtime::without(self.cluster.on, &self.cluster.plan, &down)
+        let (Running { plan, on, .. }, shell) = (self.cluster, self.cluster.deploy_shell());
+        runtime::with_readiness(*on, plan, &down, |_| true, &|line| shell.ask(line))
     }
 
     fn maintenance<'r>(

@@ -1,14 +1,16 @@
 //! `restart`: a rolling restart of members whose description has not changed.
 
+use std::collections::BTreeSet;
+
 use clap::Args;
 use lurus_spec::plan::Kind;
 
 use crate::deploy::checks::When;
 use crate::deploy::fail_back::fail_back;
 use crate::deploy::restart::{Reason, Restart, RollingRestart};
-use crate::deploy::runtime;
 use crate::deploy::session::{Consent, refuse};
 use crate::deploy::watch::{Alerts, leaders};
+use crate::deploy::{journal, runtime, safety};
 use crate::maintenance::state::HostState;
 use crate::members::{Running, Where, named};
 use crate::outcome::{Failure, Verdict};
@@ -98,7 +100,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         // While a host is down, its alerts begin to fire one by one.
         (down.is_empty() || on != On::Hosts) && states.contains_key(one.name.as_str())
     });
-    let mut stages = Vec::new();
+    let (mut stages, mut primaries) = (Vec::new(), BTreeSet::new());
     for turn in &plan.order {
         let own = plan
             .members()
@@ -122,6 +124,10 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         // Restarting the one member that is stuck costs a store nothing; restarting another one may cost its quorum.
         let is_remedy = matches!(&chosen[..], [(_, only)] if sick.contains(&only.name.as_str()));
         let has_data = chosen.iter().any(|(group, _)| !group.volumes.is_empty());
+        if has_data && on == On::Hosts {
+            // An abandoned restore may have left a member with half of its data.
+            journal::must_be_finished(plan, on, &shell)?;
+        }
         if has_data && !sick.is_empty() && !is_remedy && !anyway {
             refuse(vec![format!(
                 "{} is not healthy ({}): restart only the member that is stuck, or add `--anyway` to accept an outage",
@@ -153,8 +159,11 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         stages.extend(rolling.stages(&members.collect::<Vec<_>>()));
         stages.push(rolling.healthy());
         stages.extend((!anyway).then(|| fail_back(&*runtime, &chosen)));
+        primaries.extend(leaders);
     }
     stages.retain(|stage| !stage.is_empty());
+    let observed = safety::in_place(&*runtime, &states, &primaries);
+    safety::check(plan, on, observed, &mut stages, anyway)?;
     let advice = "fix the cause, and name the members that have not restarted";
     cluster.change(
         hosts,

@@ -212,21 +212,12 @@ impl<'a> HostLock<'a> {
         let holder = self.holder(&format!("{ACCOUNT} (process $$)"), "$lock_time");
         let (head, json) = (quoted(&[&self.id, self.command]), quoted(&[&self.json()]));
         format!(
-            r#"locked='' lock_result=unused lock_time={NOW}
+            r#"{}lock_time={NOW}
 lock_holder="{holder}"
 lock_entry=$(printf '%s\t%s\t%s\t%s\t%s' {head} "$lock_time" "{PERSON}" {json})
-trap '[ $? != 0 ] || lock_result="done"; for host in $locked; do unlock {state} "$host" "$lock_result" "$lock_holder" || true; done' EXIT
-trap '[ "$lock_result" = unused ] || lock_result=interrupted; exit 1' HUP INT TERM
-for planned in {hosts}; do
-    host=${{planned%%:*}}
-    locked="$locked $host"
-    lock {state} "$host" "$lock_holder" "$lock_entry" "${{planned#*:}}" || {{
-        echo "nothing was changed: $host cannot be locked; if a command that has ended holds the lock, run: cargo xtask rollout {cluster} --unlock" >&2
-        exit 1
-    }}
-done
-lock_result=failed
-"#
+lock_hosts {cluster} {state} {hosts}
+"#,
+            include_str!("script_lock.sh")
         )
     }
 

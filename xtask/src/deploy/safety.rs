@@ -4,9 +4,11 @@
 
 #[cfg(test)]
 mod tests;
+mod verdict;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub(crate) use self::verdict::{check, in_place, is_served};
 use super::stage::{Does, Effect, Instance, Stage};
 
 /// By the names of the groups.

@@ -9,8 +9,10 @@ use lurus_spec::targets::k3s::K3s;
 
 use crate::deploy::runner::Shell;
 use crate::out_of_service::Purpose;
-use crate::remote::each;
+use crate::remote::{Root, each};
 use crate::target::On;
+
+pub(super) const MARKS: &str = include_str!("marks.sh");
 
 /// The kernel writes a new value here at each boot.
 pub(super) const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
@@ -47,8 +49,11 @@ impl HostState {
             On::Hosts => members.map(|member| member.host.to_string()).collect(),
             On::K3s => K3s::nodes(plan).into_iter().map(|node| node.host).collect(),
         };
-        let (names, script) = (Vec::from_iter(names), script(plan, on));
-        let answers = each(&names, |name| shell.ask(&as_root(name, &script)));
+        let (names, script) = (Vec::from_iter(names), [NEEDS_REBOOT, MARKS].concat());
+        let (out, due) = (Hosts::maintenance_mark(plan), Hosts::reboot_mark(plan));
+        let answers = each(&names, |name| {
+            shell.ask(&Root(name).script(&script, &["report", &out, &due, on.name()]))
+        });
         let (mut hosts, mut silent) = (Vec::new(), Vec::new());
         for (name, answer) in names.into_iter().zip(answers) {
             match answer {
@@ -84,25 +89,4 @@ impl HostState {
     pub(crate) fn has_rebooted(&self) -> bool {
         self.booted_since_mark == Some(true) && !self.needs_reboot
     }
-}
-
-fn script(plan: &Plan, on: On) -> String {
-    let (out, marked) = (Hosts::maintenance_mark(plan), Hosts::reboot_mark(plan));
-    let container = r#"container {{.Names}} {{.State}} {{.Label "com.docker.compose.project"}} {{.Label "com.docker.compose.service"}}"#;
-    let containers = (on == On::Hosts).then(|| {
-        format!("! command -v docker >/dev/null || docker ps --all --format '{container}'")
-    });
-    let containers = containers.unwrap_or_default();
-    format!(
-        r#"[ ! -e {out} ] || echo "out $(cat {out})"
-[ ! -e {marked} ] || echo "marked $(cat {marked}) $(cat {BOOT_ID})"
-{NEEDS_REBOOT}
-! needs_reboot || echo needed
-{containers}"#
-    )
-}
-
-/// The line that runs a script on a host as root, and fails at its first error.
-pub(super) fn as_root(host: &str, script: &str) -> String {
-    crate::remote::Root(host).run(&["sh", "-ec", script])
 }

@@ -1,5 +1,5 @@
 use super::*;
-use crate::deploy::runtime;
+use crate::deploy::{runtime, safety};
 
 fn plan(on: On) -> Plan {
     let mut clusters = released::clusters();
@@ -148,5 +148,33 @@ fn updates_are_downloaded_first_and_installed_while_a_host_is_out() {
             "node-2 installs its updates",
             "node-2 reboots",
         ],
+    );
+}
+
+#[test]
+fn the_host_of_the_last_ready_instance_does_not_reboot() {
+    let plan = plan(On::Hosts);
+    let running = runtime::MemberState {
+        is_running: true,
+        ..Default::default()
+    };
+    let states = plan
+        .members()
+        .map(|(_, one)| (one.name.to_string(), running.clone()))
+        .collect();
+    let stages = Vec::from_iter(reboots(On::Hosts, [""; 3]).into_iter().map(Step::alone));
+    let check = |unready: &[&str]| {
+        let mut runtime = runtime::OnHosts::new(&plan, None);
+        runtime
+            .unready
+            .extend(unready.iter().map(ToString::to_string));
+        let observed = safety::in_place(&runtime, &states, &BTreeSet::new());
+        safety::check(&plan, On::Hosts, observed, &mut stages.clone(), false)
+    };
+    check(&["billing-1"]).unwrap();
+    let refusal = format!("{:?}", check(&["billing-1", "billing-3"]));
+    assert!(
+        refusal.contains("billing-2 on node-2 is the only member"),
+        "{refusal}"
     );
 }

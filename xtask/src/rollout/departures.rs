@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 
 use lurus_spec::ir::Plan;
-use lurus_spec::plan::{Kind, Member, Workload};
+use lurus_spec::plan::{Member, Workload};
 use lurus_spec::record::Record;
 
 use super::facts::HostFacts;
 use super::former::with_aliases;
 use super::observe::Observed;
 use crate::changes::relocated::{Transport, obstacle, relocations, transport};
+use crate::deploy::safety::is_served;
 
 #[derive(Clone, Debug)]
 pub(super) struct Departure<'p> {
@@ -175,12 +176,6 @@ impl<'p> Departures<'p> {
         }
         found.into_iter().collect()
     }
-}
-
-/// Whether users notice when a group has no member left.
-pub(super) fn is_served(group: &Workload) -> bool {
-    group.kind == Kind::Service
-        && (group.connections.is_some() || group.draining.is_some() || !group.volumes.is_empty())
 }
 
 /// The group of a member that may no longer be described.

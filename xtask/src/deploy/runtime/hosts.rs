@@ -137,10 +137,8 @@ impl Runtime for OnHosts<'_> {
                     .filter(|(_, member)| member.host.as_str() == host);
                 let mut lines = vec![Hosts::put(self.plan, host, ".env")];
                 if own.any(|(workload, _)| has_secret_files(workload)) {
-                    lines.push(format!(
-                        "ssh {host} sudo sh {}/{FILL_SECRETS}",
-                        Hosts::folder(self.plan)
-                    ));
+                    let script = format!("{}/{FILL_SECRETS}", Hosts::folder(self.plan));
+                    lines.push(Root(host).run(&["sh", &script]));
                 }
                 lines
             }

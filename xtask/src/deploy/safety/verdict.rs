@@ -1,0 +1,92 @@
+//! The checker's side of a command: the cluster as it was seen, and a refusal or notes.
+
+use std::collections::BTreeSet;
+
+use lurus_spec::ir::Plan;
+use lurus_spec::plan::{Kind, Workload};
+
+use super::{Cluster, Group, Harm, replay};
+use crate::changes::relocated::{Transport, transport};
+use crate::deploy::runtime::{Runtime, States};
+use crate::deploy::session::refuse;
+use crate::deploy::stage::{Instance, Stage};
+use crate::member_lists;
+use crate::outcome::Failure;
+use crate::target::On;
+
+/// Refuses a plan that does harm, and adds a note to each stage with an outage that cannot be avoided, or that the operator accepts.
+pub(crate) fn check(
+    plan: &Plan,
+    on: On,
+    mut cluster: Cluster,
+    stages: &mut [Stage],
+    anyway: bool,
+) -> Result<(), Failure> {
+    let mut refusals = Vec::new();
+    let status = format!("cargo xtask status {} --on {}", plan.folder, on.name());
+    for violation in replay(&mut cluster, stages) {
+        let (stage, text) = (&mut stages[violation.stage], violation.text);
+        let title = &stage.steps[0].title;
+        match violation.harm {
+            Harm::DataLoss => refusals.push(format!(
+                "at \"{title}\", {text}: move one host at a time, while `{status}` shows the others healthy; `--anyway` does not override this"
+            )),
+            Harm::Outage if !anyway => refusals.push(format!("at \"{title}\", {text}: first fix what `{status}` reports, or accept it with `--anyway`")),
+            Harm::Outage | Harm::UnavoidableOutage => stage.notes.push(text),
+        }
+    }
+    refuse(refusals)
+}
+
+/// Whether users notice when a group has no member left.
+pub(crate) fn is_served(group: &Workload) -> bool {
+    group.kind == Kind::Service
+        && (group.connections.is_some() || group.draining.is_some() || !group.volumes.is_empty())
+}
+
+impl Group {
+    /// Without any member that runs.
+    pub(crate) fn described(plan: &Plan, workload: &Workload) -> Self {
+        Self {
+            described: workload
+                .members
+                .iter()
+                .map(|one| one.name.to_string())
+                .collect(),
+            has_volumes: !workload.volumes.is_empty(),
+            is_replicated: transport(plan, workload) == Some(Transport::Rebuilt),
+            can_switch_over: workload.switchover.is_some(),
+            is_application: workload.connections.is_some(),
+            ..Self::default()
+        }
+    }
+}
+
+/// A cluster whose members are where the description has them.
+pub(crate) fn in_place(
+    runtime: &dyn Runtime,
+    states: &States,
+    leaders: &BTreeSet<String>,
+) -> Cluster {
+    let plan = runtime.plan();
+    let mut cluster = Cluster::new();
+    for workload in plan.workloads.iter().filter(|workload| is_served(workload)) {
+        let mut group = Group::described(plan, workload);
+        let votes = member_lists::stores(plan).any(|(store, _)| store.name == workload.name);
+        for member in &workload.members {
+            let name = member.name.as_str();
+            let state = states.get(name).filter(|state| state.is_running);
+            let is_healthy = state.is_some_and(|state| state.problem.is_none());
+            for (set, is_in) in [
+                (&mut group.running, state.is_some()),
+                (&mut group.ready, is_healthy && !runtime.is_unready(name)),
+                (&mut group.primaries, leaders.contains(name)),
+                (&mut group.voters, votes),
+            ] {
+                set.extend(is_in.then(|| Instance::of(member)));
+            }
+        }
+        cluster.insert(workload.name.to_string(), group);
+    }
+    cluster
+}
