@@ -345,6 +345,8 @@ impl Time {
 /// Gives this text to `openssl`; returns what it prints, or `None` if it refuses the text.
 fn openssl(arguments: &[&str], text: &str) -> io::Result<Option<String>> {
     let mut command = environment::openssl();
+    // OpenSSL 3.0 would spend most of its time on reading the system's CAs, which nothing here needs.
+    command.env("SSL_CERT_FILE", "/dev/null");
     let command = command.args(arguments).stdin(Stdio::piped());
     let mut child = command
         .stdout(Stdio::piped())
