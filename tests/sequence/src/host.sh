@@ -22,7 +22,15 @@ snapshot() {
         $'member {{index .Config.Labels "com.docker.compose.service"}}\t{{.ID}} {{if lt .RestartCount 2}}{{.State.StartedAt}}{{end}}'
 }
 
-unready() { ! has_docker || containers --format '{{.Names}} {{.Status}}' | sed -E '/ Up [^(]*(\(healthy\))?$/d'; }
+# Docker's own next health check may be 45 s away.
+unready() {
+    local member
+    has_docker || return 0
+    for member in $(containers --format '{{.Label "com.docker.compose.service"}} {{.Status}}' | sed -E '/ Up [^(]*(\(healthy\))?$/d; s/ .*//'); do
+        [ "$(sh /opt/lurus/shop/rollout.sh healthy "$member")" = "$member" ] || { echo "$member" && return; }
+    done
+}
+
 image_of() { docker inspect --format '{{.Config.Image}}' "lurus-shop-$1-1"; }
 etcd() { inside "$1" etcdctl "--endpoints=https://$(hostname -I | cut -d ' ' -f 1):2379" "${@:2}"; }
 patroni() { inside "$1" patronictl -c /etc/patroni/patroni.yml "${@:2}"; }

@@ -1,6 +1,7 @@
 //! The checks that follow every step, whatever it did.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::thread;
 
 use anyhow::{Result, ensure};
 
@@ -20,13 +21,23 @@ impl Trial<'_> {
         self.note("members", eventually(patience, || self.member_lists()));
         if got_out {
             self.snapshot()?;
-            self.note("rollout", self.nothing_to_do());
-            self.note("restarts", self.restarts());
-            self.note("description", self.runs_as_described());
-            self.note("secrets", self.secrets());
-            self.note("outside", self.is_reached_from_outside());
-            self.note("logs", self.logs_are_kept());
-            self.note("operation", self.had_its_effect());
+            let checks: [(_, fn(&Self) -> _); _] = [
+                ("rollout", Self::nothing_to_do),
+                ("restarts", Self::restarts),
+                ("description", Self::runs_as_described),
+                ("secrets", Self::secrets),
+                ("outside", Self::is_reached_from_outside),
+                ("logs", Self::logs_are_kept),
+                ("operation", Self::had_its_effect),
+            ];
+            let trial = &*self;
+            let results = thread::scope(|scope| {
+                let running = checks.map(|(name, check)| (name, scope.spawn(move || check(trial))));
+                running.map(|(name, check)| (name, check.join().expect("no check panics")))
+            });
+            for (name, result) in results {
+                self.note(name, result);
+            }
         }
         if self.commands.last().is_none_or(Outcome::succeeded) {
             let retired = self.retire_hosts();
