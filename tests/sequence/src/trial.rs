@@ -39,6 +39,8 @@ struct Trial<'a> {
     fault: Fault,
     /// When something has happened to the cluster that clients may notice.
     shocks: Vec<f64>,
+    /// From the return of a host until its members are healthy.
+    booting: Vec<Range<f64>>,
     /// The failures that a plan has announced.
     announced: Vec<(&'static [Kind], Range<f64>)>,
     /// The commands that were meant to change something, and when each of their stages began.
@@ -77,6 +79,7 @@ pub(crate) fn run(site: &mut Site, step: &Step) -> Result<String> {
         step,
         intent: Intent::default(),
         shocks: Vec::new(),
+        booting: Vec::new(),
         announced: Vec::new(),
         commands: Vec::new(),
         stages: Vec::new(),

@@ -112,7 +112,8 @@ impl Trial<'_> {
     }
 
     fn failures_are_excused(&self, requests: &[Request]) -> Result<()> {
-        let explained = Vec::from_iter(self.shocks.iter().map(|time| aftermath(requests, *time)));
+        let explained = self.shocks.iter().map(|time| aftermath(requests, *time));
+        let explained = Vec::from_iter(explained.chain(self.booting.iter().cloned()));
         let mut failures = BTreeMap::<String, usize>::new();
         for request in requests {
             let mut announced = self.announced.iter();

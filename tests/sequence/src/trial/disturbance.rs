@@ -137,7 +137,9 @@ impl Trial<'_> {
         } else {
             0
         };
-        for (disturbance, victims) in self.fault.active.split_off(staying) {
+        let mut has_booted = false;
+        for (disturbance, victims) in self.fault.active.split_off(staying).into_iter().rev() {
+            has_booted |= matches!(disturbance, Disturbance::HostReturns { .. });
             match disturbance {
                 Disturbance::Killed | Disturbance::Reverted | Disturbance::EtcdRemoved { .. } => {}
                 Disturbance::OtherClone => self.site.change_clone()?,
@@ -156,7 +158,12 @@ impl Trial<'_> {
         if was_lasting && !self.fault.is_lasting() {
             println!("!! healed");
             // An unfinished operation may keep members unhealthy: then the commands have to say what helps.
+            let began = now();
             eventually(60.0, || self.members_are_ready()).ok();
+            if has_booted {
+                // Its edge sends requests to every instance, until it has checked them twice.
+                self.booting.push(began..now());
+            }
         }
         Ok(next)
     }

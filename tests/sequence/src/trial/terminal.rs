@@ -18,6 +18,8 @@ use crate::step::{Disturbance, Moment};
 /// After so many seconds in one stage the operator presses Ctrl-C: if the cause is plain to see, and if not.
 const PATIENCE_WITH_FAULT: f64 = 90.0;
 const PATIENCE: f64 = 420.0;
+/// The same for a check that waits for a host which has just died.
+const PATIENCE_WITH_DEAD_HOST: f64 = 45.0;
 
 impl Trial<'_> {
     /// Types a line once, or as often as a disturbance `at each` stops it.
@@ -104,7 +106,13 @@ impl Trial<'_> {
             if has_ended {
                 return Ok(text + &line);
             }
+            let is_waiting = self
+                .stages
+                .last()
+                .is_some_and(|(_, title)| title.starts_with("wait until"));
+            let is_hopeless = is_waiting && self.fault.has_dead_host && self.fault.has_hit_command;
             let patience = match self.fault.is_lasting() {
+                true if is_hopeless => PATIENCE_WITH_DEAD_HOST,
                 true => PATIENCE_WITH_FAULT,
                 false => PATIENCE,
             };
