@@ -330,10 +330,15 @@ impl<'p> Builder<'p, '_> {
         let is_running = hosts.iter().flatten().any(|one| one.is_running);
         self.resume(component);
         let mut others = Vec::new();
-        let (mut joining, hosts): (Vec<_>, Vec<_>) = hosts
+        let (mut joining, mut hosts): (Vec<_>, Vec<_>) = hosts
             .into_iter()
             .partition(|members| members.iter().any(|one| self.list_of(one).is_some()));
         joining.sort_by_key(|members| members[0].member.index);
+        if !joining.is_empty() {
+            // A store admits nobody while one of its voters is down.
+            let down = hosts.extract_if(.., |members| members.iter().all(|one| !one.is_running));
+            self.restart(component, &Vec::from_iter(down.flatten()));
+        }
         for mut members in joining {
             self.join_lists(&mut members);
             self.restart(component, &members);

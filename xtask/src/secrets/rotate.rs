@@ -109,7 +109,7 @@ pub(crate) fn rotate(
         }
         let shell = Shell::new(workspace.runbook_root("rotate")?, plan);
         let mut without = without.to_vec();
-        if on == On::Hosts && !super::unfinished(workspace, compiled, scope)?.is_empty() {
+        if on == On::Hosts && !guard::unfinished(workspace, compiled, scope)?.is_empty() {
             without.extend(without::empty_hosts(plan, &shell, &without));
         }
         let cluster = RunningCluster {

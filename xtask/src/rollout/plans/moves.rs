@@ -132,3 +132,21 @@ fn a_machine_stays_a_former_one_if_its_successor_takes_one_of_its_addresses() {
         ["node-1"]
     );
 }
+
+#[test]
+fn a_stopped_voter_starts_before_another_member_joins() {
+    let three = Commit::of(&THREE);
+    let mut observed = three.deployed();
+    for list in observed.lists.values_mut() {
+        list.retain(|entry| entry.name != "etcd-2");
+    }
+    for made in &mut observed.hosts.get_mut("node-3").unwrap().containers {
+        if made.container.service == "etcd-3" {
+            made.container.state = "created".into();
+        }
+    }
+    let plan = three.plan(&observed, &[]);
+    let places =
+        ["etcd-3 on node-3", "etcd-2 joins etcd"].map(|step| plan.find(step).expect(&plan));
+    assert!(places.is_sorted(), "{plan}");
+}
