@@ -1,7 +1,7 @@
 //! The users of the application: one of each [`Kind`] for each edge. They run as a process of their own, on the hosts' network.
 
 use std::io::{self, Read as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -20,6 +20,8 @@ use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
 use crate::requests::{Kind, Request, now};
 
+/// A file beside the certificate, with the address of an edge that users do not try.
+pub(crate) const NOT_IN_DNS: &str = "not-in-dns";
 const DOMAIN: &str = "shop.example.com";
 /// Longer than the proxies hold a client during a switchover.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(35);
@@ -40,6 +42,7 @@ pub(crate) async fn run(certificate: &Path, mut edges: Vec<String>) -> Result<()
             let user = User {
                 kind,
                 edges: edges.clone(),
+                not_in_dns: certificate.with_file_name(NOT_IN_DNS),
                 tls: tls.clone(),
                 connection: None,
             };
@@ -55,6 +58,7 @@ pub(crate) async fn run(certificate: &Path, mut edges: Vec<String>) -> Result<()
 struct User {
     kind: Kind,
     edges: Vec<String>,
+    not_in_dns: PathBuf,
     tls: TlsConnector,
     connection: Option<SendRequest<String>>,
 }
@@ -102,7 +106,8 @@ impl User {
 
     /// Like a browser with several A records, it tries the next address if one takes no connection.
     async fn connect(&self) -> Result<SendRequest<String>> {
-        for edge in &self.edges {
+        let removed = fs_err::read_to_string(&self.not_in_dns).unwrap_or_default();
+        for edge in self.edges.iter().filter(|edge| **edge != removed) {
             let connecting = TcpStream::connect((edge.as_str(), 443));
             if let Ok(Ok(stream)) = timeout(CONNECT_TIMEOUT, connecting).await {
                 let stream = self.tls.connect(DOMAIN.try_into()?, stream).await?;

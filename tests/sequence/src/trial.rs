@@ -14,6 +14,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 
 pub(crate) use self::checks::none;
 use self::disturbance::Fault;
+use crate::clients::NOT_IN_DNS;
 use crate::description::Description;
 use crate::machines::{Facts, Host};
 use crate::operation::{self, Intent};
@@ -88,6 +89,7 @@ pub(crate) fn run(site: &mut Site, step: &Step) -> Result<String> {
         findings: Vec::new(),
     };
     let result = trial.operate();
+    fs_err::write(trial.site.machines.path(NOT_IN_DNS), "")?;
     let got_out = result.is_ok();
     trial.note("advice", result);
     let summary = trial.check(got_out)?;
@@ -142,7 +144,7 @@ impl Trial<'_> {
         self.get_out(first.filter(|outcome| !outcome.succeeded()))?;
         // A bad release ends before most of its stages.
         ensure!(
-            self.fault.next_moment().is_none() || is_bad,
+            self.fault.next_moment().is_none() || is_bad && self.step.disturbances.len() == 1,
             "the moment of a disturbance never came"
         );
         Ok(())
@@ -175,9 +177,11 @@ impl Trial<'_> {
         };
         goal.take_if(|_| self.commands.last().is_some_and(is_done));
         let mut next = self.heal()?;
-        let is_regretted =
-            self.is_disturbed_by(&Disturbance::Reverted) && self.fault.next_moment().is_none();
-        if (is_bad || is_regretted) && !self.is_reverted {
+        let was_stopped =
+            self.fault.has_hit_command || failed.as_ref().is_some_and(Outcome::is_refusal);
+        let goes_on = was_stopped && self.fault.next_moment().is_some();
+        let is_regretted = is_bad || self.is_disturbed_by(&Disturbance::Reverted);
+        if is_regretted && !goes_on && !self.is_reverted {
             self.site.describe(self.before.description.clone())?;
             self.is_reverted = true;
             (goal, next) = (Some(ROLLOUT.to_owned()), Some(ROLLOUT.to_owned()));
@@ -235,7 +239,7 @@ impl Trial<'_> {
         line.with_context(|| format!("all that is advised has been refused:\n{}", status.text))
     }
 
-    /// `None` once `status` is clean. Its advice is followed only after a disturbance, and only if it is given twice.
+    /// `None` once `status` is clean. Its advice is followed only after a disturbance, and only if it is given twice or for something unfinished.
     fn advised_by_status(&self) -> Result<Option<String>> {
         let mut earlier = None;
         eventually(SETTLING, || {
@@ -245,7 +249,8 @@ impl Trial<'_> {
             }
             println!("$ {STATUS}\n{}", status.text);
             let advice = status.advice().into_iter().next();
-            if self.fault.has_struck && advice.is_some() && advice == earlier {
+            let is_unfinished = status.text.contains("\nunfinished: ");
+            if self.fault.has_struck && advice.is_some() && (is_unfinished || advice == earlier) {
                 return Ok(advice);
             }
             earlier = advice;

@@ -8,6 +8,7 @@ use fs_err as fs;
 
 use super::Trial;
 use super::terminal::interrupt;
+use crate::clients::NOT_IN_DNS;
 use crate::machines::Host;
 use crate::requests::now;
 use crate::site::{ROLLOUT, Site, eventually};
@@ -144,7 +145,7 @@ impl Trial<'_> {
                 Disturbance::Killed | Disturbance::Reverted | Disturbance::EtcdRemoved { .. } => {}
                 Disturbance::OtherClone => self.site.change_clone()?,
                 Disturbance::LostAnswer => fs::remove_dir_all(self.site.machines.path("drops"))?,
-                Disturbance::HostReturns { .. } => self.site.machines.power_on(victims[0].1)?,
+                Disturbance::HostReturns { .. } => self.bring_back(victims[0].1)?,
                 Disturbance::HostLost { .. }
                     if !self.site.description.hosts.contains(&victims[0].1) => {}
                 Disturbance::HostLost { .. } => {
@@ -166,6 +167,18 @@ impl Trial<'_> {
             }
         }
         Ok(next)
+    }
+
+    fn bring_back(&mut self, host: Host) -> Result<()> {
+        let machines = &mut self.site.machines;
+        if self
+            .commands
+            .iter()
+            .any(|command| command.text.contains("keep it out of DNS"))
+        {
+            fs::write(machines.path(NOT_IN_DNS), machines.entrance(host))?;
+        }
+        machines.power_on(host)
     }
 
     fn on_victims(&self, victims: &Victims, function: &str) -> Result<()> {
