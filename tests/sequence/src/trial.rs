@@ -216,6 +216,10 @@ impl Trial<'_> {
                 refused.insert(line.clone());
             } else {
                 refused.clear();
+                // It may have waited for the end of an earlier disturbance.
+                if !outcome.succeeded() {
+                    self.heal()?;
+                }
             }
             goal.take_if(|goal| outcome.succeeded() && verb(goal) == verb(&line));
             failed = Some(outcome).filter(|outcome| !outcome.succeeded());
