@@ -9,6 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
+use serde_json::json;
 
 use crate::file_tree::{File, header};
 use crate::literal::{HostName, Name};
@@ -204,45 +205,22 @@ fn tell(plan: &Plan) -> String {
     let folder = told_by_tasks(plan.identity());
     let (find, series) = (task::find_files(plan), Comparison::SERIES);
     let (chain, expiry) = (Content::CHAIN, Content::EXPIRY);
-    format!(
-        r#"# Records this host's drift, pending reboot and certificate expiry dates as metrics. Its unit calls this: `systemctl start {unit}`.
-export LC_ALL=C
-told={told}
-mkdir -p {folder}
-
-{NEEDS_REBOOT}
-{find}script=$(dirname "$file")/{SCRIPT}
-if [ ! -f "$script" ]; then
-    echo "nothing is compared before the files of {project} are on this host"
-    exit
-fi
-differences=$(sh "$script") || exit
-printf '%s\n' "$differences"
-# Two equal lines, or bytes that are not UTF-8, would invalidate all metrics in the folder.
-{{
-    pending_reboot /run/{project}.reboot-required
-    echo '# TYPE {series} gauge'
-    printf '%s\n' "$differences" | cut -f 1 | tr -d '\000-\011\013-\037\177' | iconv -c -f UTF-8 -t UTF-8 | sort -u |
-        sed -n 's/[\\"]/\\&/g; s/..*/{series}{{what="&"}} 1/p'
-    echo '# TYPE {expiry} gauge'
-    for folder in "$(dirname "$file")"/provided/*; do
-        chain=$folder/{issued}
-        # It is left over if the description has returned to a provided certificate.
-        [ -e "$chain" ] && grep -qrs "/${{folder##*/}}/.served;" "$(dirname "$file")/config" || chain=$folder/{chain}
-        ends=$(openssl x509 -noout -enddate -in "$chain" 2> /dev/null) || continue
-        name=$(basename "$(dirname "$chain")")
-        echo "{expiry}{{certificate=\"$name\"}} $(date -d "${{ends#*=}}" +%s)"
-    done
-    for chain in "$(dirname "$file")"/provided/{tls}/*/*.crt; do
-        ends=$(openssl x509 -noout -enddate -in "$chain" 2> /dev/null) || continue
-        case $chain in */{chain}) of=certificates ;; *) of=authority ;; esac
-        echo "{expiry}{{certificate=\"${{chain##*/provided/}}\",of=\"$of\"}} $(date -d "${{ends#*=}}" +%s)"
-    done
-}} > "$told.new" && mv "$told.new" "$told"
-"#,
-        tls = Tls::FOLDER,
-        issued = crate::plan::Issuer::FILE,
-        unit = unit(plan),
-        told = told(plan),
+    template::render(
+        "tell-differences.sh",
+        include_str!("tell-differences.sh.hbs"),
+        &json!({
+            "unit": unit(plan),
+            "told": told(plan),
+            "folder": folder.to_string(),
+            "needs_reboot": NEEDS_REBOOT,
+            "find": find,
+            "script": SCRIPT,
+            "project": project,
+            "series": series,
+            "expiry": expiry,
+            "issued": crate::plan::Issuer::FILE,
+            "chain": chain,
+            "tls": Tls::FOLDER,
+        }),
     )
 }

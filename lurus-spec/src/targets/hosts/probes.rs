@@ -2,11 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::json;
+
 use crate::file_tree::{File, header};
 use crate::literal::HostName;
 use crate::plan::{ClientProbe, Index, Member, Text, ir};
 use crate::targets::hosts::render::fill;
 use crate::targets::shell;
+use crate::template;
 
 /// The name of the script in the folder of a host.
 pub(super) const SCRIPT: &str = "probes.sh";
@@ -54,43 +57,17 @@ pub(super) fn scripts<'p>(plan: &'p ir::Plan, index: &Index<'_>) -> BTreeMap<&'p
         let call = shell::line(["probe", probe.component.as_str(), &probe.what]);
         *calls.entry(&probe.member.host).or_default() += &format!("{call} {command} &\n");
     }
-    let (header, series, holds) = (
-        header(&plan.cluster),
-        ClientProbe::SERIES,
-        ClientProbe::HOLDS,
+    let functions = template::render(
+        "probes.sh",
+        include_str!("probes.sh.hbs"),
+        &json!({
+            "header": header(&plan.cluster),
+            "series": ClientProbe::SERIES,
+            "holds": ClientProbe::HOLDS,
+        }),
     );
-    let script = |calls| {
-        format!(
-            r##"#!/bin/sh
-# {header}
-# Uses the cluster as its clients do, and prints the results as metrics. A comment says why a probe has failed.
-
-# probe COMPONENT WHAT COMMAND…: prints nothing if the container in which it would run is down.
-probe() {{
-    component=$1 what=$2 success=1
-    shift 2
-    # Asking a Docker that somebody has stopped would start it.
-    [ "$1" != docker ] || [ -e /run/docker.pid ] || return
-    if ! said=$(timeout 8 "$@" 2>&1 || timeout 15 "$@" 2>&1); then
-        case $said in *' daemon'*) return ;; esac
-        printf '# failed: %s: %s fails: %s\n' "$component" "$what" "$(printf %s "${{said:-no answer}}" | head -n 1 | tr -cd ' -~')"
-        success=0
-    fi
-    echo "{series}{{component=\"$component\",probe=\"$what\"}} $success"
-}}
-
-holds() {{
-    addresses=$(ip -o -4 address) || return
-    case $addresses in *" $1/"*) held=1 ;; *) held=0 ;; esac
-    echo "{holds}{{address=\"$1\"}} $held"
-}}
-
-{calls}wait
-"##
-        )
-    };
     calls
         .into_iter()
-        .map(|(host, calls)| (host, File::text(script(calls))))
+        .map(|(host, calls)| (host, File::text(format!("{functions}{calls}wait\n"))))
         .collect()
 }

@@ -5,11 +5,14 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::json;
+
 use crate::file_tree::{File, header};
 use crate::literal::Duration;
 use crate::plan::{Ask, Cost, Kind, Member, Plan, Probe, Workload, ir, told_by_tasks};
 use crate::targets::hosts::{Hosts, task};
 use crate::targets::shell;
+use crate::template;
 
 /// The name of the script in the folder of a host.
 pub(super) const SCRIPT: &str = "readiness.sh";
@@ -72,40 +75,17 @@ pub(super) fn script(plan: &ir::Plan, members: &[(&Workload, &Member)]) -> Optio
     let counts: String = counts.collect();
     let (project, series) = (plan.identity().project(), Probe::SERIES);
     (!reports.is_empty() || !counts.is_empty()).then(|| {
-        File::text(format!(
-            r#"#!/bin/sh
-# {header}
-# Runs the readiness check of each instance on this host, counts its restarts, and prints the results as metrics.
-
-# report SERVICE MEMBER SECONDS CHECK…: prints nothing for a container that fails its check within so long of its creation,
-# unless NO_GRACE is set.
-report() {{
-    service=$1 member=$2 starting=$3 ready=1
-    shift 3
-    if ! "$@" > /dev/null 2>&1; then
-        # Asking a Docker that somebody has stopped would start it.
-        [ -z "${{NO_GRACE:-}}" ] && systemctl --quiet is-active docker &&
-            created=$(timeout 10 docker inspect --format '{{{{.Created}}}}' "{project}-$member-1" 2> /dev/null) &&
-            [ $(($(date +%s) - $(date -d "$created" +%s))) -lt "$starting" ] && return
-        ready=0
-    fi
-    echo "{series}{{service=\"$service\",member=\"$member\"}} $ready"
-}}
-
-# restarts SERVICE MEMBER
-restarts() {{
-    systemctl --quiet is-active docker &&
-        count=$(timeout 10 docker inspect --format '{{{{.RestartCount}}}}' "{project}-$2-1" 2> /dev/null) &&
-        echo "{restarts}{{service=\"$1\",member=\"$2\"}} $count"
-}}
-
-echo '# TYPE {series} gauge'
-{reports}wait
-echo '# TYPE {restarts} counter'
-{counts}wait
-"#,
-            restarts = Probe::RESTARTS,
-            header = header(&plan.cluster),
+        File::text(template::render(
+            "readiness.sh",
+            include_str!("readiness.sh.hbs"),
+            &json!({
+                "header": header(&plan.cluster),
+                "project": project,
+                "series": series,
+                "restarts": Probe::RESTARTS,
+                "reports": reports,
+                "counts": counts,
+            }),
         ))
     })
 }
@@ -206,28 +186,18 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 3] {
 /// The script that writes the results where the metrics of the host are collected.
 fn record(plan: &Plan) -> String {
     let (folder, state) = (told_by_tasks(plan.identity()), Hosts::state_folder(plan));
-    format!(
-        r#"# Records the results of this host's readiness checks as metrics. Its unit calls this: `systemctl start {unit}`.
-files={home}
-# A rollout installs its files long before it starts their new instances.
-[ ! -d {state}/before ] || files={state}/before
-record() {{
-    script=$files/$1 metrics={folder}/$2.prom
-    if [ -f "$script" ] && [ ! -e {state}/first ]; then
-        mkdir -p {folder}
-        sh "$script" > "$metrics.new" && mv "$metrics.new" "$metrics"
-    else
-        rm -f "$metrics"
-    fi
-}}
-record {probes} {probed} &
-record {SCRIPT} {series}
-wait
-"#,
-        probes = super::probes::SCRIPT,
-        probed = crate::plan::ClientProbe::SERIES,
-        unit = unit(plan),
-        series = Probe::SERIES,
-        home = Hosts::folder(plan),
+    template::render(
+        "record-readiness.sh",
+        include_str!("record-readiness.sh.hbs"),
+        &json!({
+            "unit": unit(plan),
+            "home": Hosts::folder(plan),
+            "state": state,
+            "folder": folder.to_string(),
+            "probes": super::probes::SCRIPT,
+            "probed": crate::plan::ClientProbe::SERIES,
+            "script": SCRIPT,
+            "series": Probe::SERIES,
+        }),
     )
 }
