@@ -265,7 +265,11 @@ fn steps(
     let mut blocks = vec![Block::Paragraph(explains)];
     let usages = usages(part, component, procedure);
     if !usages.is_empty() {
-        blocks.push(Block::Commands(usages.join("\n")));
+        // In one block, they would be pasted together.
+        if usages.len() > 1 {
+            blocks.push(Block::Paragraph(Markdown::text(sheet.phrases.choose_one)));
+        }
+        blocks.extend(usages.into_iter().map(Block::Commands));
         let by_hand = Block::Paragraph(Markdown::text(sheet.phrases.manual_steps));
         blocks.extend((!steps.is_empty()).then_some(by_hand));
     }

@@ -169,6 +169,8 @@ pub(super) struct Phrases {
     pub(super) moving: (&'static str, &'static str),
     /// What a procedure is for, in front of its title and in links.
     pub(super) kind: fn(ProcedureKind) -> &'static str,
+    /// Before several commands for one procedure.
+    pub(super) choose_one: &'static str,
     /// Between the command that runs a procedure and its steps.
     pub(super) manual_steps: &'static str,
     /// The end of a sentence.

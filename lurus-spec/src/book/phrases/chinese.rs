@@ -243,6 +243,7 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
         |words| format!("预期输出包含 {words}："),
         |words| format!("每条命令的预期输出包含 {words}："),
     ],
+    choose_one: "选择适用的一条命令执行：",
     manual_steps: "也可以手动执行：",
     prints_nothing: "预期没有输出：",
     times: |words, number| format!("{number} 次 {words}"),

@@ -258,6 +258,7 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
         |words| format!(" The output includes {words}:"),
         |words| format!(" The output of each includes {words}:"),
     ],
+    choose_one: "Run the command that fits:",
     manual_steps: "Or by hand:",
     prints_nothing: " Expect no output:",
     times: |words, number| format!("{words} {number} times"),
