@@ -176,7 +176,7 @@ fn keeps_a_host(plan: &Plan, before: &Record, all: &[Relocation<'_>]) -> bool {
 }
 
 /// What whoever allows these moves in `gen` has to know about their rollout.
-pub(super) fn cautions(compiled: &Compiled, before: &Record) -> BTreeSet<String> {
+pub(crate) fn cautions(compiled: &Compiled, before: &Record) -> BTreeSet<String> {
     let Some(plan) = compiled.plans.get(Hosts.name()) else {
         return BTreeSet::new();
     };

@@ -140,7 +140,31 @@ mod tests {
     use anstream::adapter::strip_str;
 
     use super::*;
+    use crate::changes::cause::Cause;
     use crate::changes::effect::Line;
+    use crate::changes::story::{Reason, Why};
+
+    #[test]
+    fn the_danger_at_the_end_of_a_long_line_stays() {
+        let mut changes = vec!["web env A".to_owned(); 50];
+        changes.push(format!("pg {}; costs danger to data", "x".repeat(COLUMNS)));
+        let cause = Cause {
+            changes,
+            everything: false,
+            files: String::new(),
+        };
+        let summary = Summary {
+            reasons: vec![Reason {
+                cluster: "shop".to_owned(),
+                was: None,
+                why: Why::Causes(vec![cause]),
+            }],
+            prices: Vec::new(),
+            orders: String::new(),
+            fresh: [].into(),
+        };
+        assert!(overview(&summary).contains("danger to data"));
+    }
 
     #[test]
     fn a_thousand_hosts_share_a_line_and_hide_no_danger() {

@@ -173,3 +173,15 @@ fn a_cluster_keeps_its_data_under_another_name() {
     let said = place.refusal(MARKET_FORMERLY_STORE);
     assert!(said.contains(".formerly(\"shop\")`"), "{said}");
 }
+
+#[test]
+fn files_that_count_as_edited_hide_no_danger() {
+    let place = Place::new();
+    place.r#gen(SHOP, None);
+    fs_err::remove_file(place.generated.with_file_name(".generated.lock")).unwrap();
+    assert!(
+        place
+            .refusal(Vec::new)
+            .contains("its data would be left behind")
+    );
+}

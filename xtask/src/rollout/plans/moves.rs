@@ -66,6 +66,13 @@ fn a_silent_host_that_may_have_the_primary_gets_no_namesake() {
 #[test]
 fn the_only_host_moves_with_all_its_volumes() {
     let [old, new] = [FIRST, SECOND].map(|host| placed(&[host], 1));
+    let notes = crate::changes::relocated::cautions(&new.compiled[0], &old.compiled[0].record);
+    assert!(
+        notes
+            .first()
+            .unwrap()
+            .contains("rollout shop --from node-1")
+    );
     let (old, new) = (Commit::of(&old), Commit::of(&new));
     assert_plan("move-only-host", &new.plan(&new.finds(old.deployed()), &[]));
 }
