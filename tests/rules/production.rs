@@ -55,3 +55,16 @@ fn only_a_disposable_database_is_deployed_without_a_word_on_backups() {
     assert_eq!(undeclared_risk(&alone().development()), None);
     assert!(check(&l0222().disposable()).unwrap().warnings.is_empty());
 }
+
+#[test]
+fn a_volume_on_the_only_host_needs_a_backup_too() {
+    use shop::inventory::{images, production::hosts};
+    let mut cluster = alone();
+    let wiki = Service::new("wiki", images::WEB).on([hosts::NODE_1]);
+    cluster.add(wiki.memory("32MiB").volume("pages", "/pages", "1GiB"));
+    let warnings = format!("{:?}", check(&cluster).unwrap().warnings);
+    assert!(
+        warnings.contains("add `.of(&wiki)` to `backups`"),
+        "{warnings}"
+    );
+}

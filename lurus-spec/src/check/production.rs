@@ -9,7 +9,7 @@ use crate::report::Report;
 
 pub(super) const BACKED_UP: Rule = Rule {
     code: "L0222",
-    ensures: "Warn if a cluster without failover has no backups of a database, or has them only on the host of the data.",
+    ensures: "Warn if a cluster without failover has no backups of a database or a service's volume, or has them only on the host of the data.",
     explain: r#"`.without_failover()` accepts downtime, and not the loss of data. Backups on the only server undo a bad migration or a
 deleted table. But a failed disk or a cancelled server takes them together with the database.
 
@@ -29,8 +29,14 @@ fn backed_up(view: &View<'_>, report: &mut Report) {
         return;
     }
     let accepted = "this accepts downtime, and not the loss of data";
-    for database in without_backups(view) {
+    let has_value = |data: &Data| is_database(data) || matches!(data, Data::Files(_));
+    for database in without_backups(view, has_value) {
         let name = name_of(database);
+        let mut keepers = view.declared.iter().map(|(keeper, _)| *keeper);
+        let add = match keepers.find(|keeper| !keeper.backs_up().is_empty()) {
+            Some(keeper) => format!("`.of(&{})` to `{}`", variable(name), name_of(keeper)),
+            None => backups_for(name),
+        };
         report.push(
             BACKED_UP
                 .warning(format!("`{name}` has no backups"))
@@ -40,8 +46,7 @@ fn backed_up(view: &View<'_>, report: &mut Report) {
                 )
                 .secondary(stated.clone(), accepted)
                 .help(format!(
-                    "add {}; or, if its data may be lost, write `.disposable()` on the cluster",
-                    backups_for(name)
+                    "add {add}; or, if its data may be lost, write `.disposable()` on the cluster"
                 )),
         );
     }
@@ -69,18 +74,25 @@ fn backed_up(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn without_backups<'a>(view: &View<'a>) -> Vec<&'a dyn Component> {
+fn is_database(data: &Data) -> bool {
+    matches!(
+        data,
+        Data::Copied(Copied {
+            means: Means::Archive(_),
+            ..
+        })
+    )
+}
+
+fn without_backups<'a>(
+    view: &View<'a>,
+    is_meant: impl Fn(&Data) -> bool,
+) -> Vec<&'a dyn Component> {
     let all = || view.declared.iter().map(|(component, _)| *component);
     let unprotected = all().filter(|component| {
         let name = name_of(*component);
-        let is_database = matches!(
-            view.site.data_of(name),
-            Some(Data::Copied(Copied {
-                means: Means::Archive(_),
-                ..
-            }))
-        );
-        is_database && !all().any(|keeper| keeper.backs_up().contains(&name))
+        view.site.data_of(name).is_some_and(|data| is_meant(&data))
+            && !all().any(|keeper| keeper.backs_up().contains(&name))
     });
     unprotected.collect()
 }
@@ -99,7 +111,7 @@ pub fn undeclared_risk(cluster: &Cluster) -> Option<String> {
         return None;
     }
     let databases = Vec::from_iter(
-        without_backups(&View::new(cluster))
+        without_backups(&View::new(cluster), is_database)
             .into_iter()
             .map(name_of),
     );

@@ -37,7 +37,8 @@ fn volumes(plan: &Plan, report: &mut Report) {
         .collect();
     for (component, workload) in with_data {
         let (backups, named) = (&recovers.backups, variable(component));
-        let accept = format!("`.except(&{named}, \"the reason\")` if its data may be lost");
+        let accept =
+            format!("`.except(&{named}, \"the reason\")` to the claim, if its data may be lost");
         let fate = recovers.fates.get(component).copied();
         let (title, why, help) = match fate.unwrap_or(Fate::Unknown) {
             Fate::ComesBack | Fate::MayBeLost => continue,
@@ -49,14 +50,12 @@ fn volumes(plan: &Plan, report: &mut Report) {
             Fate::NotCopied => (
                 format!("the data of `{component}` has no backup"),
                 "could be backed up, but is not",
-                format!(
-                    "add `.of(&{named})` where `{backups}` is described; or add {accept} to the claim"
-                ),
+                format!("add `.of(&{named})` where `{backups}` is described; or add {accept}"),
             ),
             Fate::Unknown => (
                 format!("the data of `{component}` has no backup"),
                 "does not declare how its data is backed up",
-                format!("add {accept} to the claim; or implement `Component::data`"),
+                format!("add {accept}; or implement `Component::data`"),
             ),
         };
         let declared = plan.declared.get(&workload.name);

@@ -100,6 +100,7 @@ fn secrets(plan: &Plan, report: &mut Report) {
             let images = plan.workloads.iter().map(|own| own.image.location().0);
             let registries: BTreeSet<&str> = images.collect();
             let help = match registries.contains(login.registry.as_str()) {
+                true if plan.logins.iter().filter(|other| other.registry == login.registry).count() == 1 => "remove it until a pulled image comes from there: the hosts build those that have its name now".to_owned(),
                 true => "remove it: only the first login to a registry is used".to_owned(),
                 false => format!(
                     "remove it, or write a registry that images come from: {}",

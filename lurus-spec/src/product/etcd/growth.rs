@@ -44,9 +44,10 @@ pub(super) fn resizing(members: usize) -> Resizing {
             most: Some((
                 MostMembers::Count(spare),
                 Words::new(
-                    format!(
+                    match spare { 0 => "one member is no majority of the old ones, so etcd loses quorum when these stop: first remove them with `etcdctl member remove`, as `rollout` does on hosts".to_owned(),
+_ => format!(
                         "the remaining {members} are not a majority of the old members, so etcd loses quorum when these stop: remove at most {spare} in one change"
-                    ),
+                    ), },
                     format!(
                         "其余 {members} 个成员不足原有成员的多数，这些成员停止后将无法写入：每次变更最多移除 {spare} 个"
                     ),

@@ -118,7 +118,7 @@ impl SizeOptions<'_> {
             let hundreds = (memory.bytes() / Size::mib(3200).bytes()).clamp(2, 10);
             let connections = u32::try_from(hundreds * 100).expect("at most 1000");
             sizes.connections = Setting::new(connections, share.origin.clone());
-            let why = "one for each 32MiB of the memory in production, from 200 to 1000";
+            let why = "100 for each full 3200MiB of the memory in production, from 200 to 1000";
             sizes.explain("max_connections", connections, why, OF_MEMORY);
         }
     }

@@ -18,7 +18,7 @@ fail() {
 }
 
 nodes=$(briefly "$@" -e cluster nodes) || fail "$nodes"
-# Slots move, so the keys are chosen anew, among enough candidates to hit every shard.
+# Slots move, so the keys are chosen each time, among enough candidates to hit every shard.
 candidates=$(($(echo "$nodes" | grep -c master) * 16))
 slots=$(seq "$candidates" | sed 's/^/cluster keyslot client-probe:/' | briefly "$@") || fail "$slots"
 printf '%s\n' "$nodes" "$slots" | awk '
