@@ -387,7 +387,7 @@ impl Maintenance<'_> {
     fn units(&self, verb: &str, host: &HostState) -> Vec<String> {
         let services = self.plan().host_services.iter();
         let own = services.filter(|service| service.member.host.as_str() == host.name);
-        own.map(|service| Root(&host.name).run(&["systemctl", verb, &service.unit.to_string()]))
+        own.map(|service| Root(&host.name).run(&["systemctl", verb, service.unit]))
             .collect()
     }
 }

@@ -155,12 +155,16 @@ mod tests {
 
     #[test]
     fn a_seed_gives_one_list_of_untried_pairs() {
-        let known = || Known::read(Path::new("lists")).unwrap();
+        assert!(!Known::read(Path::new("lists")).unwrap().tried.is_empty());
+        let steps = parse_list(include_str!("../lists/interruptions.txt")).unwrap();
+        let known = || Known {
+            tried: steps.iter().flat_map(Step::pairs).collect(),
+            ..Known::default()
+        };
         let text = list(7, 12, known());
         assert_eq!(text, list(7, 12, known()));
         assert_ne!(text, list(8, 12, known()));
         let mut seen = known();
-        assert!(!seen.tried.is_empty());
         for step in &parse_list(&text).unwrap()[1..=12] {
             let is_new = seen.tried.insert(pair(step));
             assert!(is_new && !seen.fails(step), "{}", step.text);
