@@ -33,9 +33,12 @@ fn backed_up(view: &View<'_>, report: &mut Report) {
     for database in without_backups(view, has_value) {
         let name = name_of(database);
         let mut keepers = view.declared.iter().map(|(keeper, _)| *keeper);
-        let add = match keepers.find(|keeper| !keeper.backs_up().is_empty()) {
-            Some(keeper) => format!("`.of(&{})` to `{}`", variable(name), name_of(keeper)),
-            None => backups_for(name),
+        let help = match keepers.find(|keeper| !keeper.backs_up().is_empty()) {
+            Some(keeper) => format!("add `.of(&{})` to `{}`", variable(name), name_of(keeper)),
+            None => format!(
+                "add {}; or, if its data may be lost, write `.disposable()` on the cluster",
+                backups_for(name)
+            ),
         };
         report.push(
             BACKED_UP
@@ -45,9 +48,7 @@ fn backed_up(view: &View<'_>, report: &mut Report) {
                     "nothing can restore this",
                 )
                 .secondary(stated.clone(), accepted)
-                .help(format!(
-                    "add {add}; or, if its data may be lost, write `.disposable()` on the cluster"
-                )),
+                .help(help),
         );
     }
     for (keeper, _) in &view.declared {

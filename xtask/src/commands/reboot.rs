@@ -239,7 +239,7 @@ impl<'a> Survey<'a> {
             };
             problems.dedup();
         }
-        // The warnings of the hosts already name what has only one.
+        // The warnings of the hosts already name the groups that run on only one.
         observed.retain(|_, group| {
             group.running.iter().any(|one| {
                 group

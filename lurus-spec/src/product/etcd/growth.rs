@@ -18,6 +18,14 @@ use crate::words::Words;
 pub(super) fn resizing(members: usize) -> Resizing {
     let minority = members.saturating_sub(1) / 2;
     let spare = members.saturating_sub(1);
+    let too_many_leave = match spare {
+        0 => String::from(
+            "one member is no majority of the old ones, so etcd loses quorum when these stop: first remove them with `etcdctl member remove`, as `rollout` does on hosts",
+        ),
+        _ => format!(
+            "the remaining {members} are not a majority of the old members, so etcd loses quorum when these stop: remove at most {spare} in one change"
+        ),
+    };
     Resizing {
         joining: Some(MemberSteps {
             steps: Words::new(
@@ -44,10 +52,7 @@ pub(super) fn resizing(members: usize) -> Resizing {
             most: Some((
                 MostMembers::Count(spare),
                 Words::new(
-                    match spare { 0 => "one member is no majority of the old ones, so etcd loses quorum when these stop: first remove them with `etcdctl member remove`, as `rollout` does on hosts".to_owned(),
-_ => format!(
-                        "the remaining {members} are not a majority of the old members, so etcd loses quorum when these stop: remove at most {spare} in one change"
-                    ), },
+                    too_many_leave,
                     format!(
                         "其余 {members} 个成员不足原有成员的多数，这些成员停止后将无法写入：每次变更最多移除 {spare} 个"
                     ),

@@ -80,7 +80,8 @@ fn groups(view: &View<'_>, report: &mut Report) {
             report.push(
                 GROUPS
                     .error(format!(
-                        "each group of `{name}` has {members} members, but only {hosts} host{}", if hosts == 1 { "" } else { "s" }
+                        "each group of `{name}` has {members} members, but only {hosts} host{}",
+                        if hosts == 1 { "" } else { "s" }
                     ))
                     .primary(
                         citus.replicas_or_default().origin,
