@@ -46,6 +46,7 @@ use crate::env_file::EnvFile;
 use crate::lane::Lane;
 use crate::program::{ON_HOST, rest};
 use crate::score::Score;
+use crate::service::postgres::RECONNECTING;
 use crate::service::{self, Offer, Service, Victim, Writer};
 use crate::{images, patience};
 
@@ -389,6 +390,9 @@ impl Field {
         for post in posts.chain([self.client_post()]).collect::<Vec<_>>() {
             let listed: Vec<Listed> = agent::ask(&post, &Ask::Lanes).await?;
             for listed in listed {
+                if listed.key.ends_with(RECONNECTING) && self.options.partial.is_none() {
+                    continue;
+                }
                 let place = listed.place;
                 let offer = Offer {
                     key: listed.key.clone(),

@@ -6,7 +6,7 @@
 mod etcd;
 mod https;
 mod jetstream;
-mod postgres;
+pub(crate) mod postgres;
 mod redis_cluster;
 
 use std::net::SocketAddr;

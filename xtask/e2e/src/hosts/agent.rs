@@ -252,6 +252,9 @@ impl HostClients {
             return Ok(Vec::new());
         }
         let mut offers = service.lanes(Hazard::Killed).await?;
+        if let Service::Postgres(postgres) = service {
+            offers.extend(postgres.reconnecting_lanes(Hazard::Killed));
+        }
         if !outside {
             let own = &self.options.own;
             offers.retain(|offer| offer.door.is_none_or(|door| own.contains(&door.ip())));

@@ -14,6 +14,7 @@ use crate::lane::{self, Lane};
 use crate::patience;
 use crate::score::show;
 use crate::service::Service;
+use crate::service::postgres::RECONNECTING;
 use crate::table::table;
 
 /// When `status` is asked: before a failover has removed the cause.
@@ -46,6 +47,7 @@ impl Field {
             "notifications",
             "status names it",
             "longest pause",
+            "for new connections",
             "writes lost",
             "failed requests",
         ];
@@ -57,7 +59,7 @@ impl Field {
         &mut self,
         failure: Failure,
         inbox: &mut Agent,
-    ) -> Result<Option<[String; 6]>> {
+    ) -> Result<Option<[String; 7]>> {
         let step = failure
             .to_possible_value()
             .map(|value| value.get_name().to_owned())
@@ -124,6 +126,12 @@ impl Field {
             .filter(|lane| !affected.iter().any(|host| lane.is_on(host)));
         let (requests, writes): (Vec<&Lane>, Vec<&Lane>) =
             lanes.partition(|lane| matches!(self.services[lane.service], Service::Https(_)));
+        let (reconnecting, writes): (Vec<&Lane>, Vec<&Lane>) = writes
+            .into_iter()
+            .partition(|lane| lane.key.ends_with(RECONNECTING));
+        let refused = reconnecting
+            .iter()
+            .map(|lane| lane.ledger().longest_pause(during.0, during.1));
         let pauses = writes.iter().map(|lane| {
             (
                 lane.ledger().longest_pause(during.0, during.1),
@@ -138,6 +146,7 @@ impl Field {
                 .max()
                 .map(|(pause, store)| format!("{} ({store})", show(pause)))
                 .unwrap_or_default(),
+            refused.max().map(show).unwrap_or_default(),
             self.lost().saturating_sub(lost_before).to_string(),
             requests
                 .iter()

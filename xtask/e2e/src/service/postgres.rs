@@ -45,6 +45,7 @@ pub struct Postgres {
 pub struct Writer {
     lane: String,
     answer: Answer,
+    reconnects: bool,
     client: Following<Door>,
 }
 
@@ -76,6 +77,9 @@ const ROLE: &str = "COPY (SELECT CASE WHEN pg_is_in_recovery() THEN 'replica' EL
 
 /// The replication lag that triggers the alert.
 const LAG: Duration = Duration::from_secs(30);
+
+/// Ends the key of a lane that opens a new connection for each write.
+pub(crate) const RECONNECTING: &str = ", reconnecting";
 
 /// The lane of the first use.
 const EXERCISE: &str = "exercise";
@@ -133,28 +137,48 @@ impl Postgres {
     }
 
     pub fn lanes(&self, hazard: Hazard) -> Vec<Offer> {
+        let ways = self.ways().into_iter();
+        ways.map(|(member, config)| self.offer(member, config, hazard, false))
+            .collect()
+    }
+
+    /// They bypass the pool, whose open connections would hide a server that accepts no new ones.
+    pub fn reconnecting_lanes(&self, hazard: Hazard) -> Vec<Offer> {
+        let balancers = self.entry.write.iter();
+        balancers
+            .map(|member| self.offer(member, self.config(member.address), hazard, true))
+            .collect()
+    }
+
+    fn offer(
+        &self,
+        member: &AddressedMember,
+        config: Config,
+        hazard: Hazard,
+        reconnects: bool,
+    ) -> Offer {
         let answer = match hazard {
             Hazard::Killed if !self.entry.synchronous => Answer::Unconfirmed,
             Hazard::Killed | Hazard::Stopped => Answer::Acknowledged,
         };
-        let offer = |(member, config): (&AddressedMember, Config)| Offer {
-            key: member.address.to_string(),
-            title: format!("{} through {}", self.entry.component, named(member)),
+        let suffix = if reconnects { RECONNECTING } else { "" };
+        let key = format!("{}{suffix}", member.address);
+        let door = Door {
+            component: self.entry.component.clone(),
+            config,
+            trust: self.trust.clone(),
+        };
+        Offer {
+            title: format!("{} through {}{suffix}", door.component, named(member)),
             door: Some(member.address.socket()),
             writer: super::Writer::Postgres(Writer {
-                lane: self.lane(&member.address.to_string()),
+                lane: self.lane(&key),
                 answer,
-                client: Following::new(
-                    Door {
-                        component: self.entry.component.clone(),
-                        config,
-                        trust: self.trust.clone(),
-                    },
-                    &self.trust,
-                ),
+                reconnects,
+                client: Following::new(door, &self.trust),
             }),
-        };
-        self.ways().into_iter().map(offer).collect()
+            key,
+        }
     }
 
     pub async fn leader(&self, inside: &impl Inside) -> Result<Victim> {
@@ -322,7 +346,9 @@ impl Writer {
         client
             .execute_typed(INSERT, &[(&self.lane, Type::TEXT), (&id, Type::INT8)])
             .await?;
-        self.client.keep(client);
+        if !self.reconnects {
+            self.client.keep(client);
+        }
         Ok(self.answer)
     }
 }
