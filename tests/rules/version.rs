@@ -59,6 +59,13 @@ fn database(pins: Vec<(Name, Image)>) -> Cluster {
     cluster
 }
 
+#[test]
+fn a_bug_is_not_fixed_by_a_downgrade() {
+    let cluster = database(vec![(name!("etcd"), image!("quay.io/coreos/etcd:v3.6.4"))]);
+    let text = super::drawn(&crate::compiled::described(&cluster));
+    assert!(text.contains("write `quay.io/coreos/etcd:v3.6."), "{text}");
+}
+
 /// A new PostgreSQL below an image whose tag still says the former one.
 pub(crate) fn l1415() -> Cluster {
     database(vec![(name!("postgres"), image!("postgres:17.12-bookworm"))])

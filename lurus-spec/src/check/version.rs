@@ -207,23 +207,21 @@ fn faults(view: &View<'_>, report: &mut Report) {
                 postgres().faults[0].fixed.join("`, `-postgres")
             ));
         }
-        if let Some(first) = run.program.first_good(&run.version) {
+        if let Some(first) = run.program.first_good(&run.version)
+            && let Some(image) = run.program.first_good_image(&run.pin.written)
+        {
+            let is_upgrade = Version::parse(run.program.good).is_some_and(|good| good >= first);
             let first = first.to_string();
             let major = |tag: &str| {
                 let numbers = tag.trim_start_matches('v').split('.');
                 numbers.map(str::to_owned).next()
             };
-            finding = finding.help(if major(&first) == major(run.program.good) {
+            finding = finding.help(if is_upgrade && major(&first) == major(run.program.good) {
                 let instead = instead(&run);
                 format!("{instead}; {first} is the first release without such a bug")
             } else {
-                // Data may not fit another major version.
-                let written = &run.pin.written;
-                let tag = written.tag();
-                let v = if tag.starts_with('v') { "v" } else { "" };
-                let others = tag.trim_start_matches('v');
-                let others = others.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
-                format!("write `{}:{v}{first}{others}`", written.repository())
+                // Data may not fit another major version, or an older release.
+                format!("write `{image}`")
             });
         }
         report.push(finding);

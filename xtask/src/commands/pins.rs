@@ -88,9 +88,15 @@ impl Known {
             let does = wrap(&does, "        ", WIDTH);
             known.text += &format!("    {style}{fixed}{style:#}\n{does}");
         }
-        if known.to_do && !program.good.is_empty() {
-            let good = format!("write `{}:{}`", image.repository(), program.good);
-            known.text += &wrap(&good, "    ", WIDTH);
+        let is_upgrade =
+            Version::parse(program.good).map(|good| good > version || program.doubts(&version));
+        let advised = match is_upgrade {
+            Some(true) => Some(format!("{}:{}", image.repository(), program.good)),
+            Some(false) => program.first_good_image(image),
+            None => None,
+        };
+        if let Some(advised) = advised.filter(|_| known.to_do) {
+            known.text += &wrap(&format!("write `{advised}`"), "    ", WIDTH);
         }
         known
     }
@@ -211,6 +217,12 @@ mod tests {
             to_do && text.contains("support of PostgreSQL 16 has ended"),
             "{text}"
         );
+    }
+
+    #[test]
+    fn no_downgrade_is_advised() {
+        let (text, _) = known("quay.io/coreos/etcd:v3.6.4", "2026-12-18");
+        assert!(text.contains("write `quay.io/coreos/etcd:v3.6."), "{text}");
     }
 
     #[test]
