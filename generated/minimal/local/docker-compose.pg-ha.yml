@@ -403,7 +403,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "e1e29a8c2abb34a7"
+      lurus.config: "67ab878ad42b2c0e"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -471,7 +471,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "38e01c5ef099fd85"
+      lurus.config: "465558042d4e189d"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -539,7 +539,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "da9004640f4da1ca"
+      lurus.config: "4a42dbb5c59baf40"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:

@@ -403,7 +403,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-1
-      lurus.config: "25f2b7e6132a9889"
+      lurus.config: "f897832da6a63e4a"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -471,7 +471,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-2
-      lurus.config: "8ea682bbd1225680"
+      lurus.config: "f4a00284f281c46a"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -539,7 +539,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-3
-      lurus.config: "7da3333dcdc19c58"
+      lurus.config: "e5d6fc0235d95915"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:

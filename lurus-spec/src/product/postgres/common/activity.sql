@@ -16,6 +16,7 @@ SELECT count(*) > 0 AS has_statistics, min(extnamespace::regnamespace::text) AS 
 SELECT round(total_exec_time::numeric / 1000, 1) AS "total s", calls, round(mean_exec_time::numeric, 1) AS "mean ms", datname AS database,
   left(regexp_replace(query, '\s+', ' ', 'g'), 70) AS query
 FROM :schema.pg_stat_statements JOIN pg_database ON oid = dbid WHERE datname <> 'postgres' AND userid <> 10 AND query NOT LIKE 'SELECT lo_unlink(lo_create(%'
+  AND query NOT LIKE 'DO % RAISE ''the database is read-only''%'
 ORDER BY total_exec_time DESC LIMIT 10;
 \else
 \echo 'For the statements with the most time in total, add .extension("pg_stat_statements") to the first database.'
