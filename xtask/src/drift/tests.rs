@@ -401,7 +401,9 @@ fn a_host_that_is_out_of_service_is_named() {
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_running_or_unfinished_rollout_is_named() {
     let site = Site::new();
-    let before = format!("mkdir {STATE}/before");
+    let first = format!("touch {STATE}/first");
+    site.finds(&first, "a rollout on node-1 is unfinished", ROLLOUT);
+    let before = format!("rm {STATE}/first; mkdir {STATE}/before");
     site.finds(&before, "a rollout on node-1 is unfinished", ROLLOUT);
     let pending = format!("touch {STATE}/pending");
     site.finds(&pending, "the set-up of node-1 is unfinished", ROLLOUT);

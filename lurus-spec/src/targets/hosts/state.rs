@@ -80,7 +80,10 @@ impl Hosts {
             ),
             ("reboot", format!("test -e {}", Hosts::reboot_mark(plan))),
             ("pending", format!("test -e {state}/pending")),
-            ("before", format!("test -e {state}/before")),
+            (
+                "before",
+                format!("test -e {state}/before -o -e {state}/first"),
+            ),
         ];
         commands.extend(task::question(plan, host).map(|question| ("tasks", question)));
         commands.push(("containers", containers(plan)));
