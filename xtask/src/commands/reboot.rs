@@ -150,7 +150,7 @@ struct Survey<'a> {
 }
 
 impl<'a> Survey<'a> {
-    /// Fails unless all `named` hosts answer.
+    /// Fails unless all `named` hosts answer, and at least one.
     fn of(workspace: &Workspace, cluster: &'a Running, named: &[String]) -> Result<Self, Failure> {
         let (plan, name) = (&cluster.plan, cluster.plan.folder.as_str());
         if cluster.on == On::Local {
@@ -169,7 +169,9 @@ impl<'a> Survey<'a> {
                 known.join(", ")
             )));
         }
-        let lost = silent.iter().filter(|(host, _)| named.contains(host));
+        let lost = silent
+            .iter()
+            .filter(|(host, _)| hosts.is_empty() || named.contains(host));
         refuse(
             lost.map(|(host, why)| format!("{host} does not answer: {why}"))
                 .collect(),

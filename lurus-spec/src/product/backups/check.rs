@@ -113,6 +113,7 @@ after some Patroni failovers.
 The backup image is built on the one that the inventory calls `postgres`, also where no PostgreSQL runs. It gets the programs
 that back up Redis and NATS from their Debian images, in the release at the beginning of the tag that they run: 7.2.17 for
 `redis:7.2.17-alpine`. With `redis:alpine` it would have no `redis-cli`, and no backup would ever be made.
+From Redis 8.4 on, those programs need a `postgres` image of Debian trixie.
 
 Write the line that the finding names into `spec/images.toml`, and build the image before you start members with it. This rule does
 not check components that name their own image with `.image(…)`.",

@@ -19,11 +19,17 @@ pub(super) fn resizing(members: usize) -> Resizing {
     let minority = members.saturating_sub(1) / 2;
     let spare = members.saturating_sub(1);
     let too_many_leave = match spare {
-        0 => String::from(
+        0 => Words::new(
             "one member is no majority of the old ones, so etcd loses quorum when these stop: first remove them with `etcdctl member remove`, as `rollout` does on hosts",
+            "一个成员不足原有成员的多数，这些成员停止后将无法写入：先用 `etcdctl member remove` 把它们移出集群，主机上的 `rollout` 就是这样做的",
         ),
-        _ => format!(
-            "the remaining {members} are not a majority of the old members, so etcd loses quorum when these stop: remove at most {spare} in one change"
+        _ => Words::new(
+            format!(
+                "the remaining {members} are not a majority of the old members, so etcd loses quorum when these stop: remove at most {spare} in one change"
+            ),
+            format!(
+                "其余 {members} 个成员不足原有成员的多数，这些成员停止后将无法写入：每次变更最多移除 {spare} 个"
+            ),
         ),
     };
     Resizing {
@@ -49,15 +55,7 @@ pub(super) fn resizing(members: usize) -> Resizing {
                 "before it stops, remove it with `etcdctl member remove`, one member at a time; the runbook has the steps",
                 "在停止它之前，先用 `etcdctl member remove` 把它移出集群，逐个成员进行；步骤见运维手册",
             ),
-            most: Some((
-                MostMembers::Count(spare),
-                Words::new(
-                    too_many_leave,
-                    format!(
-                        "其余 {members} 个成员不足原有成员的多数，这些成员停止后将无法写入：每次变更最多移除 {spare} 个"
-                    ),
-                ),
-            )),
+            most: Some((MostMembers::Count(spare), too_many_leave)),
         },
     }
 }
