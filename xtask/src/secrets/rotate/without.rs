@@ -129,3 +129,25 @@ impl RunningCluster<'_> {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_host_that_answers_counts_as_empty() {
+        let compiled = lurus_spec::ir::compile(&crate::fixture::cluster("shop")).unwrap();
+        let plan = &compiled.plans["hosts"];
+        let empty = |first: u8, second: u8| {
+            let mut shell = Shell::new(".".into(), plan);
+            shell.prelude += &format!(
+                "sleep() {{ :; }}; ssh() {{ [ $1 = node-2 ] || return {first}; return {second}; }}\n"
+            );
+            empty_hosts(plan, &shell, &[])
+        };
+        assert_eq!(empty(0, 1), ["node-2"]);
+        assert!(empty(0, 255).is_empty());
+        // A cluster that runs nowhere has no host to catch up from.
+        assert!(empty(1, 1).is_empty());
+    }
+}
