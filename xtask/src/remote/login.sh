@@ -1,5 +1,6 @@
 # shellcheck shell=sh
 # Commands for hosts are written for a POSIX shell with sudo, and their output is parsed. This adapts them to other logins.
+# Each `exit` names its status: called from a trap, a bare one has the status from before the trap.
 
 # ssh [OPTION…] HOST COMMAND…
 # shellcheck disable=SC2086
@@ -10,10 +11,10 @@ ssh() (
         shift
     done
     quirks=''
-    case $1 in -*) ;; *) [ $# = 1 ] || quirks=$(login_quirks "$1") || exit ;; esac
+    case $1 in -*) ;; *) [ $# = 1 ] || quirks=$(login_quirks "$1") || exit $? ;; esac
     if [ -z "$quirks" ]; then
         plain_ssh $options "$@"
-        exit
+        exit $?
     fi
 
     host=$1 filter=''
@@ -37,7 +38,7 @@ login_quirks() (
     known=$LURUS_RUN_DIR/${inventory_id:?}.$1+quirks
     if [ -e "$known" ]; then
         read -r quirks <"$known" && echo "$quirks"
-        exit
+        exit $?
     fi
     reply=$(mktemp "$known.XXXXXX") || exit 255
     status=0 quirks=''

@@ -65,3 +65,15 @@ fn a_host_is_probed_once() {
     );
     assert_eq!(output.stdout, b"xxx");
 }
+
+/// That is where the script of `--plan` releases its lock.
+#[test]
+fn a_call_works_in_the_exit_trap_of_a_script_that_failed() {
+    for profile in [":", "echo Welcome"] {
+        let output = run(
+            profile,
+            "ssh host true; trap 'ssh host echo unlocked && echo yes' EXIT; exit 1",
+        );
+        assert_eq!(output.stdout, b"unlocked\nyes\n", "{profile}");
+    }
+}
