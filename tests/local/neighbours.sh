@@ -34,7 +34,7 @@ taken() {
     said 'overlaps the Docker network other'
     said 'overlaps the route to 10.1.0.77/32 on vpn'
     [ -z "$(owned ps --all)$(owned network ls)" ] || fail "something was started"
-    expect 'the whole cluster cannot start' without_rust sh "$folder/secrets.sh"
+    expect 'The whole cluster cannot start' without_rust sh "$folder/secrets.sh"
 }
 
 advice_followed() {
