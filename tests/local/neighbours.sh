@@ -14,7 +14,7 @@ folder=$work/generated/shop-staging/local
 records() { "$@" >"$work/said" 2>&1; }
 sql() { lurus psql shop-staging --on local -- -Atc "$1"; }
 # Runs the request that `up` has printed.
-page() { no_proxy='*' sh -c "$(grep -o 'curl .*' "$work/said") --silent --show-error"; }
+page() { no_proxy='*' sh -c "$(grep -o 'curl --insecure --resolve .*' "$work/said") --silent --show-error"; }
 
 # The repository is one from before `local` ranges, and the machine reaches its hosts through a VPN.
 taken() {
