@@ -93,6 +93,7 @@ pub mod __private {
     pub use std::vec::Vec;
 
     pub use crate::check::production::undeclared_risk;
+    pub use crate::check::version::first_good_image;
     pub use crate::model::public::{
         PublicAddress, bracketed, is_public, public_addresses, with_public,
     };

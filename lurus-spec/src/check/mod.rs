@@ -76,7 +76,6 @@ mod port;
 mod private;
 mod reference;
 mod target;
-mod version;
 mod written;
 
 pub mod loss;
@@ -84,6 +83,7 @@ pub mod loss;
 pub(crate) mod plain;
 
 pub(crate) mod production;
+pub(crate) mod version;
 
 pub mod plan;
 

@@ -208,7 +208,7 @@ fn faults(view: &View<'_>, report: &mut Report) {
             ));
         }
         if let Some(first) = run.program.first_good(&run.version)
-            && let Some(image) = run.program.first_good_image(&run.pin.written)
+            && let Some(image) = first_good_image(run.program, &run.pin.written)
         {
             let is_upgrade = Version::parse(run.program.good).is_some_and(|good| good >= first);
             let first = first.to_string();
@@ -226,4 +226,17 @@ fn faults(view: &View<'_>, report: &mut Report) {
         }
         report.push(finding);
     }
+}
+
+/// The image with the release of [`Program::first_good`] in its tag.
+pub fn first_good_image(program: &Program, image: &Image) -> Option<String> {
+    let first = program.first_good(&Version::of(image)?)?;
+    let v = if image.tag().starts_with('v') {
+        "v"
+    } else {
+        ""
+    };
+    let variant =
+        image.tag()[v.len()..].trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
+    Some(format!("{}:{v}{first}{variant}", image.repository()))
 }

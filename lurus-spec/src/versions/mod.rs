@@ -213,20 +213,6 @@ impl Program {
             .filter(|fixed| fixed > version && is_good(fixed))
             .min()
     }
-
-    /// The image with the release of [`Self::first_good`] in its tag.
-    #[doc(hidden)]
-    pub fn first_good_image(&self, image: &Image) -> Option<String> {
-        let first = self.first_good(&Version::of(image)?)?;
-        let v = if image.tag().starts_with('v') {
-            "v"
-        } else {
-            ""
-        };
-        let variant =
-            image.tag()[v.len()..].trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
-        Some(format!("{}:{v}{first}{variant}", image.repository()))
-    }
 }
 
 impl ReleaseLine {

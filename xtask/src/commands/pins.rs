@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
 
 use clap::Args;
+use lurus_spec::__private::first_good_image;
 use lurus_spec::literal::Image;
 use lurus_spec::versions::{Program, Version};
 
@@ -92,7 +93,7 @@ impl Known {
             Version::parse(program.good).map(|good| good > version || program.doubts(&version));
         let advised = match is_upgrade {
             Some(true) => Some(format!("{}:{}", image.repository(), program.good)),
-            Some(false) => program.first_good_image(image),
+            Some(false) => first_good_image(program, image),
             None => None,
         };
         if let Some(advised) = advised.filter(|_| known.to_do) {
