@@ -15,6 +15,7 @@ mod step;
 pub(crate) mod time;
 mod without;
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::time::Instant;
 
@@ -340,20 +341,22 @@ impl<'a> Run<'a> {
         if self.cluster.on == On::K3s && !steps.iter().any(must_be_finished) {
             return Ok(());
         }
-        let steps = steps.iter().filter(|step| step.effect != Effect::Restart);
-        let acts = steps.flat_map(|step| step.acts(&Values::new()).unwrap_or_default());
-        let named = acts.filter(|(pick, ..)| *pick == Pick::Named);
         let plan = &self.cluster.plan;
-        let members = Vec::from_iter(named.filter_map(|(_, name, _)| plan.member(&name)));
-        let on = |host: &'_ str| {
-            Vec::from_iter(members.iter().filter(|(_, one)| one.host.as_str() == host))
-        };
-        let can_spare = |host: &str| {
-            self.has_way_around()
-                && on(host)
-                    .iter()
-                    .all(|(group, _)| without::can_spare(plan, group))
-        };
+        // The attached steps read the backups, without naming their member.
+        let is_restored =
+            journals.unfinished.is_some() && !steps.iter().any(|step| step.is_attached);
+        // Whether the steps can do without each host on which they name a member.
+        let mut named = BTreeMap::new();
+        for step in steps.iter().filter(|step| step.effect != Effect::Restart) {
+            let may_skip = is_restored && without::is_follow_up(plan, self.automation, step);
+            for (pick, name, _) in step.acts(&Values::new()).unwrap_or_default() {
+                if let Some((group, member)) = plan.member(&name).filter(|_| pick == Pick::Named) {
+                    *named.entry(member.host.as_str()).or_insert(true) &=
+                        may_skip || without::can_spare(plan, group);
+                }
+            }
+        }
+        let can_spare = |host: &str| self.has_way_around() && named.get(host) != Some(&false);
         let is_silent = journals.remote_hosts().is_empty();
         let mut absent = journals.absent.clone();
         if self.has_way_around() {
@@ -364,7 +367,8 @@ impl<'a> Run<'a> {
             absent.extend(empty.map(|host| (host.to_owned(), format!("{host} is empty"))));
         }
         absent.retain(|(host, _)| {
-            is_silent || !(on(host).is_empty() || self.without.contains(host) && can_spare(host))
+            let is_left_out = self.without.contains(host) && can_spare(host);
+            is_silent || named.contains_key(host.as_str()) && !is_left_out
         });
         let hosts = Vec::from_iter(absent.iter().map(|(host, _)| host.as_str()));
         let advice = if is_silent {

@@ -93,7 +93,7 @@ impl<'a> Lines<'a> {
     }
 
     /// Kubernetes runs members on hosts that ssh does not reach.
-    fn is_down(&self, member: &Member) -> bool {
+    pub(super) fn is_down(&self, member: &Member) -> bool {
         self.cluster.on == On::Hosts && self.down.iter().any(|host| host == member.host.as_str())
     }
 

@@ -9,6 +9,7 @@ use lurus_spec::targets::hosts::quoted;
 
 use super::Run;
 use super::lines::{FUNCTIONS, Lines, Placed};
+use super::without::is_follow_up;
 use crate::deploy::checks::{When, health_check};
 use crate::deploy::missed::can_be_checked;
 use crate::deploy::restart::{Reason, Restart, RollingRestart};
@@ -63,6 +64,16 @@ impl<'a> Steps<'a> {
             why,
             is_unknown: false,
         };
+        if is_follow_up(plan, self.run.automation, step) {
+            let members = self.lines().placed(step, values).map_err(refused)?;
+            if members.iter().any(|own| self.lines().is_down(own.1)) {
+                eprint(&format!(
+                    "{WARNING}skipped, because its host is down:{WARNING:#} {}\n",
+                    step.title
+                ));
+                return Ok(());
+            }
+        }
         let lines = match step.effect {
             Effect::Restart => {
                 let members = self.lines().placed(step, values).map_err(refused)?;

@@ -1,8 +1,8 @@
 //! A procedure while hosts are down. Steps give the first member of a replicated store a part of its own, so another one stands in for it.
 
 use lurus_spec::ir::Plan;
-use lurus_spec::plan::automation::Values;
-use lurus_spec::plan::{Member, Workload};
+use lurus_spec::plan::automation::{AutomatedStep, Automation, Effect, Values};
+use lurus_spec::plan::{Act, Member, Workload};
 
 use super::Run;
 use crate::deploy::journal::Journal;
@@ -19,6 +19,21 @@ pub(super) fn note(values: &mut Values, without: &[String]) {
 /// Whether steps can do without a member: it is an application, or gets its data from the others when it returns.
 pub(super) fn can_spare(plan: &Plan, group: &Workload) -> bool {
     is_replicated(plan, group) || group.connections.is_some() && group.volumes.is_empty()
+}
+
+/// Whether a step is the new backup at the end of a restore. The data is back without it, and its host may have taken the backups along.
+pub(super) fn is_follow_up(plan: &Plan, automation: &Automation, step: &AutomatedStep) -> bool {
+    let is_job_of_another = |(_, name, act): &(_, _, Act)| {
+        let component = plan.member(name).map(|(group, _)| group.component.as_str());
+        matches!(act, Act::Repeat) && component != Some(&automation.subject)
+    };
+    let acts = step.acts(&Values::new()).unwrap_or_default();
+    automation.verb == "restore"
+        && automation.steps.last() == Some(step)
+        && step.effect == Effect::Change
+        && automation.steps.iter().any(super::must_be_finished)
+        && !acts.is_empty()
+        && acts.iter().all(is_job_of_another)
 }
 
 fn is_replicated(plan: &Plan, group: &Workload) -> bool {
@@ -56,7 +71,7 @@ pub(super) fn has_lost_its_progress(run: &Run<'_>, journal: &Journal) -> bool {
     // Once the others have been seen healthy, they have its data, and clients have written since.
     let is_shared = run.steps()[..journal.done]
         .iter()
-        .any(|step| step.effect == super::Effect::Healthy);
+        .any(|step| step.effect == Effect::Healthy);
     run.steps().iter().any(super::stops_members)
         && !is_shared
         && stores.any(|group| {
@@ -72,6 +87,18 @@ pub(super) fn has_lost_its_progress(run: &Run<'_>, journal: &Journal) -> bool {
 mod tests {
     use super::*;
     use crate::fixture::template::TEMPLATE;
+
+    #[test]
+    fn only_the_new_backup_follows_up_on_a_restore() {
+        let plan = &TEMPLATE.compiled[0].plans["hosts"];
+        let mut found = Vec::new();
+        for (_, automation) in plan.details.automations() {
+            let steps = automation.steps.iter();
+            let steps = steps.filter(|step| is_follow_up(plan, automation, step));
+            found.extend(steps.map(|step| format!("{}: {}", automation.subject, step.title)));
+        }
+        assert_eq!(found, ["pg: make a new backup"]);
+    }
 
     #[test]
     fn the_first_member_that_is_up_swaps_its_steps_with_the_first() {
