@@ -10,6 +10,7 @@ mod postgres_keep;
 mod postgres_major;
 mod postgres_push;
 mod redis_changes;
+mod redis_fail_back;
 mod redis_form;
 mod redis_replicas;
 mod redis_stop;

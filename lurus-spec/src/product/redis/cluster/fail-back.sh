@@ -8,6 +8,12 @@ client=$*
 # shellcheck disable=SC2086
 ask() { timeout 5 $client -e -p "$port" "$@" </dev/null; }
 is() { ask info replication | grep -q "^$1"; }
+links() { ask cluster links 2>/dev/null | grep -cx "$1"; }
+
+# Votes come over the links that the peers open, which takes seconds after a pod's restart. After a lost election, each further
+# attempt pauses the master's writes in vain, until four node timeouts have passed. A dead peer never connects.
+end=$(($(date +%s) + 20))
+until is role:master || [ "$(links from)" -ge "$(links to)" ] || [ "$(date +%s)" -ge "$end" ]; do sleep 1; done
 
 end=$(($(date +%s) + 60))
 until is role:master; do
