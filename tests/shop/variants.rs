@@ -70,6 +70,8 @@ pub(crate) fn cluster(variant: &str) -> Cluster {
             let web = Service::new("web", ImageRef::new("web")).reference();
             let edge = Nginx::new("edge")
                 .on(ALL)
+                .compress()
+                .buffer_on_disk()
                 .certificate(Certificate::new("web").covers("shop.example.com"));
             edge.serves(VirtualHost::new("shop.example.com").route("/", web.http()))
         }),
