@@ -435,12 +435,12 @@ pub const COMMON_OPTIONS: [OptionDoc; 6] = [
         name: "open_to",
         ty: "Cidr",
         default: Some("none"),
-        cost: OptionCost::Nothing,
+        cost: OptionCost::Reload,
         needs: None,
         entrusted: false,
         call: Some(r#".open_to("10.9.0.0/16")"#),
         values: &[],
-        doc: "A network outside the cluster that may connect to its client port. Each call adds one. An edge is open to everyone without it, and with it only to these networks and to operators. On local Docker, ports are open to that machine only.",
+        doc: "A network outside the cluster that may connect to its client port, if it has one. Each call adds one. An edge is open to everyone without it, and with it only to these networks and to operators. On local Docker, ports are open to that machine only.",
     },
 ];
 

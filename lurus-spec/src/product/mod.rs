@@ -144,12 +144,12 @@ pub const BUILT_IN: &[BuiltIn] = &[
     ),
     BuiltIn::of::<redis::Redis>(
         redis::RULES,
-        "832MiB: 1.5 times `max_memory` and 64MiB, or 256MiB with replicas",
+        "832MiB: 1.5 times `max_memory` and 64MiB, or 256MiB with replicas; 64MiB more with TLS",
         &[redis::RedisRef::MANUAL, EndpointRef::MANUAL],
     ),
     BuiltIn::of::<redis::RedisCluster>(
         redis::RULES_OF_CLUSTER,
-        "1600MiB: 1.5 times `max_memory` and 64MiB",
+        "1600MiB: 1.5 times `max_memory` and 64MiB; 64MiB more with TLS",
         &[redis::RedisClusterRef::MANUAL, EndpointRef::MANUAL],
     ),
     BuiltIn::of::<service::Service>(

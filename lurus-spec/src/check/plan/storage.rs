@@ -35,8 +35,7 @@ sends its clients to other servers, PostgreSQL writes a checkpoint, and Redis wa
 period is not longer than the time that the program's own settings allow for this, every clean shutdown may turn into a
 crash: clients see errors, and the next start needs crash recovery.
 
-Shorten the setting that lets the program take so long, such as `.lame_duck(…)` for NATS. A component of your own sets
-both times in `Stop`: raise `grace`.",
+A component of your own sets both times in `Stop`: raise `grace`, or shorten the setting that lets the program take so long.",
     source: "Docker's stop timeout: SIGKILL follows it; nats-server, lame duck mode; PostgreSQL, shutdown checkpoint",
     check: Check::Planned(stops_in_time),
 };

@@ -37,9 +37,10 @@ use receiver::Channel;
 pub struct Alertmanager {
     meta: Meta,
     /// Where notifications go. Each receiver gets every alert that has at least the severity it asks for.
+    /// A change that adds or removes no secret costs only a reload.
     #[option(
         each = "receiver",
-        cost = "reload",
+        cost = "recreate",
         plain,
         call = r#".receiver(Receiver::slack("oncall"))"#,
         values(Receiver, Severity)

@@ -88,7 +88,7 @@ pub struct HaProxy {
     #[option(default_value = "8404", cost = "recreate")]
     stats_port: Option<Setting<Port>>,
     /// Maximum number of concurrent clients per instance. Further clients wait until one disconnects.
-    #[option(default_value = "2000", cost = "reload", plain)]
+    #[option(default_value = "2000", cost = "recreate", plain)]
     max_connections: Option<Setting<u32>>,
     /// Maximum number of connections per instance to the primary. Further clients wait in its queue.
     #[option(

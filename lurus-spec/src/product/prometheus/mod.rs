@@ -68,7 +68,11 @@ pub struct Prometheus {
     #[option(default_value = "15s", cost = "reload")]
     scrape_interval: Option<Setting<Duration>>,
     /// Scrape timeout: how long a target may take to respond, at most the scrape interval.
-    #[option(default = "10s, or the interval when that is shorter", cost = "reload")]
+    #[option(
+        default = "10s, or the interval when that is shorter",
+        cost = "reload",
+        call = r#".scrape_timeout("10s")"#
+    )]
     scrape_timeout: Option<Setting<Duration>>,
     /// The team's own rules, in Prometheus rule files. The servers evaluate them together with the
     /// rules of the components.

@@ -19,7 +19,7 @@ Use the values of the component, and join them with text where the program wants
     .env("API_URL", api.url())
     .env("DB_HOST", pg.primary().host())
     .env("DB_PORT", pg.primary().port())
-    .env("QUEUE", "redis://:" + cache.password() + "@" + cache.host() + ":" + cache.port())
+    .env("QUEUE", cache.if_tls("rediss", "redis") + "://:" + cache.password() + "@" + cache.host() + ":" + cache.port())
 
 For a service that is added later, write `Service::named("web").url()`."#,
     source: "the meaning of a flow: connections without one are not allowed",

@@ -48,7 +48,7 @@ fn check_interface(text: &str) -> Result<(), LiteralError> {
 }
 
 /// A virtual IP address in front of an edge. Either keepalived puts it on one of several hosts at a time, or a
-/// provider's load balancer holds it.
+/// provider's load balancer holds it. It runs no container, so `.image` and `.memory` have no effect, and an external one needs no `.on`.
 #[derive(Component, Clone, Debug)]
 #[component(kind = "vip")]
 pub struct Vip {

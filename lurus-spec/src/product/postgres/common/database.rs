@@ -232,7 +232,7 @@ impl SqlDatabase {
     }
 
     /// How its text sorts: `en_US.UTF-8`, `C.UTF-8`, `C`, or an ICU locale such as `de-DE`. Unless set, it sorts by code point.
-    /// Only a new database can get another locale, so `gen` refuses a change.
+    /// Only a new database can get another locale, so `gen` refuses a change. Citus always has `C.UTF-8`.
     #[must_use]
     #[track_caller]
     pub fn locale(mut self, locale: impl Into<Input<Locale>>) -> Self {
@@ -243,7 +243,7 @@ impl SqlDatabase {
     }
 
     /// The existing database from which it moves in, as in `postgresql://mover@old.example.com:5432/shop`. `secrets` asks for the
-    /// password, and the runbook has the steps ("Move in"). Adding or removing it costs a rolling restart.
+    /// password, and the runbook has the steps ("Move in"). It needs `Patroni`. Adding or removing it costs a rolling restart.
     #[must_use]
     #[track_caller]
     pub fn source(mut self, url: impl Into<Input<SourceUrl>>) -> Self {

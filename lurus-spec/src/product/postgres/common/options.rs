@@ -34,7 +34,7 @@ macro_rules! with_servers {
             )]
             pub(super) parameters: Vec<Setting<ServerParameter>>,
             /// Maximum number of simultaneous connections to each member, not counting replication.
-            #[option(default = "200, or with `memory_share` up to 1000", cost = "procedure", plain)]
+            #[option(default = "200, or with `memory_share` up to 1000", cost = "procedure", plain, call = ".max_connections(200)")]
             pub(super) max_connections: Option<Setting<u32>>,
             /// The memory of each member, as a share of its smallest host. Buffers, connections, parallel workers, autovacuum and planner
             /// costs then follow the memory, the cores and the kind of disk. A written `.memory(…)` or parameter wins.
@@ -45,7 +45,7 @@ macro_rules! with_servers {
             )]
             pub(super) memory_share: Option<Setting<crate::product::HostShare>>,
             /// Disk space for the data and the WAL of each member, in bytes. The limits of the WAL follow from it. Nothing enforces it.
-            #[option(default = "20GiB", cost = "restart", call = r#".disk("200GiB")"#)]
+            #[option(default = "20GiB, with fixed limits for the WAL", cost = "restart", call = r#".disk("200GiB")"#)]
             pub(super) disk: Option<Setting<crate::literal::Size>>,
             /// The same, as a share of the smallest disk of its hosts. A written `.disk(…)` wins.
             #[option(

@@ -24,6 +24,7 @@ use crate::words::Words;
 pub(super) use check::NOTHING_PLACED;
 
 /// PostgreSQL as a service: an address outside the cluster, with its databases and the role that may use them.
+/// It has no members, so it refuses `.on`, `.network`, `.image`, `.memory` and `.open_to`.
 ///
 /// The role and the databases must exist already: nothing creates them. The role's password is the one that it has at the
 /// service, and may contain any characters; `secrets` says where to enter it. Connections to the service leave the cluster.
@@ -33,13 +34,13 @@ pub(super) use check::NOTHING_PLACED;
 pub struct ManagedPostgres {
     meta: Meta,
     /// The host name for writes.
-    #[option(default = "none", cost = "reload")]
+    #[option(default = "none", cost = "recreate")]
     host: Option<Setting<DomainName>>,
     /// The host name for reads that may return slightly stale data.
-    #[option(default = "the host name for writes", cost = "reload")]
+    #[option(default = "the host name for writes", cost = "recreate")]
     read_host: Option<Setting<DomainName>>,
     /// The port, for writes and for reads.
-    #[option(default_value = "5432", cost = "reload")]
+    #[option(default_value = "5432", cost = "recreate")]
     port: Option<Setting<Port>>,
     /// A database that exists at the service.
     #[option(each = "database", default = "none", cost = "reload")]
@@ -55,7 +56,7 @@ pub struct ManagedPostgres {
     max_connections: Option<Setting<u32>>,
     /// Whether clients verify the service's certificate and host name. If not, connections are encrypted, but clients
     /// accept any server that answers.
-    #[option(default_value = "true", cost = "reload", plain)]
+    #[option(default_value = "true", cost = "recreate", plain)]
     verify: Option<Setting<bool>>,
     /// The file on each host with the service's CA certificates. Programs that connect without a pool need the
     /// file at the same path.

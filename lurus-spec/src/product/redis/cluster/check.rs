@@ -59,7 +59,7 @@ const MEMORY_IS_ENOUGH: Rule = Rule {
 copy-on-write duplicates every modified memory page. Replication buffers are not counted either. If the limit is too \
 low, the member is OOM-killed just when the cluster is busiest.
 
-The memory limit must be at least 1.5 times `max_memory` plus 64 MiB. That is the default, so leave `.memory` out. \
+The memory limit must be at least 1.5 times `max_memory` plus 64 MiB. The default is enough, so leave `.memory` out. \
 Writes during a full synchronization are buffered too, in up to half of the memory between `max_memory` and the limit. \
 If the buffer overflows, the replica is disconnected and starts over: raise the limit for write-heavy workloads.
 

@@ -78,7 +78,7 @@ pub struct RedisCluster {
     )]
     placements: Vec<Setting<Placement>>,
     /// Memory for the data of one member (`maxmemory`). The container's memory limit defaults to
-    /// 1.5 times this value plus 64 MiB.
+    /// 1.5 times this value plus 64 MiB. TLS adds 64 MiB.
     #[option(default_value = "1GiB", cost = "procedure")]
     max_memory: Option<Setting<Size>>,
     /// The eviction policy: what a member does when it reaches `max_memory`.

@@ -32,7 +32,7 @@ const MEMORY: Rule = Rule {
 `maxmemory` counts only the data. While Redis rewrites its append-only file, copy-on-write duplicates every \
 modified memory page. If the limit is too low, the server is OOM-killed just when it is busiest.
 
-The memory limit must be at least 1.5 times `max_memory` plus 64 MiB. That is the default, so leave `.memory` out. \
+The memory limit must be at least 1.5 times `max_memory` plus 64 MiB. The default is enough, so leave `.memory` out. \
 With many writes, twice `max_memory` is safer.
 
 A server uses up to 4 MiB of `max_memory` itself, plus 16 MiB for the replication backlog if it has replicas. With \

@@ -43,7 +43,7 @@ pub(in crate::product) use check::RULES;
 pub struct Redis {
     meta: Meta,
     /// Memory for the data (`maxmemory`). The container's memory limit defaults to 1.5 times this value plus buffers: 64 MiB, or with
-    /// replicas an eighth of this value, but at least 256 MiB.
+    /// replicas an eighth of this value, but at least 256 MiB. TLS adds 64 MiB.
     #[option(default_value = "512MiB", cost = "recreate")]
     max_memory: Option<Setting<Size>>,
     /// The eviction policy: what the server does when it reaches `max_memory`.
