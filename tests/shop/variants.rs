@@ -125,6 +125,7 @@ pub(crate) fn cluster(variant: &str) -> Cluster {
             shop.add(
                 Nats::new("nats")
                     .on(ALL)
+                    .max_file_store("1GiB")
                     .stream(Stream::new("EVENTS").subject("events.>").max_bytes("64MiB")),
             );
             let vip = Vip::new("vip", ip!("10.0.0.100")).on(ALL).interface("eth0");
