@@ -21,11 +21,9 @@ fi
 # The configuration of each stream, on a line of its own.
 there=$(printf '%s\n' "$answer" | sed 's/{"config":{/\n&/g' | sed -n 's/^{"config":\(.*\),"created":.*/\1/p')
 
-described=' '
 while [ $# -gt 0 ]; do
   name=$1 configuration=$2
   shift 2
-  described="$described$name "
   own=$(printf '%s\n' "$there" | grep "^{\"name\":\"$name\",")
   [ -n "$own" ] || differs 'is not there' CREATE "$name" "$configuration"
   while [ -n "$1" ]; do
@@ -40,15 +38,4 @@ while [ $# -gt 0 ]; do
     shift
   done
   shift
-done
-
-printf '%s\n' "$there" | sed -n 's/^{"name":"\([A-Za-z0-9_-]*\)",.*/\1/p' | while read -r name; do
-  case $name in
-  # Programs create these by themselves, for keys, objects and devices.
-  KV_* | OBJ_* | MQTT_*) continue ;;
-  esac
-  case $described in
-  *" $name "*) ;;
-  *) differs 'is there, but not described' DELETE "$name" ;;
-  esac
 done
