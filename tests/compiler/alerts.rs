@@ -82,6 +82,38 @@ fn every_alert_has_a_case_that_fires_it_and_one_that_does_not() {
     }
 }
 
+#[test]
+fn only_described_replicas_are_missed() {
+    let missed = |kind: &str, replicas: u32| {
+        let mut cluster = on_nodes("small");
+        let etcd = cluster.add(Etcd::new("etcd").on(NODES));
+        let hosts = NODES.into_iter().take(replicas as usize + 1);
+        let haproxy = HaProxy::new("haproxy").on(NODES);
+        let haproxy = match kind {
+            "patroni" => {
+                let pg = Patroni::new("pg").on(hosts).etcd(&etcd);
+                haproxy.postgres(&cluster.add(pg.database("orders")))
+            }
+            "citus" => {
+                let pg = Citus::new("pg").on(NODES).replicas(replicas).etcd(&etcd);
+                haproxy.postgres(&cluster.add(pg.database("orders")))
+            }
+            _ => haproxy.postgres(&cluster.add(Streaming::new("pg").on(hosts).database("orders"))),
+        };
+        cluster.add(haproxy);
+        let checked = check(&cluster).unwrap_or_else(|report| panic!("{report:#?}"));
+        ["HAProxyNoReplica", "PatroniNoSyncStandby"].map(|name| {
+            let groups = checked.declarations.values().flat_map(|of| &of.rule_groups);
+            let mut alerts = groups.flat_map(|group| &group.alerts);
+            alerts.any(|alert| alert.name == name)
+        })
+    };
+    for kind in ["patroni", "citus", "streaming"] {
+        assert_eq!(missed(kind, 0), [false, false], "{kind}");
+        assert_eq!(missed(kind, 1), [true, kind != "streaming"], "{kind}");
+    }
+}
+
 /// A value needs its unit, and changes the text of a message that is sent again. A label that the series lacks leaves a gap in
 /// the text.
 #[test]

@@ -315,7 +315,7 @@ impl Component for HaProxy {
                 ),
             )],
             metrics: vec![observe::metrics(name)],
-            rule_groups: vec![observe::rules(self)],
+            rule_groups: vec![observe::rules(self, site)],
             dashboards: vec![observe::dashboard(name)],
             survival: vec![survival],
             ..Declaration::default()

@@ -1,8 +1,10 @@
 //! Metrics, alerts and the dashboard of HAProxy and of the servers behind it.
 
+use crate::component::Site;
 use crate::component::observe::{Alert, Dashboard, Metrics, Panel, RuleGroup, Severity, Unit};
 use crate::literal::{Duration, Name};
 use crate::product::haproxy::{Balanced, HaProxy, STATS};
+use crate::product::postgres::has_replicas;
 use crate::product::postgres::observe::line;
 
 pub(super) fn metrics(name: &Name) -> Metrics {
@@ -21,7 +23,7 @@ const WRITES: &[(&str, &str)] = &[
     ("proxy", "postgres_rw"),
 ];
 
-pub(super) fn rules(haproxy: &HaProxy) -> RuleGroup {
+pub(super) fn rules(haproxy: &HaProxy, site: &Site<'_>) -> RuleGroup {
     let reach = match haproxy.postgres {
         Some(_) => {
             "cannot reach the database through it. Check its logs. It starts even without a database"
@@ -43,8 +45,8 @@ pub(super) fn rules(haproxy: &HaProxy) -> RuleGroup {
                 "Applications on {{{{ $labels.host }}}} {reach}, so the most likely cause is an invalid configuration."
             ),
         ));
-    let group = match haproxy.postgres {
-        Some(_) => of_databases(group),
+    let group = match &haproxy.postgres {
+        Some(postgres) => of_databases(group, has_replicas(site, &postgres.value)),
         None => group,
     };
     let balanced = haproxy.balanced.iter().map(|set| &set.value);
@@ -91,7 +93,7 @@ fn capitals(proxy: &str) -> String {
     words.collect()
 }
 
-fn of_databases(group: RuleGroup) -> RuleGroup {
+fn of_databases(group: RuleGroup, has_replicas: bool) -> RuleGroup {
     let backend = "haproxy_backend_status{$job,instance=\"a\",proxy=\"postgres_rw\",state=\"UP\"}";
     let server = |proxy: &str, server: &str| {
         format!(
@@ -100,7 +102,7 @@ fn of_databases(group: RuleGroup) -> RuleGroup {
     };
     let replica = server("postgres_ro", "x");
     let (first, second) = (server("postgres_rw", "x"), server("postgres_rw", "y"));
-    group
+    let group = group
         .alert(
             Alert::new(
                 "HAProxyNoPrimary",
@@ -115,7 +117,11 @@ fn of_databases(group: RuleGroup) -> RuleGroup {
             )
             .fires(&[(backend, "0x60")], &[WRITES, &[("state", "UP")]].concat())
             .silent(&[(backend, "1x60")]),
-        )
+        );
+    if !has_replicas {
+        return group;
+    }
+    group
         .alert(
             Alert::new(
                 "HAProxyNoReplica",

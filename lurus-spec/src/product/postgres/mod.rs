@@ -17,6 +17,7 @@ use std::any::Any;
 
 use crate::component::{Lowering, Site};
 use crate::literal::Name;
+use crate::model::ComponentRef as _;
 
 pub use citus::{Citus, CitusRef};
 pub(in crate::product) use common::REFERENCE;
@@ -53,6 +54,18 @@ pub(super) fn sizes_of(site: &Site<'_>, name: &Name) -> Option<common::Sizes> {
 }
 
 /// The servers of a component, for the password of somebody else who logs in there; `None` if they run outside of the cluster.
+/// Whether the primary that clients connect to is described with a replica.
+pub(super) fn has_replicas(site: &Site<'_>, postgres: &PostgresRef) -> bool {
+    let mut all = site.described.components.iter();
+    let Some(component) = all.find(|other| other.meta().name.value == *postgres.name()) else {
+        return false;
+    };
+    match (component.as_ref() as &dyn Any).downcast_ref::<Citus>() {
+        Some(citus) => citus.members_of_group() > 1,
+        None => component.meta().hosts().len() > 1,
+    }
+}
+
 pub(super) fn rotated(pg: &PostgresRef, lowering: &Lowering<'_>) -> Option<rotation::Servers> {
     let members = lowering.endpoint(&pg.members())?;
     let (group, _) = members.group()?;

@@ -138,7 +138,7 @@ impl Citus {
         &declaration.groups[..servers]
     }
 
-    fn members_of_group(&self) -> usize {
+    pub(super) fn members_of_group(&self) -> usize {
         let replicas = self.replicas_or_default().value;
         usize::try_from(replicas).map_or(usize::MAX, |replicas| replicas.saturating_add(1))
     }

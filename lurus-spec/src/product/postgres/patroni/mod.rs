@@ -222,6 +222,7 @@ impl Patroni {
         what: Words,
         exporter: Option<&Name>,
     ) {
+        let has_sync_standby = self.is_synchronous() && members.len() > 1;
         // They vote in the store, not among themselves.
         let members = Group {
             peer_ports: vec![SQL.into(), REST.into()],
@@ -245,7 +246,7 @@ impl Patroni {
         let called = outside.filter_map(|etcd| etcd.value.called_by(group));
         declaration.calls.extend(called);
         archive::declare(declaration, &self.meta, site, group);
-        let rules = observe::rules(group, self.is_synchronous(), &self.store(site));
+        let rules = observe::rules(group, has_sync_standby, &self.store(site));
         declaration.metrics.push(observe::metrics(group));
         declaration.rule_groups.push(rules);
         let mut dashboard = Dashboard::new(group.as_str()).over(group, observe::panels());
