@@ -126,9 +126,13 @@ impl Postgres {
             let title = format!("{component}: {role} writes and {how} through {through}");
             steps.push((title, self.write_once(config, id).await));
         }
+        let source = match entry.members.len() {
+            1 => "the only member",
+            _ => "a replica",
+        };
         for member in &entry.read {
             let through = named(member);
-            let title = format!("{component}: {role} reads from a replica through {through}");
+            let title = format!("{component}: {role} reads from {source} through {through}");
             let what = "the rows are on a replica";
             let probe = async || self.read_replica(member.address, ways.len()).await;
             steps.push((title, patience::until(what, REPLICA, INTERVAL, probe).await));
@@ -284,7 +288,7 @@ impl Postgres {
     async fn read_replica(&self, address: LocalAddress, written: usize) -> Result<()> {
         let client = connect(&self.config(address), &self.trust).await?;
         ensure!(
-            in_recovery(&client).await?,
+            in_recovery(&client).await? || self.entry.members.len() == 1,
             "the primary answers where a replica is expected"
         );
         let found = select(&client, EXERCISE).await?.len();

@@ -58,7 +58,8 @@ pub(super) fn whole(cluster: &Cluster, names: &[&str], synchronous: bool) -> Res
         );
     }
     let mut members = cluster.members.iter();
-    let is_safe = !synchronous || members.any(|member| member.role.ends_with("_standby"));
+    let needs_standby = synchronous && names.len() > 1;
+    let is_safe = !needs_standby || members.any(|member| member.role.ends_with("_standby"));
     ensure!(is_safe, "no standby is synchronous");
     Ok(())
 }
