@@ -55,6 +55,23 @@ fn whole(vip: Vip, edge: &NginxRef) -> Vip {
     vip.leads_to(edge).interface("eth0")
 }
 
+/// `keepalived -t` of 2.3 refuses a unicast keyword without peers.
+#[test]
+fn a_single_host_has_no_peers() {
+    let (mut cluster, vip) = with(|edge| {
+        let vip = Vip::new("vip", ip!("10.0.0.100")).network(APP);
+        whole(vip.on([NODES[0]]), edge)
+    });
+    cluster.omit(&vip, "local");
+    let text = file(
+        &cluster,
+        "hosts/node-1/system/etc/keepalived/keepalived.conf",
+    );
+    assert!(!text.contains("unicast"), "{text}");
+    let firewall = file(&cluster, "hosts/node-1/system/etc/nftables.conf");
+    assert!(!firewall.contains("protocol 112"), "{firewall}");
+}
+
 #[test]
 fn priorities_are_distinct_and_in_the_order_of_hosts() {
     let cluster = edge(whole);
