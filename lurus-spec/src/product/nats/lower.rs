@@ -36,7 +36,7 @@ pub(super) struct Configuration {
     sync_interval: String,
     lame_duck: String,
     lame_duck_grace: String,
-    /// Variables that hold the quoted route URLs, one per server.
+    /// Variables that hold the quoted route URLs, one per server. A standalone server has none.
     routes: Vec<String>,
     tls: Option<tls::Served>,
 }
@@ -158,7 +158,8 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
         ),
     ]);
     let mut routes = Vec::new();
-    for (index, peer) in (1..).zip(lowering.peers(name, ROUTE)) {
+    let peers = nats.is_clustered().then(|| lowering.peers(name, ROUTE));
+    for (index, peer) in (1..).zip(peers.unwrap_or_default()) {
         let variable = format!("NATS_ROUTE_{index}");
         let url = format!("nats://route:{route}@{peer}");
         env.insert(checked(&variable), quoted(&url));
@@ -260,7 +261,12 @@ fn membership(nats: &Nats, lowering: &Lowering<'_>) -> Option<Membership> {
     // One line, as a plan shows it. It is no file of the member, which may still have those of an older release.
     let script = include_str!("leave.sh").lines().map(str::trim);
     let script: Vec<&str> = script.filter(|line| !line.starts_with('#')).collect();
-    let command = ["sh", "-c", &script.join(" "), Membership::NAME];
+    let script = match nats.is_clustered() {
+        true => script.join(" "),
+        // The cluster ends, so replicas have nowhere to move.
+        false => "true".to_owned(),
+    };
+    let command = ["sh", "-c", &script, Membership::NAME];
     Some(Membership {
         joins: BTreeMap::new(),
         leaves: Order::new(&peers.first()?.name, command),

@@ -189,6 +189,11 @@ impl Nats {
         (all, remedies)
     }
 
+    /// A single server runs standalone: with a `cluster` block, JetStream would wait for a peer forever.
+    fn is_clustered(&self) -> bool {
+        self.meta.hosts().len() > 1
+    }
+
     fn task(&self) -> Name {
         self.meta.derive("streams")
     }
@@ -211,14 +216,18 @@ impl Component for Nats {
             (ROUTE, self.route_port_or_default()),
             (MONITOR, self.monitor_port_or_default()),
         ]
-        .map(|(name, port)| (name.into(), port.value, port.origin));
+        .into_iter()
+        .filter(|(name, _)| *name != ROUTE || self.is_clustered())
+        .map(|(name, port)| (name.into(), port.value, port.origin))
+        .collect::<Vec<_>>();
+        let route = self.is_clustered().then(|| ROUTE.into());
         let state = site.encryption(name);
         let servers = Group {
-            tls_ports: Vec::from_iter(state.is_used().then(|| ROUTE.into())),
+            tls_ports: Vec::from_iter(route.clone().filter(|_| state.is_used())),
             quorum: Some(Quorum {
                 of: "the JetStream meta group",
             }),
-            peer_ports: vec![ROUTE.into()],
+            peer_ports: Vec::from_iter(route),
             ready: Some(probe(MONITOR, "/healthz?js-server-only=true")),
             ..Group::new(
                 name.clone(),

@@ -65,7 +65,7 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
             )
             .says(
                 "NATS {{ $labels.instance }} is down",
-                "Clients have moved to the other servers. Streams work while a majority of their replicas is online. Check its \
+                "Clients have moved to the other servers, if there are any. Streams work while a majority of their replicas is online. Check its \
                  log{{ with $labels.host }} on {{ . }}{{ end }}.",
             )
             .fires(&[(up, "1x60")], &[ONE, &[("host", "h")]].concat())
@@ -118,25 +118,6 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
         )
         .alert(
             Alert::new(
-                "JetStreamNoMetaLeader",
-                Severity::Critical,
-                Duration::minutes(2),
-                "count by (job, cluster) (jetstream_server_total_streams{$job}) unless on (job, cluster) \
-                 count by (job, cluster) (jetstream_server_total_streams{$job,is_meta_leader=\"true\"})",
-            )
-            .says(
-                "NATS cluster {{ $labels.cluster }} has no JetStream meta leader",
-                "Streams cannot be created or moved, and a stream that loses its leader gets no new one. A majority of the servers is \
-                 down, or the servers cannot reach each other.",
-            )
-            .fires(
-                &[("jetstream_server_total_streams{$job,instance=\"a\",cluster=\"c\",is_meta_leader=\"false\"}", "3x60")],
-                &[("job", "$name"), ("cluster", "c")],
-            )
-            .silent(&[("jetstream_server_total_streams{$job,instance=\"a\",cluster=\"c\",is_meta_leader=\"true\"}", "3x60")]),
-        )
-        .alert(
-            Alert::new(
                 "JetStreamStorageFull",
                 Severity::Warning,
                 Duration::minutes(5),
@@ -169,6 +150,26 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
     if others == 0 {
         return group;
     }
+    let group = group
+        .alert(
+            Alert::new(
+                "JetStreamNoMetaLeader",
+                Severity::Critical,
+                Duration::minutes(2),
+                "count by (job, cluster) (jetstream_server_total_streams{$job}) unless on (job, cluster) \
+                 count by (job, cluster) (jetstream_server_total_streams{$job,is_meta_leader=\"true\"})",
+            )
+            .says(
+                "NATS cluster {{ $labels.cluster }} has no JetStream meta leader",
+                "Streams cannot be created or moved, and a stream that loses its leader gets no new one. A majority of the servers is \
+                 down, or the servers cannot reach each other.",
+            )
+            .fires(
+                &[("jetstream_server_total_streams{$job,instance=\"a\",cluster=\"c\",is_meta_leader=\"false\"}", "3x60")],
+                &[("job", "$name"), ("cluster", "c")],
+            )
+            .silent(&[("jetstream_server_total_streams{$job,instance=\"a\",cluster=\"c\",is_meta_leader=\"true\"}", "3x60")]),
+        );
     group.alert(
         Alert::new("NATSClusterSizeChanged", Severity::Critical, Duration::minutes(2), remotes)
             .says(

@@ -79,6 +79,16 @@ fn operators(nats: &Nats, servers: &[Name]) -> Rotation {
 /// Without the first step, the servers would be apart: streams took no messages for 10 seconds, and others were lost for half a
 /// minute.
 fn routes(nats: &Nats, servers: &[Name]) -> Rotation {
+    if !nats.is_clustered() {
+        return Rotation {
+            secret: nats.meta.secret("route-password"),
+            explains: Words::new(
+                "A single server has no routes, and only keeps this password for later. Clients reconnect after its restart.",
+                "单台服务器没有路由，只是保留该口令备用。服务器重启后，客户端会重新连接。",
+            ),
+            ..operators(nats, servers)
+        };
+    }
     Rotation {
         secret: nats.meta.secret("route-password"),
         explains: Words::new(

@@ -4,5 +4,6 @@ state=$(wget -q -T 5 -O - "http://$1/jsz")
 case $state in
 *"\"leader\": \"$2\""*) echo 'meta leader' ;;
 *'"leader": "'*) echo follower ;;
-*) echo 'no meta leader' ;;
+*'"meta_cluster"'*) echo 'no meta leader' ;;
+*) echo standalone ;;
 esac

@@ -408,3 +408,16 @@ fn messages_may_be_larger_than_the_default() {
         assert_eq!(errors(&with(three().max_payload(refused))).len(), 1);
     }
 }
+
+#[test]
+fn a_single_server_waits_for_no_peer() {
+    for state in [Encryption::Off, Encryption::Required] {
+        let mut cluster = cluster_of_six().development().encryption(state);
+        let nats = Nats::new("nats").on([NODES[0]]);
+        cluster.add(nats.stream(orders().replicas(1)));
+        cluster.add(Prometheus::new("prometheus").on([NODES[0]]));
+        let read = |name| file(&cluster, &format!("hosts/node-1/config/nats-1/nats/{name}"));
+        assert!(!read("nats.conf").contains("cluster {"));
+        assert!(!read("start.sh").contains("kill"));
+    }
+}
