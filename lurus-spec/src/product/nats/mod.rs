@@ -7,6 +7,7 @@
 mod check;
 mod comparison;
 mod copies;
+mod cost;
 mod leftover;
 mod lower;
 mod observe;
@@ -29,7 +30,7 @@ use crate::component::{
     place_task,
 };
 use crate::literal::{Duration, Name, Port, Size};
-use crate::model::{Described, Meta, Refused, Setting, Upgrade};
+use crate::model::{ChangeCosts, Described, Meta, Refused, Setting, Upgrade};
 use crate::plan::{ClientAccess, Comparison, Details, Encrypted, Procedure, Rotation, Workload};
 use crate::product::nats::leftover::LEFTOVERS;
 use crate::product::{never_back, probe};
@@ -302,6 +303,10 @@ impl Component for Nats {
 
     fn upgrades(&self) -> &'static [Upgrade] {
         const { &[never_back("nats")] }
+    }
+
+    fn change_costs(&self) -> ChangeCosts {
+        cost::change_cost
     }
 
     fn leftovers(&self) -> &'static [Leftover] {

@@ -61,6 +61,18 @@ fn check_subject(text: &str) -> Result<(), LiteralError> {
 }
 
 impl Subject {
+    /// Whether every message that matches the other subject matches this one.
+    pub(super) fn covers(&self, other: &Self) -> bool {
+        let (mut ours, mut theirs) = (self.as_str().split('.'), other.as_str().split('.'));
+        loop {
+            match (ours.next(), theirs.next()) {
+                (None, None) | (Some(">"), Some(_)) => return true,
+                (Some(a), Some(b)) if a == b || a == "*" && b != ">" => {}
+                (Some(_) | None, Some(_) | None) => return false,
+            }
+        }
+    }
+
     /// Whether a message could match both subjects (the server's `SubjectsCollide`).
     pub(super) fn meets(&self, other: &Self) -> bool {
         let (mut ours, mut theirs) = (self.as_str().split('.'), other.as_str().split('.'));

@@ -1,0 +1,136 @@
+//! Which changes endanger messages. Of the earlier description there is only the text in `settings.txt`.
+
+use crate::component::Detailed;
+use crate::literal::{Duration, Size};
+use crate::model::{ChangeCost, OptionCost};
+use crate::product::nats::Subject;
+
+const CHANGES_MODE: &str = "streams are lost between a standalone NATS server and a cluster; to keep them, \
+    stop their clients, run `cargo xtask backup` before this change, deploy it, \
+    and load that backup with `cargo xtask restore CLUSTER STORE --to TIME`";
+
+pub(super) fn change_cost(
+    option: &str,
+    before: Option<&str>,
+    after: Option<&str>,
+) -> Option<ChangeCost> {
+    let (before, after) = before.zip(after)?;
+    let told = match option {
+        "on" if before.contains(", ") != after.contains(", ") => Some(CHANGES_MODE),
+        "stream" => danger(&Recorded::parse(before)?, &Recorded::parse(after)?),
+        _ => return None,
+    };
+    let cost = match told {
+        Some(_) => OptionCost::DataDanger,
+        None => OptionCost::Nothing,
+    };
+    Some(ChangeCost { cost, told })
+}
+
+/// A stream, read back from `USAGE (usage.>, 3 replicas, 1GiB, for 1h)`.
+struct Recorded<'t> {
+    subjects: Vec<Subject>,
+    replicas: u32,
+    max_bytes: Size,
+    optional: Vec<&'t str>,
+}
+
+impl<'t> Recorded<'t> {
+    fn parse(text: &'t str) -> Option<Self> {
+        let details = Detailed::parse(text).details;
+        let subjects = details.iter().map_while(|word| word.parse().ok());
+        let subjects: Vec<Subject> = subjects.collect();
+        let mut rest = details.into_iter().skip(subjects.len());
+        Some(Self {
+            subjects,
+            replicas: rest.next()?.strip_suffix(" replicas")?.parse().ok()?,
+            max_bytes: rest.next()?.parse().ok()?,
+            optional: rest.collect(),
+        })
+    }
+
+    fn after(&self, prefix: &str) -> Option<&'t str> {
+        let mut details = self.optional.iter();
+        details.find_map(|detail| detail.strip_prefix(prefix))
+    }
+
+    fn max_age(&self) -> Option<Duration> {
+        self.after("for ")?.parse().ok()
+    }
+
+    fn has(&self, detail: &str) -> bool {
+        self.optional.contains(&detail)
+    }
+}
+
+/// How the change loses messages, if it does.
+fn danger(old: &Recorded<'_>, new: &Recorded<'_>) -> Option<&'static str> {
+    let is_captured = |subject| new.subjects.iter().any(|wider| wider.covers(subject));
+    let is_shorter = |age| old.max_age().is_none_or(|before| age < before);
+    let dangers = [
+        (
+            new.max_bytes < old.max_bytes || new.max_age().is_some_and(is_shorter),
+            "messages beyond the new limit are deleted at once",
+        ),
+        (
+            old.after("until ") != new.after("until "),
+            "another retention policy may delete messages at once, and the servers refuse a change to or from a work queue",
+        ),
+        (
+            !old.subjects.iter().all(is_captured),
+            "messages to the subjects that it loses are no longer stored",
+        ),
+        (
+            old.has("refuses when full") && !new.has("refuses when full"),
+            "when it is full, it deletes its oldest messages",
+        ),
+        (
+            new.replicas < old.replicas,
+            "the surplus replicas are deleted",
+        ),
+    ];
+    let mut dangers = dangers.into_iter();
+    dangers.find_map(|(applies, why)| applies.then_some(why))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::product::nats::{Discard, Retention, Stream};
+
+    fn is_danger(option: &str, before: &impl ToString, after: &impl ToString) -> bool {
+        let priced = change_cost(option, Some(&before.to_string()), Some(&after.to_string()));
+        priced.unwrap().cost == OptionCost::DataDanger
+    }
+
+    #[test]
+    fn a_stream_may_keep_more_but_not_less() {
+        let a = || Stream::new("A");
+        for (less, more) in [
+            (a(), a().subject("b.>").subject("a.>")),
+            (a().subject("a.*.new").subject("a.old"), a()),
+            (a().subject("a.*"), a()),
+            (a().replicas(1), a()),
+            (a(), a().max_bytes("2GiB")),
+            (a().max_age("1h"), a().max_age("1d")),
+            (a().max_age("1h"), a()),
+            (a(), a().discard(Discard::New)),
+        ] {
+            assert!(!is_danger("stream", &less, &more), "{less} → {more}");
+            assert!(is_danger("stream", &more, &less), "{more} → {less}");
+        }
+        assert!(is_danger(
+            "stream",
+            &a(),
+            &a().retention(Retention::Interest)
+        ));
+    }
+
+    #[test]
+    fn streams_do_not_follow_between_one_server_and_a_cluster() {
+        assert!(is_danger("on", &"a", &"a, b, c"));
+        assert!(is_danger("on", &"a, b, c", &"a"));
+        let grown = change_cost("on", Some("a, b, c"), Some("a, b, c, d, e"));
+        assert_eq!(grown, None);
+    }
+}
