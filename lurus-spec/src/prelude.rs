@@ -26,7 +26,7 @@ pub use crate::product::consul::Consul;
 pub use crate::product::etcd::Etcd;
 pub use crate::product::grafana::Grafana;
 pub use crate::product::haproxy::HaProxy;
-pub use crate::product::nats::{Discard, Nats, Retention, Stream};
+pub use crate::product::nats::{Discard, KeyValue, Nats, Retention, Stream};
 pub use crate::product::nginx::{Nginx, NginxRef, Route, VirtualHost};
 pub use crate::product::node_exporter::NodeExporter;
 pub use crate::product::pgbouncer::PgBouncer;

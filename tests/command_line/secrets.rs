@@ -259,8 +259,7 @@ case $1 in
   diff) exit 0 ;;
   exec)
     case $* in *route.sh) echo "$*:" $(cat) >> "$0.log" && exit ;; esac
-    echo '{"a":1,"cluster":{"name":"n","leader":"l","replicas":[{"name":"r","current":true,"a":1},{}]},"z":1}'
-    printf '%s\n' '"meta_cluster": {' '"name": "n",' '"leader": "l",' '"cluster_size": 3,' '{"status":"ok"}'
+    case $* in *check.sh*) echo ok ;; *) echo healthy ;; esac
     ;;
   apply | delete) echo "$*" >> "$0.log" ;;
 esac

@@ -64,9 +64,9 @@ new_contents() {
 drift() {
     sql "CREATE ROLE mallory LOGIN"
     # shellcheck disable=SC2016
-    inside nats sh /etc/nats/ask.sh app '$JS.API.STREAM.CREATE.BYHAND' '{"name":"BYHAND","subjects":["byhand"],"storage":"file","num_replicas":1}'
+    inside nats sh /etc/nats/ask.sh app '$JS.API.STREAM.UPDATE.EVENTS' '{"name":"EVENTS","subjects":["events.>"],"storage":"file","num_replicas":3}'
     inside pg patronictl -c /etc/patroni/patroni.yml edit-config --force -s maximum_lag_on_failover=2097152
-    for text in "role mallory is not described" "stream BYHAND is there, but not described" "setting maximum_lag_on_failover is 2097152"; do
+    for text in "role mallory is not described" "stream EVENTS has" "setting maximum_lag_on_failover is 2097152"; do
         refuses "$text" lurus status $cluster
     done
     # What the exporter reads. The members refresh it once a minute.

@@ -3,7 +3,8 @@
 use crate::component::{Check, Rule, View};
 use crate::literal::{Duration, Size};
 use crate::model::Setting;
-use crate::product::nats::{Nats, Stream};
+use crate::product::nats::asset::{Asset, DEFAULT_WINDOW, Expiry};
+use crate::product::nats::{Discard, Nats, Stream};
 use crate::report::{Diagnostic, Report};
 
 /// The rules of this product, by code.
@@ -26,7 +27,11 @@ rule, the task that creates the streams would fail on the running cluster, or tw
 overwrite each other at every run.
 
 Give each stream its own subjects: `orders.>` and `usage.>` do not overlap, `orders.>` and `orders.new` do. A stream \
-without `.subject(…)` captures all subjects below its name in lower case: `ORDERS` captures `orders.>`.",
+without `.subject(…)` captures all subjects below its name in lower case: `ORDERS` captures `orders.>`. The subjects of \
+one stream may not overlap either (error 10052). `*` and `>` are wildcards only as whole tokens.
+
+Clients keep the key-value bucket `NAME` in the stream `KV_NAME`, and an object store in `OBJ_NAME`. An ordinary stream of \
+such a name is in their way.",
     source: "nats-server v2.10, server/stream.go, checkStreamCfg and SubjectsCollide",
     check: Check::Described(streams_are_apart),
 };
@@ -58,7 +63,10 @@ message that is larger than `max_bytes` is rejected.
 All streams together may reserve at most `max_file_store` times the number of servers. A single stream may reserve at most \
 the `max_file_store` of one server. \
 Raise `.max_file_store(…)` or lower `.max_bytes(…)` of a stream. A message may have up to `.max_payload(…)`, which is \
-between 64 KiB and 8 MiB.",
+between 64 KiB and 8 MiB.
+
+A key-value bucket counts as a stream, and keeps 1 to 64 values of each key. A full work queue or interest stream with \
+`Discard::Old` deletes messages that have not been read.",
     source: "nats-server v2.10, server/stream.go StreamMaxReplicas = 5; server/jetstream_cluster.go selectPeerGroup",
     check: Check::Described(streams_fit),
 };
@@ -105,7 +113,10 @@ replicas.",
 const SERVER_MEMORY: Size = Size::mib(256);
 
 /// The most copies of a stream (`StreamMaxReplicas`).
-const MOST_COPIES: u32 = 5;
+pub(super) const MOST_COPIES: u32 = 5;
+
+/// The most values of a key that clients support.
+const LONGEST_HISTORY: u32 = 64;
 
 /// The range of `max_payload`. With less, the server's own API messages do not fit; above it, the server warns of poor performance.
 const PAYLOADS: [Size; 2] = [Size::of_bytes(64 * 1024), Size::mib(8)];
@@ -121,17 +132,87 @@ const SHORTEST_MEMORY: Duration = Duration::millis(100);
 
 fn streams_are_apart(view: &View<'_>, report: &mut Report) {
     for (nats, _) in view.all::<Nats>() {
-        for (at, second) in nats.streams.iter().enumerate() {
-            for first in &nats.streams[..at] {
+        let assets = nats.assets();
+        for (at, second) in assets.iter().enumerate() {
+            for first in &assets[..at] {
                 report.extend(meeting(first, second));
             }
+            check_own_subjects(second, report);
+        }
+        report.extend(nats.streams.iter().filter_map(reserved_name));
+    }
+}
+
+fn check_own_subjects(Setting { value, origin }: &Setting<Asset>, report: &mut Report) {
+    for (at, second) in value.subjects.iter().enumerate() {
+        if let Some(first) = value.subjects[..at]
+            .iter()
+            .find(|first| first.meets(second))
+        {
+            let help = if first.covers(second) {
+                format!("remove `.subject({:?})`", second.as_str())
+            } else if second.covers(first) {
+                format!("remove `.subject({:?})`", first.as_str())
+            } else {
+                "write one subject that covers both".to_owned()
+            };
+            report.push(
+                STREAMS_ARE_APART
+                    .error(format!("{value} has overlapping subjects"))
+                    .primary(
+                        origin.clone(),
+                        format!("`{first}` overlaps with `{second}`"),
+                    )
+                    .help(help),
+            );
+        }
+        if second.has_false_wildcard() {
+            report.push(
+                STREAMS_ARE_APART
+                    .warning(format!(
+                        "a subject of {value} has `*` or `>` inside a token"
+                    ))
+                    .primary(
+                        origin.clone(),
+                        format!("in `{second}`, that is no wildcard"),
+                    )
+                    .help("write the wildcard as a token of its own, as in `orders.*`"),
+            );
         }
     }
 }
 
-fn meeting(first: &Setting<Stream>, second: &Setting<Stream>) -> Option<Diagnostic> {
+fn reserved_name(Setting { value, origin }: &Setting<Stream>) -> Option<Diagnostic> {
+    let name = &value.name;
+    let (what, help) = match name.as_str().split_once('_')? {
+        ("KV", bucket) => (
+            "a key-value bucket",
+            format!("write `.bucket(KeyValue::new(\"{bucket}\"))` instead"),
+        ),
+        ("OBJ", _) => (
+            "an object store",
+            "remove the stream, and let the application create the object store".to_owned(),
+        ),
+        _ => return None,
+    };
+    let finding = STREAMS_ARE_APART
+        .warning(format!("stream `{name}` has the name of {what}"))
+        .primary(origin.clone(), "clients can neither open nor create that");
+    Some(finding.help(help))
+}
+
+fn meeting(first: &Setting<Asset>, second: &Setting<Asset>) -> Option<Diagnostic> {
     let (one, other) = (&first.value, &second.value);
-    if one.name == other.name {
+    if one.stream == other.stream && other.kind == "bucket" {
+        return Some(
+            STREAMS_ARE_APART
+                .error(format!("{other} is described twice"))
+                .primary(second.origin.clone(), "the second time")
+                .primary(first.origin.clone(), "the first time")
+                .help("remove or rename one of them"),
+        );
+    }
+    if one.stream == other.stream {
         let name = &one.name;
         return Some(
             STREAMS_ARE_APART
@@ -141,17 +222,15 @@ fn meeting(first: &Setting<Stream>, second: &Setting<Stream>) -> Option<Diagnost
                 .help("rename one of them, or write one stream with the subjects of both"),
         );
     }
-    let subjects = one.listens_to();
-    let (mine, theirs) = subjects.iter().find_map(|mine| {
-        let theirs = other.listens_to();
-        let theirs = theirs.into_iter().find(|theirs| mine.meets(theirs))?;
+    let (mine, theirs) = one.subjects.iter().find_map(|mine| {
+        let theirs = other.subjects.iter().find(|theirs| mine.meets(theirs))?;
         Some((mine, theirs))
     })?;
     Some(
         STREAMS_ARE_APART
             .error(format!(
                 "streams `{}` and `{}` have overlapping subjects",
-                one.name, other.name
+                one.stream, other.stream
             ))
             .primary(
                 second.origin.clone(),
@@ -217,16 +296,15 @@ fn streams_fit(view: &View<'_>, report: &mut Report) {
                     ),
             );
         }
+        check_limits(nats, report);
         let (mut reserved, mut each_fits) = (Size::of_bytes(0), true);
-        for Setting { value, origin } in &nats.streams {
-            let (stream, copies, size) = (&value.name, value.replicas, value.max_bytes);
+        for Setting { value, origin } in &nats.assets() {
+            let (kind, copies, size) = (value.kind, value.replicas, value.size());
             reserved = reserved.saturating_add(size.saturating_mul(copies.into()));
             if size.bytes() == 0 {
                 report.push(
                     STREAMS_FIT
-                        .error(format!(
-                            "stream `{stream}` would grow until the disk is full"
-                        ))
+                        .error(format!("{value} would grow until the disk is full"))
                         .primary(origin.clone(), "the servers read a size of 0 as no limit")
                         .help("write `.max_bytes(\"1GiB\")`"),
                 );
@@ -234,9 +312,7 @@ fn streams_fit(view: &View<'_>, report: &mut Report) {
             if (1..largest.bytes()).contains(&size.bytes()) {
                 report.push(
                     STREAMS_FIT
-                        .warning(format!(
-                            "stream `{stream}` rejects messages of {size} and more"
-                        ))
+                        .warning(format!("{value} rejects messages of {size} and more"))
                         .primary(origin.clone(), format!("a message may be up to {largest}"))
                         .help("write `.max_bytes(\"1GiB\")`"),
                 );
@@ -246,9 +322,7 @@ fn streams_fit(view: &View<'_>, report: &mut Report) {
             if copies == 2 && fits && view.cluster.survives.is_empty() {
                 report.push(
                     STREAMS_FIT
-                        .warning(format!(
-                            "stream `{stream}` stops when one of two servers fails"
-                        ))
+                        .warning(format!("{value} stops when one of two servers fails"))
                         .primary(
                             origin.clone(),
                             "both replicas are needed to store a message",
@@ -259,8 +333,8 @@ fn streams_fit(view: &View<'_>, report: &mut Report) {
             if !(1..=MOST_COPIES).contains(&copies) {
                 report.push(
                     STREAMS_FIT
-                        .error(format!("stream `{stream}` cannot have {copies} replicas"))
-                        .primary(origin.clone(), "a stream can have 1 to 5 replicas")
+                        .error(format!("{value} cannot have {copies} replicas"))
+                        .primary(origin.clone(), format!("a {kind} can have 1 to 5 replicas"))
                         .help("write `.replicas(3)`"),
                 );
             } else if !fits && servers > 0 {
@@ -268,7 +342,7 @@ fn streams_fit(view: &View<'_>, report: &mut Report) {
                 report.push(
                     STREAMS_FIT
                         .error(format!(
-                            "stream `{stream}` has more replicas than `{name}` has servers"
+                            "{value} has more replicas than `{name}` has servers"
                         ))
                         .primary(
                             origin.clone(),
@@ -276,17 +350,17 @@ fn streams_fit(view: &View<'_>, report: &mut Report) {
                         )
                         .primary(on, format!("{servers} servers"))
                         .help(format!(
-                            "name {copies} hosts in `.on(…)`, or write `.replicas(1)` on the stream"
+                            "name {copies} hosts in `.on(…)`, or write `.replicas(1)` on the {kind}"
                         )),
                 );
             }
             if size > store {
                 each_fits = false;
                 report.push(
-                    STREAMS_FIT.error(format!("stream `{stream}` does not fit on a server of `{name}`"))
+                    STREAMS_FIT.error(format!("{value} does not fit on a server of `{name}`"))
                         .primary(origin.clone(), format!("each replica may use {size}"))
                         .note(format!("each server has room for {store} (`max_file_store`)"))
-                        .help("raise `.max_file_store` of the servers, or lower `.max_bytes` of the stream"),
+                        .help(format!("raise `.max_file_store` of the servers, or lower `.max_bytes` of the {kind}")),
                 );
             }
         }
@@ -294,8 +368,8 @@ fn streams_fit(view: &View<'_>, report: &mut Report) {
         if reserved > room && each_fits && servers > 0 {
             let finding =
                 STREAMS_FIT.error(format!("the streams of `{name}` do not fit on its servers"));
-            let all = nats.streams.iter().rev().fold(finding, |finding, stream| {
-                let (copies, size) = (stream.value.replicas, stream.value.max_bytes);
+            let all = nats.assets().iter().rev().fold(finding, |finding, stream| {
+                let (copies, size) = (stream.value.replicas, stream.value.size());
                 finding.primary(
                     stream.origin.clone(),
                     format!("{copies} replicas of {size}"),
@@ -304,6 +378,43 @@ fn streams_fit(view: &View<'_>, report: &mut Report) {
             report.push(
                 all.note(format!("together they reserve {reserved}; {servers} servers have room for {store} each (`max_file_store`)"))
                     .help("raise `.max_file_store` of the servers, or lower `.max_bytes` of a stream"),
+            );
+        }
+    }
+}
+
+fn check_limits(nats: &Nats, report: &mut Report) {
+    for Setting { value, origin } in &nats.streams {
+        if value.is_queue() && value.discard == Some(Discard::Old) {
+            let name = &value.name;
+            report.push(
+                STREAMS_FIT
+                    .warning(format!(
+                        "stream `{name}` deletes unread messages when it is full"
+                    ))
+                    .primary(origin.clone(), "a queue holds only unacknowledged messages")
+                    .help("remove `.discard(Discard::Old)`, so that publishers get an error"),
+            );
+        }
+    }
+    for Setting { value, origin } in &nats.buckets {
+        if let Some(history) = value.history
+            && !(1..=LONGEST_HISTORY).contains(&history)
+        {
+            let name = &value.name;
+            report.push(
+                STREAMS_FIT
+                    .error(format!(
+                        "bucket `{name}` cannot keep {history} values of a key"
+                    ))
+                    .primary(
+                        origin.clone(),
+                        format!("must be from 1 to {LONGEST_HISTORY}"),
+                    )
+                    .help(format!(
+                        "write `.history({})`",
+                        history.clamp(1, LONGEST_HISTORY)
+                    )),
             );
         }
     }
@@ -340,12 +451,11 @@ fn single_copies_are_written(view: &View<'_>, report: &mut Report) {
         let Some(lost) = sync.forgets().filter(|_| nats.sync_interval.is_none()) else {
             continue;
         };
-        let streams = nats.streams.iter();
+        let streams = nats.assets().into_iter();
         for Setting { value, origin } in streams.filter(|stream| stream.value.replicas == 1) {
             report.push(
                 SINGLE_COPIES_ARE_WRITTEN.warning(format!(
-                        "stream `{}` loses acknowledged messages when its host loses power",
-                        value.name
+                        "{value} loses acknowledged messages when its host loses power"
                     ),
                 )
                 .primary(
@@ -353,7 +463,8 @@ fn single_copies_are_written(view: &View<'_>, report: &mut Report) {
                     format!("it has one replica, which is flushed to disk only every {lost}"),
                 )
                 .help(format!(
-                    "write `.replicas(3)` on the stream, `.sync_interval(\"always\")` on `{}`, or `.sync_interval(\"{lost}\")` there to accept the loss",
+                    "write `.replicas(3)` on the {}, `.sync_interval(\"always\")` on `{}`, or `.sync_interval(\"{lost}\")` there to accept the loss",
+                    value.kind,
                     nats.meta.name.value
                 )),
             );
@@ -363,8 +474,23 @@ fn single_copies_are_written(view: &View<'_>, report: &mut Report) {
 
 fn times_agree(view: &View<'_>, report: &mut Report) {
     for (nats, _) in view.all::<Nats>() {
+        for Setting { value, origin } in &nats.buckets {
+            let ttl = value.expiry.and_then(Expiry::limit);
+            if ttl.is_some_and(|ttl| ttl < SHORTEST_MEMORY) {
+                report.push(
+                    TIMES_AGREE
+                        .error(format!("the TTL of bucket `{}` is too short", value.name))
+                        .primary(
+                            origin.clone(),
+                            format!("the server requires at least {SHORTEST_MEMORY}"),
+                        )
+                        .help("write `.ttl(\"1s\")`, or `.never_expires()`"),
+                );
+            }
+        }
         for Setting { value, origin } in &nats.streams {
-            let (window, age) = (value.duplicate_window, value.max_age);
+            let window = value.duplicate_window.unwrap_or(DEFAULT_WINDOW);
+            let age = value.expiry.and_then(Expiry::limit);
             let refusal = if window < SHORTEST_MEMORY {
                 format!(
                     "its duplicate window is {window}; the server requires at least {SHORTEST_MEMORY}"

@@ -6,13 +6,17 @@ use crate::model::{Described as _, Encryption};
 use crate::plan::checked;
 use crate::product::nats::Nats;
 
-/// The streams of the description, and those on disk that programs create themselves, which nobody knows the size of.
+/// The streams and buckets of the description, and those on disk that programs create themselves, which nobody knows the size of.
 pub(super) fn data(nats: &Nats, state: Encryption) -> Data {
-    let streams = || nats.streams.iter().map(|stream| &stream.value);
-    let names: Vec<&str> = streams().map(|stream| stream.name.as_str()).collect();
-    let size = streams().fold(Size::of_bytes(0), |sum, stream| {
-        sum.saturating_add(stream.max_bytes)
-    });
+    let names = nats.stream_names();
+    let mut size = Size::of_bytes(0);
+    let mut described = Vec::new();
+    for asset in nats.assets() {
+        let asset = asset.value;
+        size = size.saturating_add(asset.size());
+        let keys = Vec::from_iter(asset.settings().into_iter().map(|(key, _)| key));
+        described.push(format!("{}:{}", asset.stream, keys.join(",")));
+    }
     let servers = nats.reference().servers();
     let authority = state
         .is_used()
@@ -31,6 +35,7 @@ pub(super) fn data(nats: &Nats, state: Encryption) -> Data {
                 Value::new([Part::Password(servers)]),
             ),
             (checked("NATS_STREAMS"), names.join(",").into()),
+            (checked("NATS_DESCRIBED"), described.join(" ").into()),
         ],
     };
     copier.env.extend(authority);

@@ -5,7 +5,7 @@ use crate::literal::{Duration, Size};
 use crate::model::{ChangeCost, OptionCost};
 use crate::product::nats::Subject;
 
-const CHANGES_MODE: &str = "streams are lost between a standalone NATS server and a cluster; to keep them, \
+const CHANGES_MODE: &str = "NATS starts empty after a change between one server and a cluster; to keep its streams, \
     stop their clients, run `cargo xtask backup` before this change, deploy it, \
     and load that backup with `cargo xtask restore CLUSTER STORE --to TIME`";
 
@@ -17,7 +17,7 @@ pub(super) fn change_cost(
     let (before, after) = before.zip(after)?;
     let told = match option {
         "on" if before.contains(", ") != after.contains(", ") => Some(CHANGES_MODE),
-        "stream" => danger(&Recorded::parse(before)?, &Recorded::parse(after)?),
+        "stream" | "bucket" => danger(&Recorded::parse(before)?, &Recorded::parse(after)?),
         _ => return None,
     };
     let cost = match told {
@@ -27,7 +27,7 @@ pub(super) fn change_cost(
     Some(ChangeCost { cost, told })
 }
 
-/// A stream, read back from `USAGE (usage.>, 3 replicas, 1GiB, for 1h)`.
+/// A stream or bucket, read back from `USAGE (usage.>, 3 replicas, 1GiB, for 1h)`.
 struct Recorded<'t> {
     subjects: Vec<Subject>,
     replicas: u32,
@@ -58,6 +58,10 @@ impl<'t> Recorded<'t> {
         self.after("for ")?.parse().ok()
     }
 
+    fn history(&self) -> Option<u32> {
+        self.after("history ")?.parse().ok()
+    }
+
     fn has(&self, detail: &str) -> bool {
         self.optional.contains(&detail)
     }
@@ -67,10 +71,24 @@ impl<'t> Recorded<'t> {
 fn danger(old: &Recorded<'_>, new: &Recorded<'_>) -> Option<&'static str> {
     let is_captured = |subject| new.subjects.iter().any(|wider| wider.covers(subject));
     let is_shorter = |age| old.max_age().is_none_or(|before| age < before);
+    let keeps_fewer = |values| old.history().is_some_and(|before| values < before);
+    let is_queue = new.after("until ").is_some();
+    let drops =
+        new.has("drops when full") || new.has("within its limits") && !new.has("refuses when full");
     let dangers = [
         (
-            new.max_bytes < old.max_bytes || new.max_age().is_some_and(is_shorter),
+            new.max_bytes < old.max_bytes
+                || new.max_age().is_some_and(is_shorter)
+                || new.history().is_some_and(keeps_fewer),
             "messages beyond the new limit are deleted at once",
+        ),
+        (
+            old.max_age().is_some() && new.max_age().is_none() && !new.has("never expires"),
+            "a setting that is no longer described stays, so messages still expire; write `.never_expires()`",
+        ),
+        (
+            old.after("until ").is_some() && !is_queue && !new.has("within its limits"),
+            "a setting that is no longer described stays, so acknowledged messages are still deleted; write `.retention(…)`",
         ),
         (
             old.after("until ") != new.after("until "),
@@ -81,7 +99,7 @@ fn danger(old: &Recorded<'_>, new: &Recorded<'_>) -> Option<&'static str> {
             "messages to the subjects that it loses are no longer stored",
         ),
         (
-            old.has("refuses when full") && !new.has("refuses when full"),
+            old.has("refuses when full") && drops,
             "when it is full, it deletes its oldest messages",
         ),
         (
@@ -96,7 +114,7 @@ fn danger(old: &Recorded<'_>, new: &Recorded<'_>) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::product::nats::{Discard, Retention, Stream};
+    use crate::product::nats::{Discard, KeyValue, Retention, Stream};
 
     fn is_danger(option: &str, before: &impl ToString, after: &impl ToString) -> bool {
         let priced = change_cost(option, Some(&before.to_string()), Some(&after.to_string()));
@@ -113,8 +131,8 @@ mod tests {
             (a().replicas(1), a()),
             (a(), a().max_bytes("2GiB")),
             (a().max_age("1h"), a().max_age("1d")),
-            (a().max_age("1h"), a()),
-            (a(), a().discard(Discard::New)),
+            (a().max_age("1h"), a().never_expires()),
+            (a().discard(Discard::Old), a().discard(Discard::New)),
         ] {
             assert!(!is_danger("stream", &less, &more), "{less} → {more}");
             assert!(is_danger("stream", &more, &less), "{more} → {less}");
@@ -124,6 +142,33 @@ mod tests {
             &a(),
             &a().retention(Retention::Interest)
         ));
+    }
+
+    #[test]
+    fn a_bucket_may_keep_more_but_not_less() {
+        let b = || KeyValue::new("b");
+        for (less, more) in [
+            (b().history(2), b().history(5)),
+            (b().ttl("1h"), b().never_expires()),
+        ] {
+            assert!(!is_danger("bucket", &less, &more), "{less} → {more}");
+            assert!(is_danger("bucket", &more, &less), "{more} → {less}");
+        }
+        assert!(is_danger("bucket", &b().ttl("1h"), &b()));
+    }
+
+    #[test]
+    fn what_earlier_releases_did_not_record_is_no_danger() {
+        let old = || Stream::new("A").discard(Discard::Old);
+        for (recorded, retention) in [
+            ("A (a.>, 3 replicas, 1GiB)", Retention::Limits),
+            (
+                "A (a.>, 3 replicas, 1GiB, until all have them)",
+                Retention::Interest,
+            ),
+        ] {
+            assert!(!is_danger("stream", &recorded, &old().retention(retention)));
+        }
     }
 
     #[test]

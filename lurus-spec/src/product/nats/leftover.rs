@@ -3,11 +3,23 @@
 use crate::component::{Detailed, Leftover};
 use crate::product::nats::Subject;
 
-pub(super) const LEFTOVERS: &[Leftover] = &[Leftover {
-    option: "stream",
-    has_data: true,
-    told,
-}];
+pub(super) const LEFTOVERS: &[Leftover] = &[
+    Leftover {
+        option: "stream",
+        has_data: true,
+        told,
+    },
+    Leftover {
+        option: "bucket",
+        has_data: true,
+        told: told_of_bucket,
+    },
+];
+
+fn told_of_bucket(gone: &str, _: &[&str]) -> String {
+    let name = Detailed::parse(gone).name;
+    format!("{name} stays with its keys, like a bucket that an application has created")
+}
 
 fn told(gone: &str, described: &[&str]) -> String {
     let (name, subjects) = parts(gone);

@@ -12,7 +12,7 @@ use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Cost, Handshake, Health, Kind, MemberSteps,
     Membership, Order, Resizing, Resources, Stop, Symbol, Text, Volume, Workload, checked,
 };
-use crate::product::nats::{CLIENT, MONITOR, Nats, ROUTE, Retention, Stream, tls};
+use crate::product::nats::{ANSWERS, CLIENT, MONITOR, Nats, ROUTE, SETTINGS, tls};
 use crate::product::probe;
 use crate::template;
 use crate::words::Words;
@@ -59,6 +59,7 @@ pub(super) struct Start {
     server_name: String,
     /// How many other servers form a majority together with this one.
     others: usize,
+    store: &'static str,
 }
 
 impl Start {
@@ -74,6 +75,7 @@ impl Start {
             round: 7,
             server_name: Symbol::OwnName.token(),
             others: servers / 2,
+            store: STORE,
         }
     }
 }
@@ -108,7 +110,7 @@ impl Ask {
 #[derive(Debug, Default, Serialize)]
 pub(super) struct TaskStream {
     name: String,
-    /// The stream in the JSON format of the server's API.
+    /// Its description, as JSON.
     config: String,
 }
 
@@ -127,7 +129,7 @@ const STORE: &str = "/var/tmp";
 
 pub(super) fn lower(nats: &Nats, lowering: &Lowering<'_>) -> Vec<Workload> {
     let mut workloads = vec![servers(nats, lowering)];
-    if !nats.streams.is_empty() {
+    if !nats.assets().is_empty() {
         workloads.push(streams(nats, lowering));
     }
     if lowering.site.monitored {
@@ -197,6 +199,11 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
                     cost: Cost::Nothing,
                     ..file("route.sh", include_str!("route.sh.hbs"), &start)
                 },
+                ConfigFile {
+                    cost: Cost::Nothing,
+                    ..file("check.sh", include_str!("check.sh.hbs"), &start)
+                },
+                functions("answers.sh", ANSWERS),
             ]
             .into_iter()
             .chain(reloads)
@@ -279,6 +286,11 @@ fn file(name: &'static str, template: &str, data: &impl Serialize) -> ConfigFile
     ConfigFile::new(name, Body::Lines(text.into()), Cost::Restart)
 }
 
+/// A file of shell functions, which scripts read each time they run.
+fn functions(name: &'static str, text: &str) -> ConfigFile {
+    ConfigFile::new(name, Body::Lines(Text::literal(text)), Cost::Nothing)
+}
+
 /// The exporter queries the server beside it. It has no health check, because its image contains only the program.
 fn exporter(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
     let server = Symbol::Beside(nats.meta.name.value.clone(), MONITOR.into());
@@ -339,7 +351,10 @@ pub(super) fn configuration(
 fn streams(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
     let servers = lowering.peers(&nats.meta.name.value, CLIENT);
     let servers: Vec<String> = servers.iter().map(ToString::to_string).collect();
-    let streams = nats.streams.iter().map(|stream| task_stream(&stream.value));
+    let streams = nats.assets().into_iter().map(|asset| TaskStream {
+        config: asset.value.to_json(),
+        name: asset.value.stream,
+    });
     let task = Task {
         streams: streams.collect(),
         authority: tls::authority(lowering.site.encryption(&nats.meta.name.value)),
@@ -360,7 +375,11 @@ fn streams(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
         ]),
         config: vec![ConfigDir {
             mount: checked("/etc/nats"),
-            files: vec![file("streams.sh", include_str!("streams.sh.hbs"), &task)],
+            files: vec![
+                file("streams.sh", include_str!("streams.sh.hbs"), &task),
+                functions("answers.sh", ANSWERS),
+                functions("settings.sh", SETTINGS),
+            ],
         }],
         init: true,
         scratch: vec![checked("/tmp")],
@@ -391,19 +410,13 @@ fn time(duration: Duration) -> String {
     }
 }
 
-fn task_stream(stream: &Stream) -> TaskStream {
-    TaskStream {
-        name: stream.name.to_string(),
-        config: stream.configuration().to_json().trim_end().to_owned(),
-    }
-}
-
 /// Client access for one stream that keeps consumed messages. Empty if no stream does.
 pub(super) fn client_access(nats: &Nats, lowering: &Lowering<'_>) -> Vec<ClientAccess> {
     let meta = &nats.meta;
     let streams = nats.streams.iter().map(|stream| &stream.value);
-    let kept = streams.filter(|stream| stream.retention == Retention::Limits);
-    let Some(stream) = kept.max_by_key(|stream| stream.replicas) else {
+    let kept = streams.filter(|stream| !stream.is_queue());
+    let kept = kept.filter_map(|stream| Some((stream, stream.probe()?)));
+    let Some((stream, subject)) = kept.max_by_key(|(stream, _)| stream.replicas) else {
         return Vec::new();
     };
     let mut contract = lowering.client_access(meta, "jetstream", &meta.name.value, &CLIENT.into());
@@ -413,7 +426,7 @@ pub(super) fn client_access(nats: &Nats, lowering: &Lowering<'_>) -> Vec<ClientA
         .with("user", "app")
         .with("password_env", password.token())
         .with("stream", stream.name.as_str())
-        .with("subject", stream.probe())
+        .with("subject", subject)
         .with("replicas", stream.replicas);
     if lowering.site.encryption(&meta.name.value).is_used() {
         contract.entry = contract.entry.with("tls", true);

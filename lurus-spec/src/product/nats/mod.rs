@@ -1,19 +1,22 @@
 //! NATS servers with JetStream, and their streams.
 //!
 //! The n-th server runs on the n-th host. All servers have the same accounts: applications use one account with JetStream,
-//! and operators use the system account. Streams are part of the description. A task creates them, and updates the settings
-//! that the server allows to change.
+//! and operators use the system account. A task creates the described streams and key-value buckets, and updates their described
+//! settings. Those that applications create are left alone.
 
+mod asset;
 mod check;
 mod comparison;
 mod copies;
 mod cost;
+mod key_value;
 mod leftover;
 mod lower;
 mod observe;
 mod operations;
 mod rotation;
 mod stream;
+mod subject;
 mod sync;
 mod tls;
 mod vitals;
@@ -32,12 +35,15 @@ use crate::component::{
 use crate::literal::{Duration, Name, Port, Size};
 use crate::model::{ChangeCosts, Described, Meta, Refused, Setting, Upgrade};
 use crate::plan::{ClientAccess, Comparison, Details, Encrypted, Procedure, Rotation, Workload};
+use crate::product::nats::asset::Asset;
 use crate::product::nats::leftover::LEFTOVERS;
 use crate::product::{never_back, probe};
 use crate::words::Words;
 
 pub use check::RULES;
-pub use stream::{Discard, Retention, Stream, StreamName, Subject};
+pub use key_value::{KeyValue, KeyValueName};
+pub use stream::{Discard, Retention, Stream, StreamName};
+pub use subject::Subject;
 pub use sync::SyncInterval;
 
 /// NATS servers that form one cluster, with JetStream on each.
@@ -88,7 +94,21 @@ pub struct Nats {
         values(Stream, Retention, Discard)
     )]
     streams: Vec<Setting<Stream>>,
+    /// A key-value bucket to create.
+    #[option(
+        each = "bucket",
+        default = "none",
+        cost = "data-danger",
+        plain,
+        call = r#".bucket(KeyValue::new("sessions").ttl("1d"))"#,
+        values(KeyValue)
+    )]
+    buckets: Vec<Setting<KeyValue>>,
 }
+
+/// The shell functions that scripts need. Commands carry them along, because a server may still have the files of an earlier release.
+const ANSWERS: &str = include_str!("answers.sh");
+const SETTINGS: &str = include_str!("settings.sh");
 
 const CLIENT: &str = "client";
 const ROUTE: &str = "route";
@@ -148,6 +168,29 @@ impl NatsRef {
 }
 
 impl Nats {
+    /// The described streams and buckets.
+    fn assets(&self) -> Vec<Setting<Asset>> {
+        let streams = self
+            .streams
+            .iter()
+            .map(|set| (set.value.asset(), &set.origin));
+        let buckets = self
+            .buckets
+            .iter()
+            .map(|set| (set.value.asset(), &set.origin));
+        let all = streams.chain(buckets).map(|(value, origin)| Setting {
+            value,
+            origin: origin.clone(),
+        });
+        all.collect()
+    }
+
+    /// The names of their streams on the server.
+    fn stream_names(&self) -> Vec<String> {
+        let assets = self.assets().into_iter();
+        assets.map(|asset| asset.value.stream).collect()
+    }
+
     /// The memory limit of a server unless one is set: the memory for in-memory streams, and 512 MiB for the server itself.
     fn default_memory(&self) -> Size {
         let store = self.max_memory_store_or_default().value;
@@ -162,24 +205,30 @@ impl Nats {
             servers.member_names(),
         );
         let mut remedies = BTreeMap::new();
-        let of_streams = self.streams.iter().filter_map(|stream| {
-            let Stream { name, replicas, .. } = &stream.value;
+        let of_streams = self.assets().into_iter().filter_map(|asset| {
+            let Asset {
+                kind,
+                name,
+                stream,
+                replicas,
+                ..
+            } = &asset.value;
             let may_be_lost = usize::try_from(replicas.saturating_sub(1) / 2).ok()?;
             let at_least = servers.members.len().saturating_sub(may_be_lost);
             if at_least <= majority.at_least {
                 return None;
             }
             let what =
-                format!("servers with a majority of the {replicas} replicas of stream {name}");
+                format!("servers with a majority of the {replicas} replicas of {kind} {name}");
             // With two copies, the loss of either stops the stream, just as with one.
             if *replicas < 3 && servers.members.len() >= 3 {
-                let remedy = format!("write `.replicas(3)` on the stream `{name}`");
+                let remedy = format!("write `.replicas(3)` on the {kind} `{name}`");
                 remedies.insert(what.clone(), remedy);
             }
             Some(Survival {
                 what: Words::new(
                     what,
-                    format!("持有流 {name} 的 {replicas} 个副本中多数的服务器"),
+                    format!("持有流 {stream} 的 {replicas} 个副本中多数的服务器"),
                 ),
                 of: servers.member_names().collect(),
                 at_least,
@@ -241,7 +290,7 @@ impl Component for Nats {
             endpoint: EndpointRef::new(&self.reference(), endpoint),
             origin: meta.name.origin.clone(),
         };
-        let task = (!self.streams.is_empty()).then(|| Group {
+        let task = (!self.assets().is_empty()).then(|| Group {
             task: true,
             ..Group::new(self.task(), place_task(meta, site, &self.task()))
         });
@@ -273,7 +322,8 @@ impl Component for Nats {
             metrics: watched.iter().map(|_| observe::metrics(meta)).collect(),
             rule_groups: watched
                 .iter()
-                .map(|_| vitals::with_alert(observe::rules(name, meta.hosts().len()), site))
+                .map(|_| observe::rules(name, meta.hosts().len()))
+                .map(|group| vitals::with_alert(observe::with_limits(group, self), site))
                 .collect(),
             dashboards: watched.iter().map(|_| observe::dashboard(name)).collect(),
             needs: of_task.chain(of_exporters).collect(),
@@ -315,7 +365,13 @@ impl Component for Nats {
 
     fn refused(&self) -> Vec<&Refused> {
         let of_streams = self.streams.iter().flat_map(|stream| &stream.value.refused);
-        self.meta.refused.iter().chain(of_streams).collect()
+        let of_buckets = self.buckets.iter().flat_map(|bucket| &bucket.value.refused);
+        self.meta
+            .refused
+            .iter()
+            .chain(of_streams)
+            .chain(of_buckets)
+            .collect()
     }
 
     fn data(&self, site: &Site<'_>) -> Option<Data> {

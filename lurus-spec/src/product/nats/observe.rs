@@ -5,6 +5,7 @@ use crate::component::observe::{
 };
 use crate::literal::{Duration, Name};
 use crate::model::Meta;
+use crate::product::nats::Nats;
 
 pub(super) fn metrics(meta: &Meta) -> Metrics {
     let name = &meta.name.value;
@@ -125,7 +126,7 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
             )
             .says(
                 "NATS {{ $labels.instance }} uses more than 85% of its JetStream storage",
-                "When it is full, publishing fails. Lower `.max_bytes(…)` of a stream, or raise `.max_file_store(…)`.",
+                "When it is full, publishing fails. Raise `.max_file_store(…)`. Lowering `.max_bytes(…)` of a stream deletes messages.",
             )
             .fires(&[(&used, "90x60"), (&room, "100x60")], &with_id)
             .silent(&[(&used, "10x60"), (&room, "100x60")]),
@@ -179,6 +180,95 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
             .fires(&[(&seen, &fewer)], ONE)
             .silent(&[(&seen, &all)]),
     )
+}
+
+/// Adds the alerts for streams near their limits. A log that deletes only what has been read is meant to be full.
+pub(super) fn with_limits(group: RuleGroup, nats: &Nats) -> RuleGroup {
+    // The exporter does not say which streams reject messages.
+    let assets = nats.streams.iter().map(|stream| stream.value.asset());
+    let described = assets.filter(|asset| asset.refuses_when_full);
+    let mut refusing = vec!["KV_.+".to_owned(), "OBJ_.+".to_owned()];
+    refusing.extend(described.map(|asset| asset.stream));
+    let refusing = refusing.join("|");
+    let highest = |query: &str| format!("max by (job, stream_name) ({query})");
+    let fullness = |matches: &str| {
+        let [bytes, messages] = ["bytes", "messages"].map(|unit| {
+            format!(
+                "jetstream_stream_total_{unit}{{$job,stream_name{matches}\"{refusing}\"}} \
+                 / (jetstream_stream_limit_{unit}{{$job}} > 0) > 0.8"
+            )
+        });
+        highest(&format!("{bytes} or {messages}"))
+    };
+    let unread =
+        highest("jetstream_consumer_num_pending{$job} + jetstream_consumer_num_ack_pending{$job}");
+    let stored = highest("jetstream_stream_total_messages{$job}");
+    let at_risk = format!("{} and {unread} / {stored} > 0.8", fullness("!~"));
+
+    let series = |metric: &str, stream: &str| {
+        format!("jetstream_{metric}{{$job,instance=\"a\",stream_name=\"{stream}\"}}")
+    };
+    let [used, limit] =
+        ["stream_total_bytes", "stream_limit_bytes"].map(|metric| series(metric, "KV_a"));
+    let almost_full = Alert::new(
+        "JetStreamStreamAlmostFull",
+        Severity::Warning,
+        Duration::minutes(1),
+        fullness("=~"),
+    )
+    .says(
+        "stream {{ $labels.stream_name }} is more than 80% full",
+        "When it is full, it rejects writes. Check that its consumers are running, \
+             or raise its `.max_bytes(…)`.",
+    )
+    .fires(
+        &[(&used, "90x60"), (&limit, "100x60")],
+        &[("job", "$name"), ("stream_name", "KV_a")],
+    )
+    .silent(&[(&used, "50x60"), (&limit, "100x60")]);
+
+    // No described stream can have this name.
+    let log = "app:log";
+    let [used, limit, messages, pending, delivered] = [
+        "stream_total_bytes",
+        "stream_limit_bytes",
+        "stream_total_messages",
+        "consumer_num_pending",
+        "consumer_num_ack_pending",
+    ]
+    .map(|metric| series(metric, log));
+    let with_pending = |values| {
+        [
+            (used.as_str(), "90x60"),
+            (limit.as_str(), "100x60"),
+            (messages.as_str(), "10x60"),
+            (delivered.as_str(), "1x60"),
+            (pending.as_str(), values),
+        ]
+    };
+    let at_risk = Alert::new(
+        "JetStreamUnreadMessagesAtRisk",
+        Severity::Warning,
+        Duration::minutes(1),
+        at_risk,
+    )
+    .says(
+        "stream {{ $labels.stream_name }} is almost full of unread messages",
+        "When it is full, it deletes its oldest messages or rejects new ones. \
+             Check that its consumers are running, or raise its limit.",
+    )
+    .fires(
+        &with_pending("8x60"),
+        &[("job", "$name"), ("stream_name", log)],
+    )
+    .silent(&with_pending("1x60"));
+    group
+        .procedures(&[
+            ("JetStreamStreamAlmostFull", "stream-full"),
+            ("JetStreamUnreadMessagesAtRisk", "stream-full"),
+        ])
+        .alert(almost_full)
+        .alert(at_risk)
 }
 
 pub(super) fn dashboard(name: &Name) -> Dashboard {

@@ -12,8 +12,6 @@ pub(super) fn operations(nats: &Nats, lowering: &Lowering<'_>) -> Vec<Procedure>
     let [first, others @ ..] = servers.as_slice() else {
         return Vec::new();
     };
-    let streams = nats.streams.iter();
-    let streams: Vec<_> = streams.map(|stream| &stream.value.name).collect();
     let forgets = nats.sync_interval_or_default().value.forgets();
     let data = json!({
         "servers": servers,
@@ -25,7 +23,7 @@ pub(super) fn operations(nats: &Nats, lowering: &Lowering<'_>) -> Vec<Procedure>
         "fewer": others.len(),
         "majority": servers.len() / 2 + 1,
         "spare": others.len() / 2,
-        "streams": streams,
+        "streams": nats.stream_names(),
         "forgets": forgets.map(|time| time.to_string()),
         "patience": PATIENCE,
     });

@@ -9,8 +9,10 @@ use crate::component::Detailed;
 use crate::literal::{Duration, Input, LiteralError, Size, literal};
 use crate::model::{Refused, accept, accept_meant};
 use crate::plan::checked;
+use crate::product::nats::Subject;
+use crate::product::nats::asset::{Asset, Expiry, nanoseconds};
 use crate::report::Origin;
-use crate::yaml::{Node, map, seq};
+use crate::yaml::Node;
 
 literal! {
     /// The name of a stream: one to 32 characters of `A`–`Z`, `a`–`z`, `0`–`9`, `_` and `-`.
@@ -20,15 +22,7 @@ literal! {
     pub struct StreamName(check_stream_name);
 }
 
-literal! {
-    /// A subject that a stream captures: tokens joined by dots, `*` for one token, `>` for all that follow.
-    ///
-    /// Good: `orders.>`, `usage.*.done`. Bad: `orders..new`, `a b`, `>.x`, `$JS.API.>`, and `>` or `*.done`, which
-    /// would include the server's own subjects: the server rejects such a stream.
-    pub struct Subject(check_subject);
-}
-
-fn is_word(text: &str) -> bool {
+pub(super) fn is_word(text: &str) -> bool {
     let fits = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-');
     !text.is_empty() && text.bytes().all(fits)
 }
@@ -44,49 +38,6 @@ fn check_stream_name(text: &str) -> Result<(), LiteralError> {
     ))
 }
 
-fn check_subject(text: &str) -> Result<(), LiteralError> {
-    let tokens: Vec<&str> = text.split('.').collect();
-    let last = tokens.len() - 1;
-    let fits = |(at, token): (usize, &&str)| {
-        is_word(token) || at > 0 && (*token == "*" || *token == ">" && at == last)
-    };
-    if text.len() <= 255 && tokens.iter().enumerate().all(fits) {
-        return Ok(());
-    }
-    Err(LiteralError::not_a(
-        "a subject",
-        text,
-        "write tokens of letters, digits, `_` and `-`, joined by dots; after the first, `*` stands for one token and a final `>` for all that follow, as in `orders.>`",
-    ))
-}
-
-impl Subject {
-    /// Whether every message that matches the other subject matches this one.
-    pub(super) fn covers(&self, other: &Self) -> bool {
-        let (mut ours, mut theirs) = (self.as_str().split('.'), other.as_str().split('.'));
-        loop {
-            match (ours.next(), theirs.next()) {
-                (None, None) | (Some(">"), Some(_)) => return true,
-                (Some(a), Some(b)) if a == b || a == "*" && b != ">" => {}
-                (Some(_) | None, Some(_) | None) => return false,
-            }
-        }
-    }
-
-    /// Whether a message could match both subjects (the server's `SubjectsCollide`).
-    pub(super) fn meets(&self, other: &Self) -> bool {
-        let (mut ours, mut theirs) = (self.as_str().split('.'), other.as_str().split('.'));
-        loop {
-            match (ours.next(), theirs.next()) {
-                (None, None) => return true,
-                (Some(">"), Some(_)) | (Some(_), Some(">")) => return true,
-                (Some(a), Some(b)) if a == b || a == "*" || b == "*" => {}
-                (Some(_) | None, Some(_) | None) => return false,
-            }
-        }
-    }
-}
-
 /// The retention policy: when messages are removed from a stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[lurus_macros::manual]
@@ -99,8 +50,8 @@ pub enum Retention {
     WorkQueue,
 }
 
-/// The discard policy: how a full stream treats new messages. By default a full work queue rejects them, because its oldest
-/// messages are unprocessed jobs. All other streams delete their oldest messages.
+/// The discard policy: how a full stream treats new messages. By default a full work queue or interest stream rejects them,
+/// because its oldest messages are unread. All other streams delete their oldest messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[lurus_macros::manual]
 pub enum Discard {
@@ -110,17 +61,18 @@ pub enum Discard {
     New,
 }
 
-/// A JetStream stream, kept on disk.
+/// A JetStream stream, kept on disk. If it exists already, it gets the described subjects, replicas and size, and keeps every other
+/// setting that is not written here.
 #[derive(Clone, Debug)]
 pub struct Stream {
     pub(super) name: StreamName,
-    pub(super) subjects: Vec<Subject>,
+    subjects: Vec<Subject>,
     pub(super) replicas: u32,
-    pub(super) retention: Retention,
-    discard: Option<Discard>,
-    pub(super) max_bytes: Size,
-    pub(super) max_age: Option<Duration>,
-    pub(super) duplicate_window: Duration,
+    retention: Option<Retention>,
+    pub(super) discard: Option<Discard>,
+    max_bytes: Option<Size>,
+    pub(super) expiry: Option<Expiry>,
+    pub(super) duplicate_window: Option<Duration>,
     pub(super) refused: Vec<Refused>,
 }
 
@@ -140,11 +92,11 @@ impl Stream {
             name,
             subjects: Vec::new(),
             replicas: 3,
-            retention: Retention::Limits,
+            retention: None,
             discard: None,
-            max_bytes: Size::gib(1),
-            max_age: None,
-            duplicate_window: Duration::secs(120),
+            max_bytes: None,
+            expiry: None,
+            duplicate_window: None,
             refused,
         }
     }
@@ -166,15 +118,15 @@ impl Stream {
         self
     }
 
-    /// The retention policy; [`Retention::Limits`] unless set.
+    /// The retention policy; a new stream has [`Retention::Limits`] unless set.
     #[must_use]
     pub fn retention(mut self, retention: Retention) -> Self {
-        self.retention = retention;
+        self.retention = Some(retention);
         self
     }
 
-    /// How a full stream treats new messages. Unless set: [`Discard::New`] for a [`Retention::WorkQueue`], which would otherwise lose
-    /// unprocessed jobs, and [`Discard::Old`] for all others.
+    /// How a full stream treats new messages. Unless set: [`Discard::New`] for [`Retention::WorkQueue`] and
+    /// [`Retention::Interest`], which would otherwise lose unread messages, and [`Discard::Old`] for [`Retention::Limits`].
     #[must_use]
     pub fn discard(mut self, discard: Discard) -> Self {
         self.discard = Some(discard);
@@ -187,26 +139,33 @@ impl Stream {
     pub fn max_bytes(mut self, size: impl Into<Input<Size>>) -> Self {
         let origin = Origin::caller();
         let size = accept(&mut self.refused, "max_bytes", size.into(), origin);
-        self.max_bytes = size.unwrap_or(self.max_bytes);
+        self.max_bytes = size.or(self.max_bytes);
         self
     }
 
-    /// How long the stream keeps a message; without limit unless set.
+    /// How long the stream keeps a message; a new stream has no limit unless set.
     #[must_use]
     #[track_caller]
     pub fn max_age(mut self, age: impl Into<Input<Duration>>) -> Self {
         let age = accept(&mut self.refused, "max_age", age.into(), Origin::caller());
-        self.max_age = age.or(self.max_age);
+        self.expiry = age.map(Expiry::After).or(self.expiry);
         self
     }
 
-    /// How long the server remembers message IDs for deduplication; 2 minutes unless set.
+    /// Lifts the age limit of an existing stream. Removing [`Stream::max_age`] alone would leave it as it is.
+    #[must_use]
+    pub fn never_expires(mut self) -> Self {
+        self.expiry = Some(Expiry::Never);
+        self
+    }
+
+    /// How long the server remembers message IDs for deduplication; a new stream has 2 minutes unless set.
     #[must_use]
     #[track_caller]
     pub fn duplicate_window(mut self, window: impl Into<Input<Duration>>) -> Self {
         let origin = Origin::caller();
         let window = accept(&mut self.refused, "duplicate_window", window.into(), origin);
-        self.duplicate_window = window.unwrap_or(self.duplicate_window);
+        self.duplicate_window = window.or(self.duplicate_window);
         self
     }
 
@@ -219,76 +178,74 @@ impl Stream {
         self.subjects.clone()
     }
 
-    /// The stream in the JSON format of the server's API.
-    pub(super) fn configuration(&self) -> Node {
-        map(self.settings())
+    /// Whether it holds only messages that consumers have yet to acknowledge.
+    pub(super) fn is_queue(&self) -> bool {
+        matches!(
+            self.retention,
+            Some(Retention::Interest | Retention::WorkQueue)
+        )
     }
 
-    /// Each setting of that format, in the order of the task's files.
-    pub(super) fn settings(&self) -> Vec<(&'static str, Node)> {
-        let number = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
-        let nanoseconds = |time: Duration| number(time.as_millis()).saturating_mul(1_000_000);
-        let retention = match self.retention {
+    pub(super) fn asset(&self) -> Asset {
+        let retention = self.retention.map(|retention| match retention {
             Retention::Limits => "limits",
             Retention::Interest => "interest",
             Retention::WorkQueue => "workqueue",
-        };
+        });
         let discard = match (self.discard, self.retention) {
-            (Some(Discard::New), _) | (None, Retention::WorkQueue) => "new",
-            (Some(Discard::Old), _) | (None, Retention::Limits | Retention::Interest) => "old",
+            (None, None) => None,
+            (Some(Discard::Old), _) | (None, Some(Retention::Limits)) => Some("old"),
+            (Some(Discard::New), _) | (None, Some(_)) => Some("new"),
         };
-        let subjects = self.listens_to();
-        vec![
-            ("name", Node::str(self.name.as_str())),
-            ("subjects", seq(subjects.iter().map(Subject::as_str))),
-            ("retention", Node::str(retention)),
-            ("storage", Node::str("file")),
-            ("num_replicas", Node::from(self.replicas)),
-            ("discard", Node::str(discard)),
-            ("max_bytes", Node::Int(number(self.max_bytes.bytes()))),
-            ("max_age", Node::Int(self.max_age.map_or(0, nanoseconds))),
-            ("max_consumers", Node::Int(-1)),
-            ("max_msgs", Node::Int(-1)),
-            ("max_msgs_per_subject", Node::Int(-1)),
-            ("max_msg_size", Node::Int(-1)),
-            (
-                "duplicate_window",
-                Node::Int(nanoseconds(self.duplicate_window)),
-            ),
-            ("allow_direct", Node::Bool(true)),
-        ]
+        Asset {
+            kind: "stream",
+            name: self.name.to_string(),
+            stream: self.name.to_string(),
+            subjects: self.listens_to(),
+            has_default_subject: self.subjects.is_empty(),
+            replicas: self.replicas,
+            max_bytes: self.max_bytes,
+            refuses_when_full: discard == Some("new"),
+            optional: vec![
+                ("retention", retention.map(Node::str)),
+                ("discard", discard.map(Node::str)),
+                ("max_age", self.expiry.map(Expiry::max_age)),
+                ("duplicate_window", self.duplicate_window.map(nanoseconds)),
+            ],
+            initial: vec![("allow_direct", Node::Bool(true))],
+        }
     }
 
-    /// A subject without wildcards that the stream listens to, for tests: preferably one that no program uses.
-    pub(super) fn probe(&self) -> String {
-        let subjects = self.listens_to();
+    /// A subject without wildcards to which tests can publish: preferably one that no program uses, and none of the server's.
+    pub(super) fn probe(&self) -> Option<String> {
+        let mut subjects = self.listens_to();
+        subjects
+            .retain(|subject| !subject.as_str().starts_with('$') && !subject.has_false_wildcard());
         let open = subjects
             .iter()
             .find(|subject| subject.as_str().contains(['*', '>']))
-            .unwrap_or(&subjects[0]);
-        open.as_str().replace(['*', '>'], "e2e")
+            .or(subjects.first())?;
+        Some(open.as_str().replace(['*', '>'], "e2e"))
     }
 }
 
+/// Everything by whose change messages can be lost. `cost.rs` reads it back, also as earlier releases wrote it.
 impl fmt::Display for Stream {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut details: Vec<String> = self.listens_to().iter().map(ToString::to_string).collect();
         details.push(format!("{} replicas", self.replicas));
-        details.push(self.max_bytes.to_string());
-        // Messages are lost by a change of these too, so `diff` has to see it.
-        if let Some(age) = self.max_age {
-            details.push(format!("for {age}"));
-        }
-        match self.retention {
-            Retention::Limits => {}
-            Retention::Interest => details.push("until all have them".to_owned()),
-            Retention::WorkQueue => details.push("until one has them".to_owned()),
-        }
-        // What is not said is left out: an earlier release wrote this text with another default, and nothing was changed since.
-        match self.discard {
-            None | Some(Discard::Old) => {}
-            Some(Discard::New) => details.push("refuses when full".to_owned()),
-        }
+        details.push(self.asset().size().to_string());
+        details.extend(self.expiry.map(|expiry| expiry.to_string()));
+        let retention = self.retention.map(|retention| match retention {
+            Retention::Limits => "within its limits",
+            Retention::Interest => "until all have them",
+            Retention::WorkQueue => "until one has them",
+        });
+        let discard = self.discard.map(|discard| match discard {
+            Discard::Old => "drops when full",
+            Discard::New => "refuses when full",
+        });
+        details.extend(retention.into_iter().chain(discard).map(str::to_owned));
         write!(f, "{}", Detailed::new(self.name.as_ref(), &details))
     }
 }

@@ -10,7 +10,9 @@ use crate::model::Loss;
 use crate::plan::{Act, ProcedureKind, RotationStep, checked};
 use crate::product::nats::lower::{Ask, Start, Task, TaskStream, configuration};
 use crate::product::nats::tls::Served;
-use crate::product::nats::{Discard, Nats, Retention, Stream, StreamName, Subject, copies};
+use crate::product::nats::{
+    Discard, KeyValue, Nats, Retention, Stream, StreamName, Subject, copies,
+};
 use crate::product::prometheus::Prometheus;
 use crate::template::check_against;
 
@@ -48,7 +50,11 @@ fn the_templates_read_what_they_are_given() {
     ));
     let served = Served::of(Encryption::Accepted);
     mistakes.extend(check_against(include_str!("tls.sh.hbs"), &served));
-    for script in [include_str!("start.sh.hbs"), include_str!("route.sh.hbs")] {
+    for script in [
+        include_str!("start.sh.hbs"),
+        include_str!("route.sh.hbs"),
+        include_str!("check.sh.hbs"),
+    ] {
         mistakes.extend(check_against(script, &Start::of(3)));
     }
     assert!(mistakes.is_empty(), "{mistakes:?}");
@@ -107,22 +113,29 @@ fn names_and_subjects_smuggle_nothing() {
     for bad in ["", "orders.eu", "a b", "a'b", "$(id)", "a/b", "END\n", "ö"] {
         assert!(bad.parse::<StreamName>().is_err(), "{bad}");
     }
-    for good in ["orders", "orders.>", "usage.*.done", "a.*.>"] {
+    for good in [
+        "orders",
+        "orders.>",
+        "usage.*.done",
+        "a.*.>",
+        "*",
+        "$JS.EVENT.>",
+        "größe.a:b",
+    ] {
         assert!(good.parse::<Subject>().is_ok(), "{good}");
     }
     for bad in [
         "",
         ">",
-        "*",
         "*.done",
         "orders.",
         "orders..new",
         "a.>.b",
         "a b",
         "$JS.API.>",
-        "a\"",
+        "$JS.*.x",
         "a\nEND",
-        "a.b>",
+        "$SYS.>",
     ] {
         assert!(bad.parse::<Subject>().is_err(), "{bad}");
     }
@@ -227,6 +240,7 @@ fn each_rule_refuses_its_bad_cluster_alone() {
     let small = || three().max_file_store("1GiB");
     let on_five = Nats::new("nats").on(SIX[..5].to_vec());
     let other = || Stream::new("B");
+    let bucket = || KeyValue::new("b");
     let mut refused = BTreeSet::new();
     for (code, nats) in [
         ("L0110", stream(orders()).stream(orders().subject("b.>"))),
@@ -234,6 +248,23 @@ fn each_rule_refuses_its_bad_cluster_alone() {
             "L0110",
             stream(orders()).stream(other().subject("orders.new")),
         ),
+        ("L0110", stream(orders().subject("a.>").subject("a.new"))),
+        ("L0110", stream(orders().subject("orders*"))),
+        ("L0110", stream(Stream::new("KV_sessions"))),
+        ("L0110", three().bucket(bucket()).bucket(bucket())),
+        ("L0110", stream(orders().subject("$KV.>")).bucket(bucket())),
+        ("L0505", three().bucket(bucket().history(65))),
+        ("L0505", small().stream(orders()).bucket(bucket())),
+        (
+            "L0505",
+            stream(
+                orders()
+                    .retention(Retention::Interest)
+                    .discard(Discard::Old),
+            ),
+        ),
+        ("L0609", three().bucket(bucket().ttl("50ms"))),
+        ("L0621", three().bucket(bucket().replicas(1))),
         ("L0504", three().memory("400MiB")),
         ("L0504", three().max_memory_store("1GiB").memory("1GiB")),
         ("L0505", stream(orders().replicas(0))),
@@ -324,28 +355,30 @@ fn servers_accept_a_new_password_before_one_of_them_uses_it() {
 }
 
 #[test]
-fn a_stream_is_compared_with_what_the_server_prints() {
-    assert!(plan(&with(three()), "local").comparisons[&checked::<Name>("nats")].is_empty());
-    let plan = plan(
-        &with(three().stream(orders().subject("a.>").subject("b"))),
-        "local",
-    );
-    let [comparison] = &plan.comparisons[&checked::<Name>("nats")][..] else {
-        panic!("{:?}", plan.comparisons);
+fn the_streams_of_applications_need_the_replicas_of_the_claim() {
+    let needed = |mut cluster: Cluster| {
+        cluster.add(Nats::new("nats").on(SIX[..5].to_vec()));
+        let plan = plan(&cluster, "hosts");
+        let comparison = plan.comparisons[&checked::<Name>("nats")].first()?;
+        comparison.command.last().cloned()
     };
-    assert_eq!(comparison.members.len(), 3);
-    let words: Vec<&str> = comparison.command.iter().map(String::as_str).collect();
-    let [_, _, _, _, name, configuration, settings @ .., end] = &words[..] else {
-        panic!("{words:?}");
-    };
-    assert_eq!((*name, *end), ("ORDERS", ""));
-    assert!(serde_json::from_str::<serde_json::Value>(configuration).is_ok());
-    for expected in [
-        r#""subjects":["a.\u003e","b"]"#,
-        r#""max_bytes":1073741824"#,
-    ] {
-        assert!(settings.contains(&expected), "{settings:?}");
+    assert_eq!(needed(cluster_of_six()), None);
+    for (lost, replicas) in [(1, "3"), (2, "5")] {
+        let cluster = cluster_of_six().survives(Loss::of(lost));
+        assert_eq!(needed(cluster).as_deref(), Some(replicas));
     }
+}
+
+#[test]
+fn a_bucket_counts_for_claims_and_backups() {
+    let nats = three().bucket(KeyValue::new("b").replicas(1));
+    let Data::Copied(copied) = copies::data(&nats, Encryption::Off) else {
+        panic!("buckets are of value");
+    };
+    assert_eq!(copied.size, Size::gib(1));
+    let mut cluster = cluster_of_six().survives(Loss::of(1));
+    cluster.add(nats);
+    assert_eq!(errors(&cluster), ["error L0204"]);
 }
 
 #[test]
@@ -366,8 +399,8 @@ fn the_last_server_leaves_jetstream_before_it_stops() {
         r#"{"peer":"nats-3"}"#.to_owned()
     ]));
     // Two remain.
-    let counted = remove.steps[1].expect.as_deref();
-    assert!(counted.is_some_and(|text| text.contains("\"cluster_size\": 2,")));
+    let (_, counted) = &remove.steps[1].acts[0];
+    assert!(matches!(counted, Act::Run(words) if words.last().unwrap() == "2"));
 }
 
 #[test]
@@ -384,14 +417,17 @@ fn a_stream_says_all_by_which_messages_are_lost() {
 #[test]
 fn a_full_work_queue_keeps_its_jobs() {
     let discard = |stream: Stream| {
-        let json: serde_json::Value =
-            serde_json::from_str(&stream.configuration().to_json()).unwrap();
-        json["discard"].as_str().unwrap().to_owned()
+        let json: serde_json::Value = serde_json::from_str(&stream.asset().to_json()).unwrap();
+        json["settings"]["discard"]
+            .as_str()
+            .unwrap_or("unset")
+            .to_owned()
     };
     let queue = || orders().retention(Retention::WorkQueue);
     assert_eq!(discard(queue()), "new");
     assert_eq!(discard(queue().discard(Discard::Old)), "old");
-    assert_eq!(discard(orders()), "old");
+    assert_eq!(discard(orders().retention(Retention::Interest)), "new");
+    assert_eq!(discard(orders()), "unset");
     // What an earlier release wrote into `settings.txt` of such a cluster, so that the new default is no danger to its data.
     assert_eq!(
         queue().to_string(),

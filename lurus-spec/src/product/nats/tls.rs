@@ -6,7 +6,7 @@ use crate::component::Lowering;
 use crate::model::Encryption;
 use crate::plan::{Encrypted, Order, Symbol, Tls};
 use crate::product::nats::lower::CONNECTIONS;
-use crate::product::nats::{MONITOR, Nats};
+use crate::product::nats::{ANSWERS, MONITOR, Nats};
 
 /// The script that `tls.sh.hbs` becomes.
 pub(super) const SCRIPT: &str = "/etc/nats/tls.sh";
@@ -58,8 +58,8 @@ pub(super) fn encrypted(nats: &Nats, lowering: &Lowering<'_>) -> Encrypted {
         Encryption::Accepted => steps.rising = turn("yes"),
         Encryption::Required => steps.plain_clients.extend(each.map(|server| {
             let page = format!("http://{server}/connz?auth=1&limit={CONNECTIONS}");
-            let script = include_str!("plain.sh");
-            Order::new(&server.name, ["sh", "-c", script, "plain.sh", &page])
+            let script = [ANSWERS, include_str!("plain.sh")].concat();
+            Order::new(&server.name, ["sh", "-c", &script, "plain.sh", &page])
         })),
     }
     steps

@@ -2,22 +2,23 @@
 
 use crate::component::observe::RuleGroup;
 use crate::component::{Lowering, Site};
-use crate::plan::{Details, Symbol, Text};
-use crate::product::nats::{MONITOR, Nats};
+use crate::plan::{Details, Symbol};
+use crate::product::nats::{ANSWERS, MONITOR, Nats};
 use crate::product::{inline_script, probes};
 
 pub(super) fn describe(nats: &Nats, lowering: &Lowering<'_>, details: &mut Details) {
     let name = &nats.meta.name.value;
     let monitor = format!("{}:{}", Symbol::OwnAddress, Symbol::OwnPort(MONITOR.into()));
+    let leaderless = match nats.is_clustered() {
+        true => "no meta leader",
+        false => "standalone",
+    };
     details.workload_mut(name).summary = Some(inline_script(
-        include_str!("summary.sh"),
-        [monitor, Symbol::OwnName.token()],
+        &[ANSWERS, include_str!("summary.sh")].concat(),
+        [monitor, Symbol::OwnName.token(), leaderless.to_owned()],
     ));
-    let streams = nats
-        .streams
-        .iter()
-        .map(|stream| Text::literal(stream.value.name.to_string().as_str()));
-    let request = inline_script(include_str!("probe.sh"), streams);
+    let script = [ANSWERS, include_str!("probe.sh")].concat();
+    let request = inline_script(&script, nats.stream_names());
     details.probes.extend(probes::on_each_host(
         name,
         lowering,
