@@ -10,6 +10,7 @@ mod program_copies;
 mod promtool;
 mod redis_access;
 mod redis_directives;
+mod redis_drift;
 mod registry;
 mod release;
 mod restore;

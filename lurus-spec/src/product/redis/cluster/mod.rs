@@ -405,6 +405,7 @@ impl Component for RedisCluster {
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
         vitals::describe(&self.meta.name.value, lowering, details);
+        operations::automate(self, lowering, details);
     }
 
     fn client_access(&self, lowering: &Lowering<'_>) -> Vec<ClientAccess> {

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::component::Lowering;
-use crate::plan::{Procedure, runbook};
+use crate::plan::{Details, Procedure, runbook};
 use crate::product::redis::cluster::{RedisCluster, layout};
 use crate::product::redis::common::tls;
 
@@ -53,4 +53,12 @@ pub(super) fn operations(redis: &RedisCluster, lowering: &Lowering<'_>) -> Vec<P
         include_str!("runbook.zh.md.hbs"),
         &data,
     )
+}
+
+pub(super) fn automate(redis: &RedisCluster, lowering: &Lowering<'_>, details: &mut Details) {
+    let name = &redis.meta.name.value;
+    if let Some(task) = lowering.members(&redis.task()).first() {
+        let data = json!({"name": name, "task": task.name});
+        details.automate(name, include_str!("commands.md.hbs"), &data);
+    }
 }
