@@ -325,3 +325,40 @@ fn a_primary_without_room_lets_the_synchronous_standby_lead_unless_that_is_full_
     server.says(hand_over);
     assert_eq!(server.says("cat said"), asked);
 }
+
+#[test]
+#[ignore = "needs PostgreSQL; .ci/run has it"]
+fn no_advice_deletes_data_or_undoes_a_safeguard() {
+    let server = Server::start();
+    for name in ["cluster.sql", "database.sql", "settings.sql"] {
+        let path = format!("minimal/hosts/node-1/config/pg-1/patroni/{name}");
+        fs::write(server.path().join(name), read(&RELEASED[0], &path)).expect("a file");
+    }
+    server.ask(
+        "CREATE DATABASE tenant; CREATE EXTENSION citext; CREATE EXTENSION hstore;
+         CREATE TABLE jobs (); ALTER EXTENSION hstore ADD TABLE jobs;
+         ALTER SYSTEM SET default_transaction_read_only = on;",
+    );
+    let ask = |file: &str, query: &str| {
+        let variables = r#"\set store '{"pause": true}'
+            \set described '{"databases": [{"name": "postgres"}], "roles": [], "settings": {}}'"#;
+        server.ask(&format!("{variables}\n\\set found `cat {file}`\n{query}"))
+    };
+    let cures = "SELECT coalesce(statement, 'none') FROM (:found) AS it \
+                 WHERE said ~ 'not described' ORDER BY said";
+    assert_eq!(ask("cluster.sql", cures), "none");
+    assert_eq!(ask("database.sql", cures), "DROP EXTENSION citext\nnone");
+    let paused = ask("settings.sql", ":found;");
+    assert!(
+        paused.contains("pause") && !paused.contains('\t'),
+        "{paused}"
+    );
+
+    let member = "data=volume/data rest=\nsql() { psql -qAtXd postgres \"$@\"; }\n";
+    fs::write(server.path().join("member.sh"), member).expect("a file");
+    let fenced = server.says("touch kept && sh ./own.sh pg-1");
+    assert!(
+        fenced.contains("read_only") && !fenced.contains('\t'),
+        "{fenced}"
+    );
+}

@@ -10,8 +10,8 @@ use crate::words::Words;
 ///
 /// It exits with 0 if it could compare, whether there are differences or not. For each difference
 /// it prints one line, such as `role reporting is not there`. A tab may follow, and then a command
-/// for a shell in the same member that fixes the difference. A command that would delete something
-/// that people made is one that they can read and type, and is never run for them.
+/// for a shell in the same member that fixes the difference. Operators paste it, so it must neither
+/// delete data nor undo a safeguard. Where only that would help, say so in the text, and print no command.
 ///
 /// If it could not compare, it exits with another code, and its last line says why.
 #[derive(Clone, Debug, PartialEq, Eq)]
