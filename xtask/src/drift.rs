@@ -250,6 +250,15 @@ impl On {
 }
 
 impl Finding {
+    /// During a rollout or maintenance, instances are drained and primaries are moved on purpose. A shell command would undo that,
+    /// without the lock and the checks of Lurus's own commands.
+    pub(crate) fn keep_only_checked_cures(&mut self) {
+        let is_checked = |line: &String| line.starts_with("cargo xtask ");
+        if self.kind == Kind::Differs && !self.types.iter().all(is_checked) {
+            self.types.clear();
+        }
+    }
+
     pub(crate) fn json(&self, cluster: &str, on: &str) -> String {
         let line = serde_json::json!({
             "cluster": cluster,

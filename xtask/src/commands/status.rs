@@ -196,6 +196,7 @@ impl Report<'_> {
             .into_iter()
             .partition(|one| one.kind <= Kind::NotReady);
         self.findings(causes.clone())?;
+        let is_changing = causes.iter().any(|one| one.kind == Kind::Unfinished);
         if on == On::Hosts {
             let (vitals, site) = &thread::scope(|scope| {
                 let site = scope.spawn(|| outside::report(plan, |host| reach.dead.contains(host)));
@@ -225,13 +226,13 @@ impl Report<'_> {
             says,
             types: vec![command],
         }));
-        self.findings(drift::with_products(
-            plan,
-            on,
-            rest,
-            &drift.running,
-            &|line, input| reach.ask(line, input),
-        ))?;
+        let mut rest = drift::with_products(plan, on, rest, &drift.running, &|line, input| {
+            reach.ask(line, input)
+        });
+        if is_changing {
+            rest.iter_mut().for_each(Finding::keep_only_checked_cures);
+        }
+        self.findings(rest)?;
         if !self.kinds.is_empty() {
             return Ok(());
         }

@@ -526,3 +526,18 @@ fn compare(plan: &Plan, on: On, places: &[Place<'_>], ask: &Ask<'_>) -> Vec<Find
     let drift = of_engines(plan, places, ask);
     with_products(plan, on, drift.findings, &drift.running, ask)
 }
+
+#[test]
+fn during_a_change_no_cure_goes_around_the_lock() {
+    let plan = &crate::fixture::template::TEMPLATE.compiled[0].plans["hosts"];
+    let answer = "web-1 is drained\tsh enable web-1\npg-2 is stuck\tprocedure rebuild pg-2\n";
+    let running = ["pg-1".to_owned()].into();
+    let mut found = with_products(plan, On::Hosts, Vec::new(), &running, &|_, _| {
+        Ok(answer.to_owned())
+    });
+    assert!(text(&found).contains("enable web-1"));
+    found.iter_mut().for_each(Finding::keep_only_checked_cures);
+    let said = text(&found);
+    assert!(!said.contains("enable web-1"), "{said}");
+    assert!(said.contains("web-1 is drained") && said.contains("run shop rebuild pg-2"));
+}
