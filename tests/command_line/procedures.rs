@@ -191,6 +191,24 @@ fn a_restore_that_was_abandoned_with_stopped_members_is_remembered() {
 }
 
 #[test]
+fn an_abandoned_restore_with_unknown_steps_keeps_members_stopped() {
+    let bank = Bank::new();
+    bank.run("gen", 0);
+    let restore = "restore bank --only all --on local --yes";
+    bank.write("fail.overwrite", "");
+    bank.run(restore, 1);
+    let path = "../target/lurus/procedures/bank/procedure";
+    let reworded = bank.0.read(path).replace("overwrite it", "replace it");
+    bank.0.write(path, &reworded);
+    bank.run(restore, 1).says("has other steps");
+    bank.run(&format!("{restore} --abandon"), 0);
+    bank.run("up bank", 1).says("was abandoned");
+    bank.remove("fail.overwrite");
+    bank.run(restore, 0);
+    bank.run("status bank", 1).hides("abandoned");
+}
+
+#[test]
 fn scratch_work_needs_no_lock_and_ends_with_its_command() {
     let bank = Bank::new();
     let hears = |text: &str| {

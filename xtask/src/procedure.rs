@@ -302,7 +302,8 @@ impl<'a> Run<'a> {
             .eq(journal.steps.iter().cloned())
         {
             refuse(vec![format!(
-                "{}, but this checkout has other steps for it: use the commit with which it began, or add `--abandon`",
+                "{}, but this checkout has other steps for it: use the commit with which it began; \
+                 or add `--abandon`, which undoes nothing, and begin again",
                 journal.summary()
             )])?;
         }

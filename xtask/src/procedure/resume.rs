@@ -26,11 +26,16 @@ pub(super) fn fitted(automation: &Automation, journal: &Journal) -> Option<Autom
     (!unused.iter().any(must_be_finished)).then_some(fitted)
 }
 
-/// Whether a restore has come so far that its stopped members must not simply start again.
+/// Whether a restore may have come so far that its stopped members must not simply start again.
 pub(super) fn leaves_members_unfit(plan: &Plan, journal: &Journal) -> bool {
-    let restores = plan.details.automations().map(|(_, own)| own);
-    let restores = restores.filter(|own| own.verb == "restore");
-    restores.filter_map(|own| fitted(own, journal)).any(|own| {
+    let all = plan.details.automations();
+    let known = Vec::from_iter(all.filter_map(|(_, own)| fitted(own, journal)));
+    if known.is_empty() {
+        // Another commit or release began it, and nothing here says what its steps have done.
+        let is_restore = journal.command.starts_with("cargo xtask restore ");
+        return is_restore && journal.done < journal.steps.len();
+    }
+    known.iter().filter(|own| own.verb == "restore").any(|own| {
         let steps = &own.steps[own.steps.len() - journal.steps.len()..];
         let (done, left) = steps.split_at(journal.done);
         let destroys = |step: &AutomatedStep| step.effect == Effect::Destroy;
@@ -70,7 +75,7 @@ mod tests {
         Journal {
             began: String::new(),
             title: String::new(),
-            command: String::new(),
+            command: "cargo xtask restore shop pg".to_owned(),
             values: Default::default(),
             steps: steps.iter().map(ToString::to_string).collect(),
             done,
@@ -90,6 +95,44 @@ mod tests {
         let labels = Vec::from_iter(restore.steps.iter().map(label));
         assert_eq!(labels[labels.len() - RELEASED.len()..], RELEASED);
         assert!(fitting(&RELEASED[1..]).is_empty(), "nothing would stop pg");
+    }
+
+    #[test]
+    fn a_citus_restore_of_an_earlier_release_goes_on() {
+        use lurus_spec::model::ImagePin;
+        use lurus_spec::prelude::*;
+
+        let site = shop::inventory::production::inventory();
+        let pins = [
+            ("citus-base", "citusdata/citus:14.1.0-pg17"),
+            ("citus", "example.com/citus:4.1.5-citus14.1-backrest2.60.1"),
+        ];
+        let pins =
+            pins.map(|(name, pin)| ImagePin::new(name.parse().unwrap(), pin.parse().unwrap()));
+        let images = [site.images(), &pins].concat();
+        let site = Inventory::new(site.networks().to_vec(), site.hosts().to_vec(), images);
+        let (lan, on) = (
+            NetworkRef::new("lan"),
+            ["node-1", "node-2"].map(HostRef::new),
+        );
+        let mut cluster = Cluster::new("shop", site)
+            .network(lan)
+            .trusts(lan)
+            .development();
+        let etcd = cluster.add(Etcd::new("etcd").on([on[0]]));
+        let pg = cluster.add(Citus::new("pg").on(on).etcd(&etcd).database("app"));
+        cluster.add(
+            Backups::new("backups")
+                .on([on[1]])
+                .of(&pg)
+                .passphrase_stored("a safe"),
+        );
+        let plan = &lurus_spec::ir::compile(&cluster).unwrap().plans["hosts"];
+
+        let mut begun = journal(&RELEASED, 2);
+        begun.steps.retain(|step| !step.contains("the services"));
+        let mut all = plan.details.automations();
+        assert!(all.any(|(_, own)| fitted(own, &begun).is_some()));
     }
 
     #[test]
