@@ -340,7 +340,7 @@ fn no_advice_deletes_data_or_undoes_a_safeguard() {
          ALTER SYSTEM SET default_transaction_read_only = on;",
     );
     let ask = |file: &str, query: &str| {
-        let variables = r#"\set store '{"pause": true}'
+        let variables = r#"\set store '{"pause": true, "upgrades": "pg-1"}'
             \set described '{"databases": [{"name": "postgres"}], "roles": [], "settings": {}}'"#;
         server.ask(&format!("{variables}\n\\set found `cat {file}`\n{query}"))
     };
