@@ -209,6 +209,22 @@ fn an_abandoned_restore_with_unknown_steps_keeps_members_stopped() {
 }
 
 #[test]
+fn a_site_is_not_restored_with_a_new_key_unasked() {
+    let bank = Bank::new();
+    let run = |typed: &str, code| End::of(bank.command(typed).env("DATA_KEY", "1"), code);
+    let restore = "restore bank --site --confirm bank";
+    run("gen --cluster bank", 0);
+    bank.0.write("bank/.env", "# Written from memory.\n");
+    run(restore, 1)
+        .says("DATA_KEY=…")
+        .says("`cargo xtask secrets bank`");
+    assert!(!bank.0.read("bank/.env").contains("DATA_KEY"));
+    run("secrets bank", 0).says("DATA_KEY is new");
+    run("secrets bank", 0).hides("DATA_KEY is new");
+    run(&format!("{restore} --plan"), 0).says("DATA_KEY of this clone has to be");
+}
+
+#[test]
 fn scratch_work_needs_no_lock_and_ends_with_its_command() {
     let bank = Bank::new();
     let hears = |text: &str| {

@@ -133,6 +133,11 @@ fn stores() -> Cluster {
 fn bank(name: &str) -> Cluster {
     let mut cluster = empty(name).target("k3s");
     cluster.add(ledger::Ledger::new("ledger").on(NODES));
+    if std::env::var("DATA_KEY").is_ok() {
+        let key = cluster.key("data-key", Key::hex(64).never_rotated());
+        let vault = Service::new("vault", released::inventory::images::GATEWAY);
+        cluster.add(vault.on([hosts::NODE_1]).env("KEY", key));
+    }
     cluster.add(Service::new("web", released::inventory::images::GATEWAY).on([hosts::NODE_1]));
     cluster
 }

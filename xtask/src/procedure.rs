@@ -328,6 +328,14 @@ impl<'a> Run<'a> {
             }
         }
         self.must_reach(&self.steps()[journal.done..], journals)?;
+        if self.steps().iter().any(|step| step.effect == Effect::SetUp) {
+            // Another clone may have begun it.
+            let cluster = &self.cluster.plan.folder;
+            let advice = format!(
+                "if the hosts are set up, `cargo xtask secrets fetch {cluster}` copies their secrets"
+            );
+            site::must_have_secrets(self).map_err(|failure| failure.then(&advice))?;
+        }
         print(&format!(
             "resuming: {}\n{}",
             journal.summary(),

@@ -14,7 +14,8 @@ use crate::description::{self, Warnings};
 use crate::outcome::Failure;
 use crate::remote::each;
 use crate::rollout::{Extent, Options, Pass, Rollout, must_be_committed, saved_images};
-use crate::secrets::{self, Absent, Scope};
+use crate::secrets::{self, Absent, Scope, Scratch, guard};
+use crate::terminal::print;
 
 /// Refuses hosts that have data of the cluster, other than that of the component whose procedure this is.
 pub(super) fn must_be_empty(run: &Run<'_>, journals: &Journals) -> Result<(), Failure> {
@@ -49,23 +50,51 @@ pub(super) fn must_be_empty(run: &Run<'_>, journals: &Journals) -> Result<(), Fa
         plan.folder
     );
     refuse(problems.into_iter().flatten().collect()).map_err(|failure| failure.then(&advice))?;
-    // A rollout would generate new secrets, which open no backup.
-    let secrets = run
-        .workspace
-        .generated
-        .join(plan.folder.as_str())
-        .join(".env");
-    if !secrets.exists() && !run.workspace.secrets().join(plan.folder.as_str()).exists() {
-        let own = plan.secrets.iter().filter(|own| keeper == Some(&own.owner));
-        let needed = own.filter(|own| own.in_data || own.given.is_some());
-        refuse(vec![format!(
-            "this clone has no secrets: put {} back, or write these lines into a new one: {}",
-            run.workspace.shown(&secrets),
-            Vec::from_iter(needed.map(|own| format!("{}=…", own.name.env_name()))).join(", ")
-        )])?;
-    }
+    must_have_secrets(run)?;
     // What the rollout would refuse in this repository, before the journal exists.
     with_rollout(run, Extent::SetUp, Consent::new(true, false), |_, _| Ok(()))
+}
+
+/// Refuses a clone that lacks what opens the backups or decrypts the data in them. A rollout would generate other values.
+pub(super) fn must_have_secrets(run: &Run<'_>) -> Result<(), Failure> {
+    let (workspace, plan) = (run.workspace, &run.cluster.plan);
+    let cluster = plan.folder.as_str();
+    let description = description::compiled(workspace, Some(cluster), Warnings::Hidden)?;
+    let compiled = &description.compiled[0];
+    let unsealed = Scratch::opened(workspace, compiled, Scope::Deployed)?;
+    let values = guard::values(
+        unsealed.as_ref().map_or(workspace, |copy| &copy.workspace),
+        compiled,
+    )?;
+
+    let keys = secrets::data_keys(compiled);
+    let of_backups = plan
+        .secrets
+        .iter()
+        .filter(|own| run.component() == Some(&own.owner) && (own.in_data || own.given.is_some()));
+    let mut missing = keys.clone();
+    missing.extend(of_backups.map(|own| own.name.env_name().to_string()));
+    missing.retain(|name| !values.contains_key(name));
+    if missing.is_empty() {
+        return keys.iter().try_for_each(|name| {
+            print(&format!("{name} of this clone has to be the key that the lost site ran with; nothing can check that\n"))
+        });
+    }
+    let store = workspace.generated.join(cluster).join(".env");
+    let lines = Vec::from_iter(missing.iter().map(|name| format!("{name}=…")));
+    let mut problems = vec![format!(
+        "this clone lacks secrets of the lost site: put {} back, or write these lines into it: {}",
+        workspace.shown(&store),
+        lines.join(", ")
+    )];
+    problems.extend(keys.intersection(&missing).map(|name| {
+        format!(
+            "{name} is never rotated, and no other key decrypts what was stored with it; \
+             if it is lost for good, enter the other lines, and give up that data with \
+             `cargo xtask secrets {cluster}`, which generates a new key"
+        )
+    }));
+    refuse(problems)
 }
 
 pub(super) fn roll_out(run: &Run<'_>, effect: Effect) -> Result<(), Failure> {

@@ -81,3 +81,23 @@ pub(super) fn by_rollout(compiled: &Compiled) -> BTreeSet<String> {
     let names = given.map(|secret| secret.name.env_name().to_string());
     names.filter(|name| !stepwise.contains(name)).collect()
 }
+
+/// The keys that backed-up data depends on, by the name of their variable. A restore sets passwords again, but not these.
+pub(crate) fn data_keys(compiled: &Compiled) -> BTreeSet<String> {
+    let mut keys = BTreeSet::new();
+    for plan in Scope::Deployed.plans(compiled) {
+        let restores = plan
+            .details
+            .automations()
+            .filter(|(_, own)| own.verb == "restore");
+        let mut owners = BTreeSet::from_iter(restores.map(|(_, own)| own.subject.as_str()));
+        owners.extend([compiled.name.as_str(), compiled.known_as()]);
+        let fixed = plan.secrets.iter().filter(|secret| {
+            secret.in_data
+                && owners.contains(secret.owner.as_str())
+                && obstacle(plan, secret).is_some()
+        });
+        keys.extend(fixed.map(|secret| secret.name.env_name().to_string()));
+    }
+    keys
+}

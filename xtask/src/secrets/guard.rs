@@ -99,7 +99,7 @@ fn folder(workspace: &Workspace, compiled: &Compiled) -> Utf8PathBuf {
 }
 
 /// The values in the store that are meant for hosts.
-pub(super) fn values(
+pub(crate) fn values(
     workspace: &Workspace,
     compiled: &Compiled,
 ) -> Result<BTreeMap<String, String>, Failure> {

@@ -228,3 +228,15 @@ fn looking_at_the_end_of_certificates_writes_nothing() {
     assert_eq!(tls::ending(&place.workspace, &Hosts, plan), Ok(None));
     assert_eq!(place.sh(CURRENT, "find . -name examined.txt"), "");
 }
+
+#[test]
+fn a_restore_needs_the_keys_of_the_application_and_no_password() {
+    let description = crate::fixture::template::edited(|mut cluster| {
+        let key = lurus_spec::prelude::Key::any();
+        cluster.key("data-key", key.never_rotated());
+        cluster.key("cookies", key);
+        cluster
+    });
+    let keys = super::data_keys(&description.compiled[0]);
+    assert_eq!(Vec::from_iter(keys), ["DATA_KEY"]);
+}

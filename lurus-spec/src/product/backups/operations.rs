@@ -60,7 +60,15 @@ fn data(backups: &Backups, lowering: &Lowering<'_>) -> Option<Value> {
         .into_iter()
         .find(|member| **member != offsite);
     let data = backups.data_or_default().value;
+    let keys = lowering
+        .site
+        .described
+        .keys
+        .iter()
+        .filter(|(_, key)| !key.is_rotated);
+    let keys = Vec::from_iter(keys.map(|(name, _)| format!("`{}`", name.env_name())));
     let data = json!({
+        "data_keys": keys.join(", "),
         "stores": shown,
         "has_sharded": shown.iter().any(|store| !store["sharded"].is_null()),
         // Without a name, the program says the moments of all stores.
