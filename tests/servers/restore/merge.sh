@@ -46,6 +46,22 @@ says 0 '0 rows added, 95 identical, 5 conflicting.' restore merge-table '' ticke
 sql 'DELETE FROM keyless WHERE ctid = (SELECT min(ctid) FROM keyless)'
 says 0 '1 rows added, 2 identical' back keyless merge
 
+echo "--- no row goes to whoever has its parent's key now, in one merge or in several"
+owners="SELECT string_agg(name || '=' || card, ' ' ORDER BY name) FROM member JOIN card ON card.member = member.id JOIN charge ON charge.card = card.id"
+sql 'TRUNCATE member RESTART IDENTITY CASCADE' "INSERT INTO member (name) VALUES ('eve')"
+says 0 'refer to public.member, which is not restored' restore check-table '' card '' merge
+says 0 'public.charge: 1 rows added, 0 identical, 0 conflicting, 2 held back.' back $'charge\ncard\nmember' merge
+grep 'public.member: 1 rows added, 0 identical, 1 conflicting, 1 held back.' said
+for table in card charge; do
+    says 0 '0 rows added, 1 identical, 0 conflicting, 2 held back.' restore merge-table '' $table
+done
+gives bob=bob "$owners"
+
+echo "--- the rows of a parent that was only updated follow on request"
+sql "UPDATE member SET name = 'anne' WHERE id = 1" 'DELETE FROM member_restored WHERE id = 1'
+restore merge-table '' $'member\ncard\ncharge'
+gives 'anne=ann bob=bob cy=cy' "$owners"
+
 echo "--- renamed labels, a function that needs the search path, and a database that was made read-only"
 sql "ALTER TYPE mood RENAME VALUE 'new' TO 'x'" "ALTER TYPE mood RENAME VALUE 'paid' TO 'new'" 'ALTER TYPE mood RENAME TO stage' \
     'DELETE FROM moody' 'DELETE FROM names' 'ALTER DATABASE shop SET default_transaction_read_only = on'

@@ -48,3 +48,12 @@ INSERT INTO orders SELECT id, 1 + id % 100 FROM generate_series(1, 1000) AS id;
 CREATE TABLE items (id int, "order" int REFERENCES orders);
 CREATE VIEW sales AS TABLE orders;
 CREATE VIEW total AS SELECT count(*) FROM sales;
+
+-- Only the members' keys can be used again.
+CREATE TABLE member (id serial PRIMARY KEY, name text, sponsor int REFERENCES member);
+CREATE TABLE card (id text PRIMARY KEY, member int REFERENCES member) PARTITION BY HASH (id);
+CREATE TABLE all_cards PARTITION OF card FOR VALUES WITH (MODULUS 1, REMAINDER 0);
+CREATE TABLE charge (card text REFERENCES card);
+INSERT INTO member (name, sponsor) VALUES ('ann', NULL), ('bob', NULL), ('cy', 1);
+INSERT INTO card SELECT name, id FROM member;
+INSERT INTO charge SELECT id FROM card;
