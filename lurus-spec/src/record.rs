@@ -5,6 +5,7 @@
 //! `spec/` are never written to the text.
 
 mod back;
+mod collation;
 mod leftover;
 mod moved;
 mod renamed;
@@ -21,6 +22,7 @@ use crate::model::{
     ChangeCosts, Encryption, Host, Inventory, Omitted, OptionCost, OptionDoc, Prefix, Setting,
     Upgrade,
 };
+use crate::product::collating_image;
 use crate::report::Origin;
 use crate::targets::TARGETS;
 use crate::yaml::Node;
@@ -50,6 +52,8 @@ pub struct Record {
     leftovers: BTreeMap<(Subject, String), Leftover>,
     /// The current names of options that are recorded under a former one; empty for a record that was read from a file.
     current_names: BTreeMap<(Subject, String), &'static str>,
+    /// The default image of each component whose data depends on how that sorts text; empty for a record that was read from a file.
+    collating: BTreeMap<Subject, &'static str>,
     /// The images that were left out, which an older file may still list.
     unused: BTreeSet<Subject>,
 }
@@ -219,6 +223,9 @@ impl Record {
             }
             if let Some(said) = cluster.encryption_said(&name.value) {
                 record.say_encryption(subject.clone(), said);
+            }
+            if let Some(image) = collating_image(&**component) {
+                record.collating.insert(subject.clone(), image);
             }
             let manual = component.manual();
             let defaults = manual.all_options().filter_map(|option| {
@@ -468,6 +475,7 @@ impl Record {
                 });
             }
         }
+        old.mark_other_collations(new, &mut changes);
         changes
     }
 

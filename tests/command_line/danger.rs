@@ -268,3 +268,20 @@ fn a_database_does_not_get_another_locale_unasked() {
     as_if_said(&place, "component pg database", moving);
     place.run("gen", 0);
 }
+
+#[test]
+fn another_debian_release_under_postgresql_is_refused_with_its_steps() {
+    let place = Place::fresh();
+    place.rename("minimal/settings.txt", "-bookworm", "-bullseye");
+    let steps = "Change the operating system release of the image";
+    place
+        .run("gen", 1)
+        .says("bookworm sorts text differently from bullseye")
+        .says(steps);
+    assert!(
+        place
+            .read("minimal/book/hosts/components/pg.md")
+            .contains(steps)
+    );
+    place.run("gen --allow-danger=minimal", 0);
+}

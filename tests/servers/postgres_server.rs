@@ -362,3 +362,43 @@ fn no_advice_deletes_data_or_undoes_a_safeguard() {
         "{fenced}"
     );
 }
+
+#[test]
+#[ignore = "needs PostgreSQL; .ci/run has it"]
+fn indexes_are_rebuilt_after_text_sorts_differently() {
+    let server = Server::start();
+    for name in ["member.sh", "collations.sh"] {
+        let path = format!("minimal/hosts/node-1/config/pg-1/patroni/{name}");
+        fs::write(server.path().join(name), read(&RELEASED[0], &path)).expect("a file");
+    }
+    server.ask(
+        "CREATE DATABASE plain TEMPLATE template0 LOCALE 'C';
+         CREATE DATABASE shop TEMPLATE template0 ENCODING 'UTF8' LOCALE 'C';",
+    );
+    let ask = |statement: &str| server.ask(&format!("\\connect shop\n{statement}"));
+    // Swapping two collations in the catalog does to an index what another ICU does.
+    ask("CREATE COLLATION former (provider = icu, locale = 'en-u-kn');
+         CREATE COLLATION later (provider = icu, locale = 'en', version = '1');
+         CREATE TABLE words (word text COLLATE former PRIMARY KEY);
+         INSERT INTO words SELECT generate_series(1, 2000);
+         UPDATE pg_index SET indcollation = 'later'::regcollation::oid::text::oidvector WHERE indrelid = 'words'::regclass;
+         UPDATE pg_attribute SET attcollation = 'later'::regcollation WHERE attcollation = 'former'::regcollation;");
+    let found = "SET enable_seqscan = off; \
+                 SELECT sum((SELECT count(*) FROM words WHERE word = n::text)) FROM generate_series(1, 2000) AS n";
+    let version = "SELECT collversion FROM pg_collation WHERE collname = 'later'";
+    assert!(ask(found).parse::<u32>().expect("a number") < 2000);
+    let listed = server.says("sh ./collations.sh list");
+    assert!(
+        listed.contains("shop: ") && !listed.contains("plain"),
+        "{listed}"
+    );
+
+    ask("INSERT INTO words SELECT generate_series(1, 2000) ON CONFLICT DO NOTHING");
+    assert!(!server.shell("sh ./collations.sh reindex").status.success());
+    assert_eq!(ask(version), "1");
+    ask("SET enable_indexscan = off; SET enable_bitmapscan = off;
+         DELETE FROM words WHERE ctid NOT IN (SELECT min(ctid) FROM words GROUP BY word)");
+    server.says("sh ./collations.sh reindex");
+    assert_eq!(ask(found), "2000");
+    assert_ne!(ask(version), "1");
+}

@@ -33,6 +33,7 @@ mod text;
 mod values;
 
 pub use crate::former::product::*;
+pub(crate) use postgres::{collating_image, collation_danger};
 pub use share::HostShare;
 
 use std::any::Any;

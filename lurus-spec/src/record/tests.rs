@@ -263,3 +263,40 @@ fn another_name_of_the_cluster_is_a_change() {
     assert_eq!(said("shop"), ["the cluster name shop → test"]);
     assert!(said("test").is_empty());
 }
+
+#[test]
+fn another_system_release_endangers_only_existing_databases() {
+    use crate::prelude::{Citus, ImageRef, Patroni, Streaming};
+
+    let on = |tag: &str, kind: &str| {
+        let image = format!("example.com/pg:16.16-{tag}");
+        let pins = ["postgres", "citus-base", "nats"].map(|name| (name, image.as_str()));
+        let mut cluster = Cluster::new("test", crate::fixture::inventory_with(&pins));
+        match kind {
+            "patroni" => drop(cluster.add(Patroni::new("pg"))),
+            "citus" => drop(cluster.add(Citus::new("pg"))),
+            "streaming" => drop(cluster.add(Streaming::new("pg"))),
+            "own" => drop(cluster.add(Patroni::new("pg").image(ImageRef::new("nats")))),
+            _ => {}
+        }
+        Record::of(&cluster)
+    };
+    let dangers = |before: Record, after: Record| {
+        let mut changes = Record::parse(&before.to_string()).changes(&after);
+        changes.retain(|change| change.cost == Some(OptionCost::DataDanger));
+        changes.iter().map(Change::to_string).collect::<String>()
+    };
+    for (before, after, cause) in [
+        ("patroni", "patroni", "image postgres "),
+        ("streaming", "streaming", "image postgres "),
+        ("citus", "citus", "image citus-base "),
+        ("own", "own", "image nats "),
+        ("patroni", "own", "pg image postgres → nats"),
+        ("own", "patroni", "pg image nats → postgres"),
+    ] {
+        let found = dangers(on("bookworm", before), on("trixie", after));
+        assert!(found.starts_with(cause), "{before} → {after}: {found}");
+        assert_eq!(dangers(on("trixie", before), on("trixie", after)), "");
+        assert_eq!(dangers(on("bookworm", "none"), on("trixie", after)), "");
+    }
+}

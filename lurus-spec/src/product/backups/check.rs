@@ -426,7 +426,8 @@ fn on_old_base(view: &View<'_>, backups: &Backups) -> Vec<Diagnostic> {
                 .error(format!("`{name}` cannot run the backup tools of `{own}`"))
                 .primary(pin.origin.clone(), format!("its tools need Debian {debian}"))
                 .secondary(base.origin.clone(), "the backup image is built on this image")
-                .note("another Debian release may sort text differently: PostgreSQL then warns of a collation version mismatch, and needs `REINDEX`")
+                .note("another Debian release sorts text differently: if PostgreSQL has data, \
+                     first follow \"Change the operating system release of the image\" in its runbook")
                 .help(format!(
                     "write `{} = \"{wanted}\"`, or keep `{own}` on a release that has an image for the older Debian (Redis: up to 8.2)",
                     base.name

@@ -15,7 +15,7 @@ mod streaming;
 
 use std::any::Any;
 
-use crate::component::{Lowering, Site};
+use crate::component::{Component, Lowering, Site};
 use crate::literal::Name;
 use crate::model::ComponentRef as _;
 
@@ -30,6 +30,8 @@ pub use managed::{ManagedPostgres, ManagedPostgresRef};
 pub use patroni::{EtcdAddress, Patroni, PatroniRef};
 pub use streaming::{Streaming, StreamingRef};
 
+pub(crate) use common::collation::collation_danger;
+
 pub(super) use check::memory::servers;
 pub(super) use check::{RULES, idle_limit, missing_owner};
 pub(super) use common::image::{
@@ -42,6 +44,15 @@ pub(super) use common::{
     Limits, PRIMARY, REPLICA, REST, SQL, archive, observe, rotation, variables_of,
 };
 pub(super) use patroni::proxies;
+
+/// The pin whose system libraries sort the text of a component that names no image; `None` if it runs no PostgreSQL.
+pub(crate) fn collating_image(component: &dyn Component) -> Option<&'static str> {
+    let component: &dyn Any = component;
+    if component.is::<Citus>() {
+        return Some(CITUS.image);
+    }
+    (component.is::<Patroni>() || component.is::<Streaming>()).then_some(POSTGRES.image)
+}
 
 /// The sizes of the members of a component; `None` if it runs no PostgreSQL.
 pub(super) fn sizes_of(site: &Site<'_>, name: &Name) -> Option<common::Sizes> {

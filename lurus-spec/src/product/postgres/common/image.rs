@@ -379,7 +379,7 @@ const PROGRAMS: [Source; 3] = [
 ];
 
 /// Debian releases, oldest first.
-const DEBIAN: [&str; 4] = ["bullseye", "bookworm", "trixie", "forky"];
+pub(super) const DEBIAN: [&str; 4] = ["bullseye", "bookworm", "trixie", "forky"];
 
 /// Each Redis release has an image for one Debian release only.
 fn debian_of_redis(version: &[u64]) -> Option<&'static str> {

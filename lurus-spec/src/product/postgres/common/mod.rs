@@ -6,6 +6,7 @@
 
 pub(super) mod activity;
 pub(in crate::product) mod archive;
+pub(super) mod collation;
 mod console;
 pub(in crate::product) mod copy;
 pub(in crate::product) mod database;

@@ -144,6 +144,11 @@ pub(in crate::product) fn files(
         sh("keep.sh", include_str!("files/keep.sh"), Cost::Restart),
         sh("room.sh", include_str!("files/room.sh"), Cost::Restart),
         sh("own.sh", include_str!("files/own.sh"), Cost::Nothing),
+        sh(
+            "collations.sh",
+            include_str!("files/collations.sh"),
+            Cost::Nothing,
+        ),
         sh("tell.sh", include_str!("files/tell.sh"), Cost::Nothing),
     ];
     let copy = [
