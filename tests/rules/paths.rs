@@ -184,6 +184,12 @@ fn parameters_need_their_libraries() {
         explains().parameter("session_preload_libraries", "auto_explain")
     ));
     is_fine(of(pg().parameter("myapp.tenant", "a")));
+    let local = of(pg().parameter("local_preload_libraries", "auto_explain"));
+    finds(local, "Error L1414", "session_preload_libraries");
+    let of_rds = of(pg().parameter("rds.force_ssl", "1"));
+    finds(of_rds, "Warning L1404", ".encryption(Encryption::Required)");
+    let of_google = of(pg().parameter("cloudsql.logical_decoding", "on"));
+    finds(of_google, "Warning L1404", ".logical_slot(");
 }
 
 #[test]

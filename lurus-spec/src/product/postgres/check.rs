@@ -127,7 +127,8 @@ Not every extension has a package for every PostgreSQL version: TimescaleDB need
 Apache License, without compression, continuous aggregates or policies.
 
 Libraries need their package, too. A server that lacks one of `shared_preload_libraries` does not start. One that lacks a library of
-`session_preload_libraries` runs, and refuses every connection. A parameter such as `pgaudit.log` does nothing unless its library is loaded.
+`session_preload_libraries` runs, and refuses every connection. A parameter such as `pgaudit.log` does nothing unless its library is loaded,
+and one of a managed service, such as `rds.force_ssl`, does nothing at all.
 
 For any other extension, build an image of your own, and name it with `.image(…)`. This rule does not check components
 with such an image."#,
@@ -423,6 +424,8 @@ fn library(view: &View<'_>, report: &mut Report) {
         in_one_database(&server.contents, report);
         if server.image.is_some() {
             libraries::unloaded(&LIBRARY, &server, report);
+            libraries::too_late(&LIBRARY, &server, report);
+            libraries::of_providers(&LIBRARY, &server, report);
         }
         let meta = server.contents.meta;
         let component = &meta.name.value;

@@ -1,17 +1,90 @@
-//! Finds parameters whose library nothing loads.
+//! Finds parameters whose library nothing loads, and libraries that are loaded too late.
 
 use crate::component::Rule;
 use crate::model::Setting;
 use crate::product::postgres::common::{Server, extensions, settings};
 use crate::report::Report;
 
+/// The prefixes of parameters that only a managed service reads.
+const OF_PROVIDERS: [(&str, &str); 9] = [
+    ("aiven.", "Aiven"),
+    ("alloydb.", "AlloyDB"),
+    ("apg_plan_mgmt.", "Amazon Aurora"),
+    ("azure.", "Azure"),
+    ("cloudsql.", "Cloud SQL"),
+    ("neon.", "Neon"),
+    ("pg_qs.", "Azure"),
+    ("pgms_wait_sampling.", "Azure"),
+    ("rds.", "Amazon RDS"),
+];
+
+/// Libraries that raise an error unless the server loads them at its start.
+const ONLY_SHARED: [&str; 2] = ["pg_cron", "pgaudit"];
+
+pub(super) fn of_providers(rule: &Rule, server: &Server<'_>, report: &mut Report) {
+    for Setting { value, origin } in server.parameters {
+        let name = value.name.as_str().to_ascii_lowercase();
+        let found = OF_PROVIDERS
+            .iter()
+            .find_map(|(prefix, provider)| Some((name.strip_prefix(prefix)?, provider)));
+        let Some((setting, provider)) = found else {
+            continue;
+        };
+        let help = match setting {
+            "force_ssl" => {
+                "remove it; `.encryption(Encryption::Required)` on the cluster requires TLS"
+            }
+            "logical_replication" | "logical_decoding" => {
+                "remove it; `.logical_slot(…)` of `Patroni` enables logical decoding"
+            }
+            "extensions" | "enable_pgaudit" | "enable_pg_cron" => {
+                "remove it; `.extension(…)` of a `SqlDatabase` installs an extension"
+            }
+            _ => "remove it",
+        };
+        report.push(
+            rule.warning(format!("parameter `{}` has no effect", value.name))
+                .primary(origin.clone(), format!("only {provider} reads it"))
+                .help(help),
+        );
+    }
+}
+
+pub(super) fn too_late(rule: &Rule, server: &Server<'_>, report: &mut Report) {
+    let component = &server.contents.meta.name.value;
+    for library in ONLY_SHARED {
+        let named_in = |list: &'static [&'static str]| {
+            let mut named = settings::libraries_in(server.parameters, list);
+            named.find(|(name, _)| plain(name) == library)
+        };
+        let databases = server.contents.databases.iter();
+        let mut extensions = databases.flat_map(|set| &set.value.extensions);
+        let is_shared = extensions.any(|set| set.value.as_str() == library)
+            || named_in(&[settings::LIBRARIES]).is_some();
+        if let Some((_, origin)) = named_in(&["session_preload_libraries"]).filter(|_| !is_shared) {
+            report.push(
+                rule.error(format!(
+                    "logins to `{component}` fail: a session cannot load `{library}`"
+                ))
+                .primary(origin.clone(), "the server has to load it at its start")
+                .help(format!(
+                    "remove it here, and add `.extension(\"{library}\")` to a `SqlDatabase`"
+                )),
+            );
+        }
+    }
+}
+
+fn plain(library: &str) -> &str {
+    library.trim_matches('"').trim_start_matches("$libdir/")
+}
+
 /// PostgreSQL keeps any parameter with a dot, and says nothing if no library claims it.
 pub(super) fn unloaded(rule: &Rule, server: &Server<'_>, report: &mut Report) {
     let databases = server.contents.databases.iter();
     let extensions = databases.flat_map(|set| &set.value.extensions);
     let loaded = extensions.filter_map(|set| extensions::library(set.value.as_str()));
-    let named = settings::named_libraries(server.parameters)
-        .map(|(name, _)| name.trim_matches('"').trim_start_matches("$libdir/"));
+    let named = settings::named_libraries(server.parameters).map(|(name, _)| plain(name));
     let loaded: Vec<&str> = loaded.chain(named).collect();
     for Setting { value, origin } in server.parameters {
         let name = value.name.as_str().to_ascii_lowercase();

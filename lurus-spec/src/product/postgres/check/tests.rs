@@ -48,6 +48,16 @@ fn the_image_has_what_the_server_loads() {
     assert_eq!(loaded("unheard_of"), ["error L1404"]);
 }
 
+#[test]
+fn a_session_cannot_be_the_first_to_load_pg_cron() {
+    let (orders, session) = (
+        SqlDatabase::new("orders"),
+        Some(("session_preload_libraries", "pg_cron")),
+    );
+    assert!(found(&[orders.clone().extension("pg_cron")], session).is_empty());
+    assert_eq!(found(&[orders], session), ["error L1404"]);
+}
+
 /// Only Patroni gives the place of a reader to each member.
 #[test]
 fn readers_of_changes_are_told_that_they_lose_their_place() {

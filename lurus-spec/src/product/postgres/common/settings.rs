@@ -215,7 +215,7 @@ pub(in crate::product) fn named_libraries(
     libraries_in(parameters, &LIBRARY_LISTS)
 }
 
-fn libraries_in<'p>(
+pub(in crate::product) fn libraries_in<'p>(
     parameters: &'p [Setting<ServerParameter>],
     lists: &'static [&str],
 ) -> impl Iterator<Item = (&'p str, &'p Origin)> {
