@@ -110,7 +110,12 @@ mod tests {
         let pins =
             pins.map(|(name, pin)| ImagePin::new(name.parse().unwrap(), pin.parse().unwrap()));
         let images = [site.images(), &pins].concat();
-        let site = Inventory::new(site.networks().to_vec(), site.hosts().to_vec(), images);
+        let mut hosts = site.hosts().to_vec();
+        for host in &mut hosts {
+            host.disk = "500GiB".parse().unwrap();
+            host.memory = "32GiB".parse().unwrap();
+        }
+        let site = Inventory::new(site.networks().to_vec(), hosts, images);
         let (lan, on) = (
             NetworkRef::new("lan"),
             ["node-1", "node-2"].map(HostRef::new),
