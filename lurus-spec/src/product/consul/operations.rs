@@ -9,7 +9,7 @@ use crate::words::Words;
 
 pub(super) fn operations(consul: &Consul, lowering: &Lowering<'_>) -> Vec<Procedure> {
     let servers = lowering.members(&consul.meta.name.value);
-    let [first, .., last] = servers else {
+    let (Some(first), Some(last)) = (servers.first(), servers.last()) else {
         return Vec::new();
     };
     let data = json!({

@@ -223,3 +223,12 @@ fn a_server_forgets_how_long_it_was_down_before_it_starts() {
     let (before, _) = start.split_once("\nexec consul agent").unwrap();
     assert!(before.contains(&format!("\nrm -f {data}/server_metadata.json\n")));
 }
+
+#[test]
+fn a_single_server_has_a_gate_too() {
+    let mut cluster = cluster().development();
+    cluster.add(Consul::new("consul").on([NODES[0]]));
+    let plan = plan(&cluster, "hosts");
+    let gates = plan.gates(&checked("consul"));
+    assert_eq!(gates[0].expect.lines().count(), 1);
+}
