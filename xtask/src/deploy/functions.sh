@@ -15,26 +15,36 @@ awaits() {
     while true; do
         printed=$({ silence_passes=yes attempt "$typed" || ! is_unknown $? || echo "the check got no answer"; } | tr -s ' \t\r' ' ')
         lacks=
-        if [ $# -eq 0 ] && [ -n "$(printf %s "$printed" | tr -d ' \n')" ]; then lacks=silence; fi
+        if [ $# -eq 0 ] && [ -n "$(printf %s "$printed" | tr -d ' \n')" ]; then lacks="no output"; fi
         for wanted; do
             count=$(printf '%s\n' "$printed" | grep -cE -- "^ ?${wanted#* } ?\$" || true)
-            [ "$count" -ge "${wanted%% *}" ] || lacks=$wanted
+            [ "$count" -ge "${wanted%% *}" ] || lacks="${lacks:+$lacks, }\`${wanted#* }\` (found $count of ${wanted%% *})"
         done
         [ -n "$lacks" ] || return 0
         waited=$(($(date +%s) - begin))
         if [ "$waited" -ge "$limit" ]; then
-            printf '%s\n' "$printed" | tail -n 15 >&2
+            printf 'expected: %s\ngot:\n' "$(as_in_runbook "$lacks")" >&2
+            printf '%s\n' "${printed:-no output}" | abridged | sed 's/^/  /' >&2
             echo "waited $limit s in vain for $awaited" >&2
             return 1
         fi
-        # Nobody should have to wait for the limit to learn why.
+        # Nobody should have to wait for the limit to learn why. `progress.rs` breaks the line before both labels.
         seen=
-        [ "$waited" -lt 60 ] || seen="; it prints: $(printf '%s' "${printed:-nothing}" | tr -s '\n|+-' '   -' | cut -c -600)"
+        if [ "$waited" -ge 10 ]; then
+            seen=$(printf '%s\n' "${printed:-no output}" | abridged | awk '{ printf "%s%s", (NR > 1 ? "; " : ""), substr($0, 1, 400) }')
+            seen="; expected: $(as_in_runbook "$lacks"); got: $seen"
+        fi
         printf '%s\n' "waiting at most $limit s for $awaited$seen" >&2
         # Each run costs a host more than a probe does.
         back_off $((waited + 4))
     done
 }
+
+# as_in_runbook TEXT: turns the patterns of `expected.rs` in a text back into words.
+as_in_runbook() { printf '%s\n' "$1" | sed 's/\[0-9A-Za-z\.-]+/NAME/g; s/(\.\* )?/… /g; s/\.\*/…/g; s/\\\(.\)/\1/g'; }
+
+# abridged: the first and the last lines of its input, since a program may give its verdict at either end.
+abridged() { awk 'NF { line[++n] = $0 } END { for (i = 1; i <= n; i++) if (i <= 4 || i > n - 8) print line[i]; else if (i == 5) print "…" }'; }
 
 # docker_on HOST WORD…: Docker on a host; without a host, on this machine.
 docker_on() {

@@ -49,6 +49,7 @@ impl<'a> Progress<'a> {
             .replace(char::is_control, " ");
         let (label, said) = (step.label(), said.trim());
         if self.is_terminal {
+            let said = in_rows(said);
             self.draw(at, Some(self.line(&format!("{label} … {said}"))), "");
         } else {
             let separator = if said.is_empty() { "" } else { "; " };
@@ -77,6 +78,21 @@ impl<'a> Progress<'a> {
     }
 }
 
+/// Moves what a gate expected and got into rows of their own: a terminal would cut them off.
+fn in_rows(said: &str) -> String {
+    const WIDTH: usize = 76;
+    let Some((waiting, rest)) = said.split_once("; expected: ") else {
+        return said.to_owned();
+    };
+    let details = format!("expected: {}", rest.replacen("; got: ", "\ngot: ", 1));
+    let mut rows = vec![waiting.to_owned()];
+    for line in details.lines() {
+        let characters = Vec::from_iter(line.chars());
+        rows.extend(characters.chunks(WIDTH).map(String::from_iter));
+    }
+    rows.join("\n    ")
+}
+
 /// Not `terminal::eprint`, which would drop cursor movements together with colours.
 fn write(text: &str) {
     match cfg!(test) {
@@ -91,15 +107,19 @@ fn write(text: &str) {
 struct Screen(BTreeMap<usize, String>);
 
 impl Screen {
+    fn rows(&self) -> impl Iterator<Item = &str> {
+        let rows = self.0.values().flat_map(|text| text.lines());
+        rows.take(MOST_LINES)
+    }
+
     /// The text that sets or removes the line of a step, and leaves `done` above all lines.
     fn redraw(&mut self, at: usize, line: Option<String>, done: &str) -> String {
-        let up = "\x1b[A".repeat(self.0.len().min(MOST_LINES));
+        let up = "\x1b[A".repeat(self.rows().count());
         match line {
             Some(line) => self.0.insert(at, line),
             None => self.0.remove(&at),
         };
-        let lines = self.0.values().take(MOST_LINES);
-        let lines: String = lines.flat_map(|line| [line.as_str(), "\n"]).collect();
+        let lines: String = self.rows().flat_map(|row| [row, "\n"]).collect();
         // With wrapping off, each line takes one row at any width.
         format!("\r{up}\x1b[J{done}\x1b[?7l{lines}\x1b[?7h")
     }
@@ -110,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_running_step_has_one_row_below_those_that_are_done() {
+    fn each_running_step_has_its_rows_below_those_that_are_done() {
         let (mut screen, mut rows) = (Screen::default(), Vec::new());
         let mut show = |at, line: Option<&str>, done| {
             let text = screen.redraw(at, line.map(str::to_owned), done);
@@ -121,6 +141,11 @@ mod tests {
         };
         show(0, Some("a"), "");
         assert_eq!(show(1, Some("b"), ""), "a, b");
+        let gate = in_rows("a; expected: `ok`; got: no; never");
+        assert_eq!(
+            show(0, Some(&gate), ""),
+            "a,     expected: `ok`,     got: no; never, b"
+        );
         assert_eq!(show(0, Some("a waits"), ""), "a waits, b");
         assert_eq!(show(1, None, "b is done\n"), "b is done, a waits");
         assert_eq!(show(0, None, ""), "b is done");
