@@ -2,6 +2,7 @@
 
 mod clickhouse_copies;
 mod edge;
+mod gates;
 mod move_in;
 mod pipeline;
 mod postgres_copy;

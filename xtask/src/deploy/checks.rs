@@ -74,7 +74,7 @@ mod tests {
         for (host, answer) in hosts {
             std::fs::write(folder.path().join(host), answer).unwrap();
         }
-        let double = "ssh() { [ \"$1\" != -C ] || shift; case $* in *inspect* | *' ps '* | *' list') cat \"$1\" 2>/dev/null ;; *load*) echo \"$1 gets $(cat)\" ;; *save*) echo \"that of $1\" ;; esac; }";
+        let double = "ssh() { [ \"$1\" != -C ] || shift; case $* in *inspect* | *' ps '* | *' list '*) cat \"$1\" 2>/dev/null ;; *load*) echo \"$1 gets $(cat)\" ;; *save*) echo \"that of $1\" ;; esac; }";
         let script = format!("{FUNCTIONS}\n{double}\n{line}");
         let output = Command::new("sh")
             .args(["-c", &script])
@@ -187,9 +187,20 @@ mod tests {
     }
 
     #[test]
-    fn a_long_wait_shows_what_the_check_prints() {
-        let (_, said) = waited(r#"awaits pg 70 'echo "pg-2 | stopped"' '1 ok'"#, false);
-        assert!(said.contains("for pg; it prints: pg-2 stopped\n"), "{said}");
+    fn a_wait_shows_what_it_expected_and_what_it_got() {
+        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
+        let expected = super::ExpectedOutput::of(&compiled.plans["hosts"]);
+        let typed = "echo pg-1 [up]; echo pg-2 down";
+        let line = expected.awaits("pg", "20", typed, "pg-1 … [up]\npg-2 … [up]");
+        let lacks = "expected: `NAME … [up]` (found 1 of 2)";
+        let lines = [
+            "waiting at most 20 s for pg",
+            &format!("waiting at most 20 s for pg; {lacks}; got: pg-1 [up]; pg-2 down"),
+            lacks,
+            "got:\n  pg-1 [up]\n  pg-2 down",
+            "waited 20 s in vain for pg\n",
+        ];
+        assert_eq!(waited(&line, false), (false, lines.join("\n")));
     }
 
     #[test]
@@ -224,7 +235,7 @@ mod tests {
     fn an_older_member_need_not_tell_its_lag() {
         let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
         let (plan, pg) = (&compiled.plans["hosts"], "pg".parse().unwrap());
-        let table = "| pg-1 | a | Leader | running | 1 | |\n| pg-2 | a | Sync Standby | streaming | 1 | unknown |\n| pg-3 | a | Replica | streaming | 1 | 0 |";
+        let table = "pg-1 Leader running lag unknown\npg-2 Sync Standby streaming lag unknown\npg-3 Replica streaming lag 0";
         let is_whole = |lines: Vec<String>| {
             let line = lines[0].replacen("3600", "0", 1);
             run(&line, &[("node-1", table)]).0
@@ -249,25 +260,6 @@ mod tests {
             [pending, When::SETTLED].map(|when| health_check(&Hosts, plan, &pg, when).concat());
         assert!(during.contains("Leader") && !during.contains("pending_restart"));
         assert!(after.contains("pending_restart"));
-    }
-
-    #[test]
-    fn patroni_is_settled_only_if_it_says_so() {
-        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
-        let (plan, pg) = (&compiled.plans["hosts"], "pg".parse().unwrap());
-        let mut gates = health_check(&Hosts, plan, &pg, When::SETTLED).into_iter();
-        let gate = gates.find(|gate| gate.contains("pending_restart")).unwrap();
-        let member = r#"curl() { cat answer; }; sudo() { shift $(($# - 1)); eval "$1"; }; ssh() { eval "$2"; }"#;
-        for (answer, is_settled) in [
-            (r#"{"members": [{}], "scope": "pause-pg"}"#, true),
-            (r#"{"members": [{"pending_restart": true}]}"#, false),
-            (r#"{"members": [{}], "pause": true}"#, false),
-            ("Service Unavailable", false),
-            ("", false),
-        ] {
-            let line = format!("{member}; time_limit=0; {gate}");
-            assert_eq!(run(&line, &[("answer", answer)]).0, is_settled, "{answer}");
-        }
     }
 
     #[test]

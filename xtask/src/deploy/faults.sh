@@ -74,8 +74,9 @@ ssh() {
         leads) [ "$member" = "$primary" ] ;;
         switchover) [ "$member" != "$primary" ] || echo "pg-$((number % 3 + 1))" >primary ;;
         alerts) : >is.unwatched ;;
-        replicas) : >is.lagging && printf '| pg-1 | a | %s |\n' 'Leader | running | 1 |' 'Sync Standby | streaming | 1 | 0' 'Replica | streaming | 1 | 0' ;;
-        settings | standby) echo 1 ;;
+        replicas) : >is.lagging && printf 'pg-1 %s lag 0\n' 'Leader running' 'Sync Standby streaming' 'Replica streaming' ;;
+        settings) echo 'restarts: [] paused: False' ;;
+        standby) echo pg-2 sync_standby ;;
         drain) echo 1 >"is.drained.$member.$1" ;;
         enable)
             [ ! -s "is.starting.$member" ] || unsafe "$member gets requests before it is ready"

@@ -20,7 +20,7 @@ pub(super) fn of(etcd: &Etcd, lowering: &Lowering<'_>) -> MemberList {
             let entry = Entry {
                 admit: member(&["add", peer.name.as_str(), "--learner", &urls]),
                 readdress: member(&["update", Order::FOUND, &urls]),
-                line: format!("([0-9a-f]+), [a-z]+, [^,]*, [a-z]+:..{peer}, .*, true"),
+                line: format!("([0-9a-f]+), [a-z]+, [^,]*, [a-z]+:..{peer}, [^ ]*, true(, .*)?"),
                 peer: format!("{}={url}", peer.name),
             };
             (peer.name, entry)
@@ -45,7 +45,7 @@ pub(super) fn of(etcd: &Etcd, lowering: &Lowering<'_>) -> MemberList {
 fn read(text: &str) -> Vec<Listed> {
     let members = text.lines().filter_map(|line| {
         let columns: Vec<&str> = line.trim().split(", ").collect();
-        let [id, "started" | "unstarted", name, urls, _, is_learner] = columns[..] else {
+        let [id, "started" | "unstarted", name, urls, _, is_learner, ..] = columns[..] else {
             return None;
         };
         let addresses = urls
@@ -66,7 +66,7 @@ mod tests {
     #[test]
     fn a_member_may_have_two_addresses_or_no_name() {
         let list = super::read(
-            "a1, started, etcd-1, http://10.0.0.1:2380,https://10.0.0.9:2382, https://10.0.0.1:2379, false\nb2, unstarted, , https://10.0.0.4:2382, , true\n",
+            "a1, started, etcd-1, http://10.0.0.1:2380,https://10.0.0.9:2382, https://10.0.0.1:2379, false\nb2, unstarted, , https://10.0.0.4:2382, , true, a later column\n",
         );
         let shown = list.iter().map(|one| {
             format!(

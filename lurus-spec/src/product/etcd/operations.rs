@@ -61,8 +61,6 @@ fn data(etcd: &Etcd, lowering: &Lowering<'_>) -> Option<Value> {
     Some(json!({
         "members": members,
         "scheme": tls::scheme(state),
-        // During a step of encryption, members name either.
-        "named": if state.is_served() { "…" } else { "http" },
         "first": first,
         "other": others.first(),
         "others": others,

@@ -12,7 +12,7 @@ pub(super) fn operations(vip: &Vip, lowering: &Lowering<'_>) -> Vec<Procedure> {
         return provided(vip, lowering);
     }
     let members = lowering.members(&vip.meta.name.value).iter();
-    let members = members.map(|member| json!({"name": member.name, "address": member.address}));
+    let members = members.map(|member| json!({"name": member.name}));
     let members: Vec<Value> = members.collect();
     let (Some(first), Some(interface)) = (members.first(), &vip.interface) else {
         return Vec::new();

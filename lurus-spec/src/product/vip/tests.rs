@@ -165,7 +165,7 @@ fn an_edge_that_is_not_there_is_found_for_a_provider_too() {
 fn a_host_is_told_by_its_own_shell() {
     let book = book(&edge(whole));
     assert!(
-        book.contains("; do ssh $host sudo ip -brief -4 address show dev eth0; done"),
+        book.contains("; do ssh $host ") && book.contains("ip -4 address show dev eth0 to "),
         "{book}"
     );
     assert!(!book.contains("exec -T vip-1"));

@@ -43,7 +43,6 @@ fn data(citus: &Citus, lowering: &Lowering<'_>) -> Option<Value> {
     let shown = groups.iter().map(|(number, members)| {
         json!({
             "number": number.to_string(),
-            "column": format!("{number:>5}"),
             "members": members,
             "first": members.first(),
             "other": members.get(1),

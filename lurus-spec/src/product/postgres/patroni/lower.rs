@@ -55,8 +55,7 @@ pub(in crate::product::postgres) fn serving(
     group: &Name,
     lowering: &Lowering<'_>,
 ) -> BTreeMap<Name, Vec<Text>> {
-    const SERVES: &str =
-        "curl -fs -m 4 -o /dev/null $0/primary || curl -fsS -m 4 $0/replica | grep -q streaming";
+    const SERVES: &str = "curl -fs -m 4 -o /dev/null $0/primary || curl -fsS -m 4 $0/replica | grep -q 'replication_state[^a-z]*streaming'";
     let scheme = scheme(lowering.site.encryption(component));
     let checks = lowering.peers(group, REST).into_iter().map(|peer| {
         let api = format!("{scheme}://{}:{}", peer.address, peer.port);

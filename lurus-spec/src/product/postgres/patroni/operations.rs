@@ -41,6 +41,9 @@ pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Proc
         "has_one_candidate": is_synchronous && !is_quorum,
         "pauses": super::proxies::pauses_clients(patroni, &lowering.site),
         "members": members,
+        "others": others,
+        // Only Citus has them.
+        "groups": false,
         "scheme": configuration::scheme(patroni.encryption(&lowering.site)),
         // During the pass between these two states, a member that has not restarted yet serves the other scheme.
         "other_scheme": match patroni.encryption(&lowering.site) {
@@ -50,7 +53,6 @@ pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Proc
         },
         "first": first,
         "other": others.first(),
-        "further": others.get(1..).unwrap_or_default(),
         // An author adds and removes hosts at the end.
         "last": members.last(),
         "before_last": members[..others.len()],

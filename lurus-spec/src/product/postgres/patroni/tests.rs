@@ -577,8 +577,9 @@ fn gates_ask_by_both_schemes_while_members_change_theirs() {
     for state in [Encryption::Offered, Encryption::Accepted] {
         let cluster = database(|pg| pg).encryption(state);
         let page = file(&cluster, "book/hosts/components/pg.md");
-        for filter in ["-c _standby", "-e pending_restart"] {
-            let gate = page.lines().find(|line| line.contains(filter)).unwrap();
+        for filter in ["role", "pending_restart"] {
+            let mut requests = page.lines().filter(|line| line.contains("/cluster"));
+            let gate = requests.find(|line| line.contains(filter)).unwrap();
             assert!(
                 gate.contains("http://") && gate.contains("https://"),
                 "{gate}"

@@ -27,7 +27,7 @@ waits() {
   done
 }
 has_replica() { replication | grep -q '^slave[0-9].*state=online'; }
-caught_up() { replication | awk -F '[=,]' -v offset="$offset" '/^slave[0-9].*state=online/ && $8 < offset { exit 1 }'; }
+caught_up() { replication | awk -F ,offset= -v offset="$offset" '/^slave[0-9].*state=online/ && $2 + 0 < offset { exit 1 }'; }
 is_accepted() { sentinel failover 2>&1 | grep -qE '^OK|INPROG'; }
 has_moved() { new=$(master) && [ -n "$new" ] && [ "$new" != "$old" ]; }
 
