@@ -37,3 +37,28 @@ pub(crate) fn l1122() -> Cluster {
     );
     cluster
 }
+
+/// Two instances behind a route that is not sticky.
+pub(crate) fn l1123() -> Cluster {
+    routed(&[NODE_1, NODE_2], "/")
+}
+
+/// Grafana beside other pages of a domain.
+pub(crate) fn l1124() -> Cluster {
+    routed(&[NODE_1], "/grafana/")
+}
+
+fn routed(hosts: &[HostRef], path: &str) -> Cluster {
+    let mut cluster = empty();
+    let prometheus = prometheus(&mut cluster);
+    let prometheus = cluster.add(prometheus);
+    let grafana = Grafana::new("grafana").on(hosts.to_vec());
+    let grafana = cluster.add(grafana.datasource(&prometheus));
+    cluster.add(
+        Nginx::new("edge")
+            .on([NODE_1])
+            .certificate(Certificate::new("web").covers("shop.example.com"))
+            .serves(VirtualHost::new("shop.example.com").route(path, grafana.pages())),
+    );
+    cluster
+}

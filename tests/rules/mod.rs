@@ -241,6 +241,8 @@ const CASES: &[(&str, Case)] = &[
     ("L1112", Case::Described(prometheus::l1112)),
     ("L1121", Case::Described(grafana::l1121)),
     ("L1122", Case::Described(grafana::l1122)),
+    ("L1123", Case::Described(grafana::l1123)),
+    ("L1124", Case::Described(grafana::l1124)),
     ("L1131", Case::Described(alertmanager::l1131)),
     ("L1132", Case::Described(alertmanager::l1132)),
     ("L1133", Case::Described(alertmanager::l1133)),

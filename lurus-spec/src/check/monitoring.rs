@@ -42,6 +42,9 @@ Each job has a catalogue: the series that the pinned version of its exporter was
 is checked against that job's catalogue, one without it against all catalogues. The series of recording rules count too.
 A series that only an earlier release of Lurus exported gives a warning instead of an error.
 
+A dashboard that you add with `.dashboard(…)` gets one warning for all its unknown series, jobs and labels. Published
+dashboards have panels for optional collectors and other versions of an exporter; these panels just stay empty.
+
 A target may lack jobs that the others have, because its platform does the work of their component. If a rule in a
 team's file reads one of these jobs, the rule is left out on that target, with a warning; the other targets have the
 rule.",
@@ -123,7 +126,15 @@ enum Author<'v> {
     Drawn(&'v Origin),
 }
 
-impl Expression<'_> {
+impl<'v> Expression<'v> {
+    /// The place and the name of its dashboard file, if it is in one. A loop adds several at one place.
+    fn dashboard(&self) -> Option<(&'v Origin, &'v str)> {
+        let (Author::Drawn(origin), What::Drawn(panel)) = (self.by, self.what) else {
+            return None;
+        };
+        Some((origin, panel.rsplit(" of ").next()?))
+    }
+
     /// A finding about the text at a byte of the expression.
     fn finding(&self, rule: &Rule, at: usize, title: String, here: &str) -> Diagnostic {
         let finding = rule.error(title);
@@ -254,55 +265,102 @@ fn exported(view: &View<'_>, report: &mut Report) {
         return;
     }
     let known = Known::of(view.declarations());
+    let mut dashboards: BTreeMap<_, Vec<Vec<Diagnostic>>> = BTreeMap::new();
     for (expression, query) in queries(view) {
-        for selector in &query.selectors {
-            let mut unknown = jobs_of(selector).unwrap_or_default();
-            unknown.retain(|(job, _)| !known.jobs.contains_key(job));
-            for (job, at) in &unknown {
-                let title = format!("{} reads unknown job `{job}`", expression.what);
-                let finding = expression.finding(&EXPORTED, *at, title, "no such job");
-                let otherwise = "use the name of a job of this cluster";
-                let jobs = known.jobs.keys().copied();
-                report.push(finding.help(did_you_mean(job, jobs, otherwise)));
-            }
-            if !unknown.is_empty() {
-                continue;
-            }
-            let Some(series) = selector.series() else {
-                continue;
-            };
-            let meant = known.meant(selector);
-            let mut families = meant.iter().filter_map(|job| job.catalogue.family(series));
-            let is_withdrawn = families.any(|family| family.kind == "withdrawn");
-            if is_withdrawn && !known.recorded.contains(series) {
-                let title = format!(
-                    "{} reads `{series}`, which is no longer exported",
-                    expression.what
-                );
-                let mut finding = expression.finding(&EXPORTED, selector.at, title, "always empty");
-                finding.severity = Severity::Warning;
-                report.push(finding.help("remove it, or use another series"));
-                continue;
-            }
-            if known.exports(series, &meant) {
-                continue;
-            }
-            let title = format!("{} reads `{series}`, which no job exports", expression.what);
-            let mut finding = expression.finding(&EXPORTED, selector.at, title, "no such series");
-            if let [one] = &meant[..] {
-                finding = finding.note(format!(
-                    "job `{}` is scraped from {}",
-                    one.job, one.catalogue.exporter
-                ));
-            }
-            let exported = meant.iter().flat_map(|metrics| metrics.catalogue.names());
-            let exported = exported.chain(known.every.names());
-            let names = exported.map(|name| -> &str { name });
-            let names = names.chain(known.recorded.iter().copied());
-            let otherwise = "use a series from the catalogue of the job's exporter";
-            report.push(finding.help(did_you_mean(series, names, otherwise)));
-        }
+        let mut found = unknown_series(&known, &expression, query);
+        let Some(dashboard) = expression.dashboard() else {
+            report.extend(found);
+            continue;
+        };
+        found.extend(unknown_labels(&known, &expression, query));
+        dashboards.entry(dashboard).or_default().push(found);
     }
+    for ((origin, name), queries) in dashboards {
+        report.extend(empty_panels(origin, name, &queries));
+    }
+}
+
+/// One warning for the findings of all queries of a dashboard. Published dashboards have panels for optional collectors.
+fn empty_panels(origin: &Origin, name: &str, queries: &[Vec<Diagnostic>]) -> Option<Diagnostic> {
+    const SHOWN: usize = 5;
+    let empty = Vec::from_iter(queries.iter().filter_map(|found| found.first()));
+    if empty.is_empty() {
+        return None;
+    }
+    let label = format!(
+        "unknown series, jobs or labels in {} of its queries",
+        empty.len()
+    );
+    let mut warning = EXPORTED
+        .warning(format!("dashboard {name} has panels that may stay empty"))
+        .primary(origin.clone(), label)
+        .help(r#"correct the queries, or keep them with `.accept("L1102", "REASON")`"#);
+    let notes = empty.iter().map(|finding| match &finding.help {
+        Some(guess) if guess.ends_with('?') => format!("{}; {guess}", finding.title),
+        Some(_) | None => finding.title.clone(),
+    });
+    warning.notes.extend(notes.take(SHOWN));
+    warning.notes.dedup();
+    if empty.len() > SHOWN {
+        warning = warning.note(format!("and {} more", empty.len() - SHOWN));
+    }
+    Some(warning)
+}
+
+fn unknown_series(
+    known: &Known<'_>,
+    expression: &Expression<'_>,
+    query: &Query,
+) -> Vec<Diagnostic> {
+    let mut found = Vec::new();
+    for selector in &query.selectors {
+        let mut unknown = jobs_of(selector).unwrap_or_default();
+        unknown.retain(|(job, _)| !known.jobs.contains_key(job));
+        for (job, at) in &unknown {
+            let title = format!("{} reads unknown job `{job}`", expression.what);
+            let finding = expression.finding(&EXPORTED, *at, title, "no such job");
+            let otherwise = "use the name of a job of this cluster";
+            let jobs = known.jobs.keys().copied();
+            found.push(finding.help(did_you_mean(job, jobs, otherwise)));
+        }
+        if !unknown.is_empty() {
+            continue;
+        }
+        let Some(series) = selector.series() else {
+            continue;
+        };
+        let meant = known.meant(selector);
+        let mut families = meant.iter().filter_map(|job| job.catalogue.family(series));
+        let is_withdrawn = families.any(|family| family.kind == "withdrawn");
+        if is_withdrawn && !known.recorded.contains(series) {
+            let title = format!(
+                "{} reads `{series}`, which is no longer exported",
+                expression.what
+            );
+            let mut finding = expression.finding(&EXPORTED, selector.at, title, "always empty");
+            finding.severity = Severity::Warning;
+            found.push(finding.help("remove it, or use another series"));
+            continue;
+        }
+        if known.exports(series, &meant) {
+            continue;
+        }
+        let title = format!("{} reads `{series}`, which no job exports", expression.what);
+        let mut finding = expression.finding(&EXPORTED, selector.at, title, "no such series");
+        if let [one] = &meant[..] {
+            finding = finding.note(format!(
+                "job `{}` is scraped from {}",
+                one.job, one.catalogue.exporter
+            ));
+        }
+        let exported = meant.iter().flat_map(|metrics| metrics.catalogue.names());
+        let exported = exported.chain(known.every.names());
+        let names = exported.map(|name| -> &str { name });
+        let names = names.chain(known.recorded.iter().copied());
+        let otherwise = "use a series from the catalogue of the job's exporter";
+        found.push(finding.help(did_you_mean(series, names, otherwise)));
+    }
+    found
 }
 
 /// Reports the rules that are left out on a target.
@@ -331,45 +389,58 @@ fn labels(view: &View<'_>, report: &mut Report) {
     }
     let known = Known::of(view.declarations());
     for (expression, query) in queries(view) {
-        for selector in &query.selectors {
-            let Some(series) = selector.series() else {
-                continue;
-            };
-            let asked = selector.matchers.iter().filter(|matcher| {
-                matcher.label != "__name__" && !Family::OF_EVERY.contains(&&*matcher.label)
-            });
-            let asked: Vec<_> = asked.collect();
-            // Most selectors have no other condition, so the catalogues need not be read.
-            if asked.is_empty() {
-                continue;
-            }
-            let meant = known.meant(selector);
-            let families: Vec<_> = meant
+        // A dashboard gets one warning for everything, from `exported`.
+        if expression.dashboard().is_none() {
+            report.extend(unknown_labels(&known, &expression, query));
+        }
+    }
+}
+
+fn unknown_labels(
+    known: &Known<'_>,
+    expression: &Expression<'_>,
+    query: &Query,
+) -> Vec<Diagnostic> {
+    let mut found = Vec::new();
+    for selector in &query.selectors {
+        let Some(series) = selector.series() else {
+            continue;
+        };
+        let asked = selector.matchers.iter().filter(|matcher| {
+            matcher.label != "__name__" && !Family::OF_EVERY.contains(&&*matcher.label)
+        });
+        let asked: Vec<_> = asked.collect();
+        // Most selectors have no other condition, so the catalogues need not be read.
+        if asked.is_empty() {
+            continue;
+        }
+        let meant = known.meant(selector);
+        let families: Vec<_> = meant
+            .iter()
+            .map(|metrics| metrics.catalogue)
+            .chain([known.every])
+            .filter_map(|catalogue| catalogue.family(series))
+            .collect();
+        if families.is_empty() {
+            continue;
+        }
+        for matcher in asked {
+            let has = families
                 .iter()
-                .map(|metrics| metrics.catalogue)
-                .chain([known.every])
-                .filter_map(|catalogue| catalogue.family(series))
-                .collect();
-            if families.is_empty() {
-                continue;
-            }
-            for matcher in asked {
-                let has = families
-                    .iter()
-                    .any(|family| family.has_label(&matcher.label));
-                if !has {
-                    let title = format!(
-                        "{} uses label `{}`, which `{series}` does not have",
-                        expression.what, matcher.label
-                    );
-                    let finding = expression.finding(&LABELS, matcher.at, title, "no such label");
-                    let labels = families.iter().flat_map(|family| family.labels());
-                    let otherwise = "remove the matcher, or use a label that the series has";
-                    report.push(finding.help(did_you_mean(&matcher.label, labels, otherwise)));
-                }
+                .any(|family| family.has_label(&matcher.label));
+            if !has {
+                let title = format!(
+                    "{} uses label `{}`, which `{series}` does not have",
+                    expression.what, matcher.label
+                );
+                let finding = expression.finding(&LABELS, matcher.at, title, "no such label");
+                let labels = families.iter().flat_map(|family| family.labels());
+                let otherwise = "remove the matcher, or use a label that the series has";
+                found.push(finding.help(did_you_mean(&matcher.label, labels, otherwise)));
             }
         }
     }
+    found
 }
 
 fn down(view: &View<'_>, report: &mut Report) {

@@ -6,12 +6,12 @@ use serde_json::Value;
 
 use crate::component::{Check, Rule, View, name_of};
 use crate::model::Setting;
-use crate::product::grafana::{Grafana, OwnDashboard};
+use crate::product::grafana::{Grafana, OwnDashboard, import, routes};
 use crate::report::{Diagnostic, Report};
 use crate::words::listed;
 
 /// The rules of this product, by code.
-pub const RULES: &[Rule] = &[SOURCE, OWN];
+pub const RULES: &[Rule] = &[SOURCE, OWN, routes::SESSIONS, routes::SUB_PATH];
 
 const SOURCE: Rule = Rule {
     code: "L1121",
@@ -29,12 +29,13 @@ const OWN: Rule = Rule {
     code: "L1122",
     ensures: "Ensure your own dashboards have unique names, and every panel uses a datasource that exists.",
     explain: r#"A dashboard that was exported from another Grafana names the datasources of that Grafana: by a uid such as
-`PBFA97CFB590B2093`, by an input such as `${DS_PROMETHEUS}`, or, in old dashboards, by name. These datasources do not exist
+`PBFA97CFB590B2093` or, in old dashboards, by name. These datasources do not exist
 here, so the panels say "Datasource was not found".
 
 The uid of the datasource is the name of the Prometheus. Put it in place of each datasource that the finding lists, as in
 `"datasource": {"type": "prometheus", "uid": "prometheus"}`. You can also use a variable of the dashboard whose type is
-`datasource`, written as `${its-name}`."#,
+`datasource`, written as `${its-name}`. An input such as `${DS_PROMETHEUS}` is filled in for you, if `__inputs` declares
+it as a Prometheus."#,
     source: "Grafana 10.2, dashboard JSON model: a panel's datasource is {type, uid}; null is the default one",
     check: Check::Described(own),
 };
@@ -96,12 +97,15 @@ fn unknown(own: &Setting<OwnDashboard>, known: &[&str]) -> Option<Diagnostic> {
     };
     let mut asked = BTreeSet::new();
     datasources(&json, &mut asked);
-    let variables = variables(&json);
+    let (variables, inputs) = (import::variables(&json), import::inputs(&json));
     let is_known = |asked: &str| {
         known.contains(&asked)
             // Built into Grafana.
             || matches!(asked, "grafana" | "-- Grafana --" | "-- Mixed --" | "-- Dashboard --")
+            // Its server-side expressions, by their uid and their earlier one.
+            || matches!(asked, "__expr__" | "-100")
             || variables.contains(asked)
+            || inputs.contains(asked)
     };
     let strange: Vec<&str> = asked.into_iter().filter(|asked| !is_known(asked)).collect();
     if strange.is_empty() {
@@ -136,15 +140,4 @@ fn datasources<'a>(json: &'a Value, found: &mut BTreeSet<&'a str>) {
         Value::Array(items) => items.iter().for_each(|item| datasources(item, found)),
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
     }
-}
-
-/// The dashboard's own datasource variables, in both notations: `${name}` and `$name`.
-fn variables(json: &Value) -> BTreeSet<String> {
-    let list = json.pointer("/templating/list").and_then(Value::as_array);
-    list.into_iter()
-        .flatten()
-        .filter(|variable| variable.get("type").and_then(Value::as_str) == Some("datasource"))
-        .filter_map(|variable| variable.get("name").and_then(Value::as_str))
-        .flat_map(|name| [format!("${{{name}}}"), format!("${name}")])
-        .collect()
 }

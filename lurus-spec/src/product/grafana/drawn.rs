@@ -41,8 +41,7 @@ fn collect<'j>(
             for (key, value) in fields {
                 match value.as_array().filter(|_| key == "targets") {
                     Some(targets) => {
-                        let asks = |target: &'j Value| target.get("expr").and_then(Value::as_str);
-                        asked.extend(targets.iter().filter_map(asks).map(|asks| (title, asks)));
+                        asked.extend(targets.iter().filter_map(sent).map(|query| (title, query)));
                     }
                     None => collect(value, title, asked),
                 }
@@ -51,6 +50,12 @@ fn collect<'j>(
         Value::Array(items) => items.iter().for_each(|item| collect(item, title, asked)),
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
     }
+}
+
+/// The query of a panel's target. Grafana's editor leaves blank and disabled ones behind.
+fn sent(target: &Value) -> Option<&str> {
+    let query = target["expr"].as_str();
+    query.filter(|query| !query.trim().is_empty() && target["hide"] != true)
 }
 
 /// The expression with example values in place of Grafana's own variables. `None` if a variable of the dashboard stands for

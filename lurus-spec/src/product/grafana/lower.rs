@@ -8,7 +8,7 @@ use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Health, Resources, Stop, Symbol, Text, Volume, Workload,
     checked,
 };
-use crate::product::grafana::{Grafana, MEMORY, WEB, dashboard};
+use crate::product::grafana::{Grafana, MEMORY, WEB, dashboard, import};
 use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
@@ -178,7 +178,7 @@ fn dashboards(grafana: &Grafana, lowering: &Lowering<'_>) -> BTreeMap<String, Bo
         }
     }
     files.extend(grafana.dashboards.iter().map(|own| {
-        let body = Body::Verbatim(own.value.text.clone());
+        let body = Body::Verbatim(import::with_datasource(&own.value.text, &source));
         (format!("own.{}.json", own.value.name), body)
     }));
     files

@@ -9,10 +9,12 @@
 mod check;
 mod dashboard;
 mod drawn;
+mod import;
 mod lower;
 mod observe;
 mod operations;
 mod rotation;
+mod routes;
 
 #[cfg(test)]
 mod tests;
@@ -78,6 +80,11 @@ impl fmt::Display for OwnDashboard {
 
 const WEB: &str = "web";
 
+/// What has to survive a loss, and how to achieve that.
+const ANY_INSTANCE: &str = "one Grafana";
+const REMEDY: &str =
+    "add an instance elsewhere, which has its own users and needs `.sticky()` routes";
+
 /// The memory limit of an instance, unless the description sets one.
 const MEMORY: Size = Size::mib(512);
 
@@ -99,7 +106,7 @@ impl Grafana {
     }
 
     /// Adds a dashboard of your own: `.dashboard("orders", include_str!("dashboards/orders.json"))`. Its panels name
-    /// the datasource by its uid, which is the name of the Prometheus, or by a variable of the dashboard.
+    /// the datasource by its uid, which is the name of the Prometheus, or by a variable or an input of the dashboard.
     #[track_caller]
     #[must_use]
     pub fn dashboard(mut self, name: impl Into<Input<Name>>, json: &str) -> Self {
@@ -138,7 +145,7 @@ impl Component for Grafana {
             ready: Some(probe(WEB, "/api/health")),
             ..Group::new(name.clone(), members)
         };
-        let what = Words::new("one Grafana", "任意一个 Grafana 实例");
+        let what = Words::new(ANY_INSTANCE, "任意一个 Grafana 实例");
         let need = |set: &Setting<PrometheusRef>| Need {
             group: name.clone(),
             endpoint: set.value.queries(),
@@ -163,6 +170,7 @@ impl Component for Grafana {
                 .map(observer)
                 .collect(),
             survival: vec![Survival::any(what, instances.member_names())],
+            remedies: [(ANY_INSTANCE.to_owned(), REMEDY.to_owned())].into(),
             groups: vec![instances],
             metrics: vec![observe::metrics(name)],
             rule_groups: vec![observe::rules(name)],

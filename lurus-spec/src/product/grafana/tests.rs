@@ -7,10 +7,12 @@ use serde_json::Value;
 use crate::component::Cluster;
 use crate::fixture::{NODES, cluster, codes, file, plan};
 use crate::literal::SecretName;
-use crate::model::Described as _;
+use crate::model::{Certificate, Described as _};
 use crate::plan::checked;
+use crate::product::caddy::Caddy;
 use crate::product::grafana::Grafana;
 use crate::product::nats::Nats;
+use crate::product::nginx::{Nginx, Route, VirtualHost};
 use crate::product::prometheus::Prometheus;
 
 /// NATS and two servers of Prometheus, with Grafana on another host.
@@ -83,6 +85,7 @@ fn a_dashboard_asks_a_datasource_that_there_is() {
     for good in [
         asking("prometheus"),
         asking("-- Mixed --"),
+        asking("__expr__"),
         variable.to_owned(),
     ] {
         assert_eq!(found(&good), [""; 0], "{good}");
@@ -107,13 +110,71 @@ fn a_dashboard_asks_for_series_that_there_are() {
         "up{job=\"prometheus\"}",
         "rate(prometheus_tsdb_head_samples_appended_total{job=\"$job\"}[$__rate_interval])",
         "$anything goes",
+        " ",
     ] {
         assert_eq!(found(good), [""; 0], "{good}");
     }
     assert_eq!(found("sum(up"), ["error L1101"]);
-    assert_eq!(found("orders_total"), ["error L1102"]);
-    assert_eq!(found("up{job=\"orders\"}"), ["error L1102"]);
-    assert_eq!(found("up{route=\"$route\"}"), ["error L1103"]);
+    for empty in [
+        "orders_total",
+        r#"up{job="orders"}"#,
+        r#"up{route="$route"}"#,
+    ] {
+        assert_eq!(found(empty), ["warning L1102"], "{empty}");
+    }
+}
+
+#[test]
+fn each_dashboard_gets_one_warning_for_its_empty_panels() {
+    let json = r#"{"panels": [
+        {"title": "Age of orders", "targets": [{"expr": "a + b"}, {"expr": "(", "hide": true}]},
+        {"targets": [{"expr": "up{route='/'}"}]}]}"#;
+    let add = |grafana: Grafana, name| grafana.dashboard(name, json);
+    let cluster = watched(|grafana| ["orders", "stock"].into_iter().fold(grafana, add));
+    assert_eq!(codes(&cluster), ["warning L1102"; 2]);
+}
+
+#[test]
+fn only_an_input_for_prometheus_is_filled_in() {
+    let json = r#"{"__inputs": [{"name": "DS", "type": "datasource", "pluginId": "prometheus"}],
+        "templating": {"list": []}, "panels": [{"datasource": {"uid": "${DS}"}}]}"#;
+    let with = |json: &str| watched(|grafana| grafana.dashboard("orders", json));
+    let path = "hosts/node-3/config/grafana-1/grafana-dashboards/own.orders.json";
+    assert_eq!(file(&with(json), path), json.replace("${DS}", "prometheus"));
+    let chosen = json.replace("[]", r#"[{"name": "DS", "type": "datasource"}]"#);
+    assert_eq!(file(&with(&chosen), path), chosen);
+    assert_eq!(
+        codes(&with(&json.replace("prometheus", "loki"))),
+        ["error L1122"]
+    );
+}
+
+#[test]
+fn routes_keep_a_user_at_one_instance_and_begin_at_the_root() {
+    let pages = Grafana::new("grafana").reference().pages();
+    let found = |instances: usize, outer: &[&str], inner: Route| {
+        let mut cluster = watched(|grafana| grafana.on(NODES[..instances].to_vec()));
+        let caddy = cluster.add(Caddy::new("caddy").on(NODES).with(inner));
+        let site = VirtualHost::new("shop.example.com");
+        let site = outer
+            .iter()
+            .fold(site, |site, path| site.route(*path, caddy.http()));
+        let certificate = Certificate::new("web").covers("shop.example.com");
+        cluster.add(
+            Nginx::new("edge")
+                .on(NODES)
+                .certificate(certificate)
+                .serves(site),
+        );
+        codes(&cluster)
+    };
+    let at = |path: &str| Route::new(path, pages.clone());
+    assert_eq!(found(1, &["/", "/public/"], at("/")), [""; 0]);
+    assert_eq!(found(1, &["/api/"], at("/")), [""; 0]);
+    assert_eq!(found(2, &["/"], at("/").sticky()), [""; 0]);
+    assert_eq!(found(2, &["/"], at("/")), ["warning L1123"]);
+    assert_eq!(found(1, &["/grafana/"], at("/")), ["warning L1124"]);
+    assert_eq!(found(1, &["/"], at("/grafana/")), ["warning L1124"]);
 }
 
 #[test]
