@@ -3,14 +3,16 @@
 use super::site::{NODES, empty as site, empty};
 use lurus_spec::prelude::*;
 
-/// Two streams that listen to one subject.
+/// Subjects that overlap between streams and within one, and a stream in the place of a bucket.
 pub(crate) fn l0110() -> Cluster {
     let mut cluster = empty();
     cluster.add(
         Nats::new("nats")
             .on(NODES)
             .stream(Stream::new("ORDERS").subject("orders.>"))
-            .stream(Stream::new("NEW").subject("orders.new")),
+            .stream(Stream::new("NEW").subject("orders.new"))
+            .stream(Stream::new("JOBS").subject("jobs.>").subject("jobs.new"))
+            .stream(Stream::new("KV_sessions")),
     );
     cluster
 }

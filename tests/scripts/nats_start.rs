@@ -25,8 +25,11 @@ CONNECT*)
   if [ -e over ]; then LEADER='{"server":{"name":"nats-2","id":"B"}}'; fi
   if [ -n "$LEADER" ]; then printf 'MSG _INBOX.ask 1 %s\r\n%s\r\n' "${#LEADER}" "$LEADER"; fi
   ;;
-*/routez*) printf '{\n  "num_routes": %s,\n  "routes": []\n}' "$ROUTES" ;;
 esac"#;
+
+const ROUTES: &str = r#"#!/bin/sh
+echo routes >>asked
+printf '{"routes": [], "num_routes": %s}' "$ROUTES""#;
 
 /// The leader's status of `nats-2`, the server that is started.
 fn heard(how: &str) -> String {
@@ -42,13 +45,19 @@ fn end(leader: &str, routes: &str) -> (ExitStatus, usize) {
     cluster.add(Nats::new("nats").on(NODES));
     let compiled = compiled(&cluster);
     // Those of the second of three servers.
-    let script = |name: &str| read(&compiled, &format!("test/local/config/nats-2/nats/{name}"));
+    let script = |name: &str| {
+        read(&compiled, &format!("test/local/config/nats-2/nats/{name}"))
+            .replace("/etc/nats/", "./")
+            .replace("/var/tmp/", "./")
+    };
     let folder = folder(&[
         ("nats-server", SERVER),
         ("nc", PORT),
         ("sleep", "#!/bin/sh\n"),
-        ("start.sh", script("start.sh")),
-        ("ask.sh", script("ask.sh")),
+        ("start.sh", &script("start.sh")),
+        ("ask.sh", &script("ask.sh")),
+        ("answers.sh", &script("answers.sh")),
+        ("wget", ROUTES),
         ("asked", ""),
     ]);
     let output = shell(&folder, "start.sh")

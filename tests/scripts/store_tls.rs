@@ -9,6 +9,8 @@ use crate::compiled::{compiled, read};
 use crate::doubles::{folder, redis_script, shell};
 use crate::rules::site::{NODES, empty};
 
+const NATS_ANSWERS: &str = include_str!("../../lurus-spec/src/product/nats/answers.sh");
+
 /// A file of the first member in a state, which looks for other files in its working directory.
 fn file(state: Encryption, member: &str, name: &str) -> String {
     let mut cluster = empty().encryption(state);
@@ -18,6 +20,7 @@ fn file(state: Encryption, member: &str, name: &str) -> String {
     let path = format!("test/hosts/node-1/config/{member}-1/{member}/{name}");
     let text = read(&compiled(&cluster), &path).replace("=/data/", "=");
     text.replace("/tmp/nats.", "nats.")
+        .replace("/etc/nats/", "./")
 }
 
 /// What a script that has to succeed prints.
@@ -40,9 +43,10 @@ fn a_server_of_nats_turns_its_routes_as_its_next_file_would() {
     let folder = folder(&[
         (
             "wget",
-            "#!/bin/sh\necho \"\\\"config_load_time\\\": $(wc -l <loads)\"\n",
+            "#!/bin/sh\necho \"{\\\"config_load_time\\\": $(wc -l <loads)}\"\n",
         ),
         ("loads", ""),
+        ("answers.sh", NATS_ANSWERS),
         ("nats.conf", offered.as_str()),
         ("tls.sh", script.as_str()),
     ]);
@@ -102,15 +106,15 @@ echo id=1 addr=10.0.0.5:1 laddr=10.0.1.11:6379 name=old flags=N cmd=get user=def
 echo id=2 addr=10.0.0.6:1 laddr=10.0.1.11:6389 name=new flags=N cmd=get user=default
 echo id=3 addr=10.0.1.12:6389 laddr=10.0.1.11:40000 name= flags=M cmd=ping user=none";
     let nats = r#"#!/bin/sh
-echo '"cid": 1,
+echo '{"connections": [{"cid": 1,
 "ip": "10.0.0.5",
 "tls_version": "1.3",
-"authorized_user": "app",
-"cid": 2,
+"authorized_user": "app"},
+{"cid": 2,
 "ip": "10.0.0.6",
 "name": "old",
 "lang": "go",
-"authorized_user": "app"'"#;
+"authorized_user": "app"}]}'"#;
     let of_redis = include_str!("../../lurus-spec/src/product/redis/common/plain.sh.hbs");
     let folder = folder(&[
         ("redis-cli", redis),
@@ -122,7 +126,11 @@ echo '"cid": 1,
         ),
         (
             "nats.sh",
-            include_str!("../../lurus-spec/src/product/nats/plain.sh"),
+            &[
+                NATS_ANSWERS,
+                include_str!("../../lurus-spec/src/product/nats/plain.sh"),
+            ]
+            .concat(),
         ),
     ]);
     assert_eq!(

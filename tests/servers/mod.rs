@@ -4,6 +4,7 @@ mod clickhouse_copies;
 mod edge;
 mod gates;
 mod move_in;
+mod nats;
 mod pipeline;
 mod postgres_copy;
 mod postgres_server;

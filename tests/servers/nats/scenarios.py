@@ -1,0 +1,187 @@
+"""scenarios.py NAME: runs a scenario with the deployments in arguments.json."""
+
+import asyncio
+import json
+import sys
+from pathlib import Path
+
+from nats.js.errors import APIError
+from servers import Servers, eventually, prepare
+
+MIB = 2**20
+
+
+async def use(servers):
+    """Uses the described streams and the bucket, and leaves 24 messages in them."""
+    js = (await servers.connect()).jetstream()
+    await js.publish("größe.it's.a\\\"<&.$(id)", b"odd")
+    sessions = await js.key_value("sessions")
+    for value in b"1234":
+        await sessions.put("ada", bytes([value]))
+    assert [entry.value for entry in await sessions.history("ada")] == [b"2", b"3", b"4"]
+
+    await js.add_consumer("JOBS", durable_name="idle")
+    taken = 0
+    for _ in range(30):
+        try:
+            await js.publish("jobs.new", bytes(100_000))
+            taken += 1
+        except APIError as error:
+            assert "maximum bytes" in error.description
+    state = (await js.stream_info("JOBS")).state
+    assert (taken, state.messages, state.first_seq) == (20, 20, 1), (taken, state)
+    return js
+
+
+async def standalone(deployment):
+    servers = Servers(deployment)
+    assert servers.inline("probe.sh", "ORDERS") == (1, "stream ORDERS: stream not found")
+    assert servers.task().count(": created") == 4
+    assert servers.task().count(": unchanged") == 4
+    await use(servers)
+    assert servers.inline("probe.sh", "ORDERS", "KV_sessions") == (0, "")
+    assert servers.inline("summary.sh", "10.0.1.11:8222", "nats-1", "standalone") == (0, "standalone")
+    assert servers.compare() == ""
+    assert (servers.backups("copy"), servers.backups("try")) == (24, 24)
+    if servers.has_tls:
+        servers.ok("sh", "/etc/nats/tls.sh", "yes")
+
+
+def relaid(node):
+    """The same answer with its keys in reverse, and a new field that has familiar names inside."""
+    if isinstance(node, dict):
+        decoy = {"leader": "x", "current": False, "error": {"name": '"}\\'}, "max_bytes": 1}
+        return {"added": decoy} | {key: relaid(node[key]) for key in reversed(node)}
+    return [relaid(item) for item in node] if isinstance(node, list) else node
+
+
+async def cluster(deployment):
+    servers = Servers(deployment)
+    js = (await servers.connect()).jetstream()
+    # As 0.5.0 created it.
+    await js.add_stream(name="JOBS", subjects=["jobs.>"], retention="interest", discard="old", num_replicas=3, max_bytes=2 * MIB)
+    await js.add_stream(name="OWN", subjects=["own"], num_replicas=3)
+    await js.create_key_value(bucket="cache")
+    await (await js.create_key_value(bucket="sessions")).put("early", b"kept")
+    servers.task()
+    eventually(servers.failing_gates, [])
+    js = await use(servers)
+    assert (await (await js.key_value("sessions")).get("early")).value == b"kept"
+    await js.create_key_value(bucket="cache")
+    drift = servers.compare()
+    assert drift.startswith("bucket cache has 1 of the 3 replicas") and not {"\t", "\n"} & set(drift), drift
+    roles = [servers.inline("summary.sh", f"10.0.1.1{n}:8222", f"nats-{n}", "none")[1] for n in "123"]
+    assert sorted(roles) == ["follower", "follower", "meta leader"]
+    assert servers.run("sh", "/etc/nats/check.sh", "servers", "5") == (1, "3 servers instead of 5")
+
+    ask = Path("nats-1/etc/nats/ask.sh")
+    for call in ("LIST", "NAMES", "INFO.ORDERS"):
+        answer = json.loads(servers.ok("sh", "/etc/nats/ask.sh", "app", f"$JS.API.STREAM.{call}"))
+        ask.with_name(f"$JS.API.STREAM.{call}").write_text(json.dumps(relaid(answer), indent="\t", ensure_ascii=False))
+    ask.write_text('cat "/etc/nats/$2"')
+    assert (servers.compare(), servers.failing_gates(), servers.inline("probe.sh", "ORDERS")) == (drift, [], (0, ""))
+    ask.write_text(servers.files("nats-1")["ask.sh"])
+
+    await js.delete_key_value("cache")
+    servers.stop("nats-3")
+    eventually(lambda: "stream OWN: nats-3 is" in servers.run("sh", "/etc/nats/check.sh", "replicas")[1], True)
+    servers.start("nats-3")
+    eventually(servers.failing_gates, [])
+    servers.ok("sh", "-c", "echo new | sh /etc/nats/route.sh")
+    ask.with_name("check.sh").unlink()  # as with the files of 0.5.0
+    eventually(servers.failing_gates, [])
+    servers.stop("nats-2", "nats-3")
+    eventually(lambda: servers.inline("probe.sh", "ORDERS")[0], 1)
+    status, said = servers.run(*deployment["compare"])
+    assert status == 1 and said.startswith("some streams are unavailable"), said
+
+
+async def adoption(deployment):
+    servers = Servers(deployment)
+    js = (await servers.connect()).jetstream()
+    own = {"max_msgs_per_subject": 5, "allow_rollup_hdrs": True, "max_age": 3600, "description": 'it\'s "ö" \\u003e\n\\'}
+    before = (await js.add_stream(name="ORDERS", subjects=["orders.>"], **own)).config
+    await js.publish("orders.new", b"kept")
+    await js.add_stream(name="NAMED", subjects=["other"], max_age=3600)
+    await js.add_stream(name="BIG", subjects=["big.>"])
+    for _ in range(3):
+        await js.publish("big.a", bytes(MIB // 2))
+
+    async def check_nothing_is_lost():
+        after = await js.stream_info("ORDERS")
+        assert after.config.evolve(subjects=before.subjects, max_bytes=-1) == before, after
+        assert (after.config.max_bytes, len(after.config.subjects), after.state.messages) == (2 * MIB, 2, 1)
+        assert (await js.stream_info("BIG")).state.messages == 3
+        assert (await js.stream_info("NAMED")).config.subjects == ["other"]
+
+    for fix in {line.partition("\t")[2] for line in servers.compare().splitlines()}:
+        servers.ok("sh", "-c", fix)
+    assert {line.split()[1] for line in servers.compare().splitlines()} == {"BIG", "NAMED"}
+    await check_nothing_is_lost()
+
+    await js.update_stream(before)
+    status, said = servers.run("sh", "/etc/task/streams.sh")
+    assert status == 1 and "BIG: refused: it holds" in said and 'NAMED: refused: it captures ["other"]' in said, said
+    await check_nothing_is_lost()
+
+    await js.purge_stream("BIG")
+    await js.update_stream(name="NAMED", subjects=["named.>"], max_age=3600)
+    servers.task()
+    assert not (await js.stream_info("NAMED")).config.max_age
+    # An application may go on creating what is described, with the same values.
+    await js.add_stream(name="BIG", subjects=["big.>"], max_bytes=MIB)
+    await js.create_key_value(bucket="locks", max_bytes=1024 * MIB, direct=True)
+
+    # The described streams are then on the second page of the list.
+    for number in range(260):
+        await js.add_stream(name=f"A{number}", storage="memory")
+    assert servers.compare() == ""
+
+
+async def growth(one, three):
+    servers = Servers(one)
+    servers.task()
+    js = await use(servers)
+    await js.update_stream((await js.stream_info("ORDERS")).config, max_msgs_per_subject=7)
+    await js.add_stream(name="OWN", subjects=["own"])
+    await js.publish("own", b"kept")
+    for deployment in (three, one):
+        assert servers.backups("copy") == 25
+        # What `rollout` does.
+        servers.stop()
+        servers = Servers(deployment)
+        servers.task()
+        js = (await servers.connect()).jetstream()
+        assert not any(info.state.messages for info in await js.streams_info())
+        assert list(Path("nats-1/data").glob("jetstream-*/APP/streams/ORDERS"))
+        # What `restore` does.
+        servers.stop(erase=True)
+        servers = Servers(deployment)
+        servers.task()
+        assert servers.backups("restore") == 25
+        eventually(servers.failing_gates, [])
+        js = (await servers.connect()).jetstream()
+        replicas = len(servers.names)
+        orders = (await js.stream_info("ORDERS")).config
+        assert (orders.num_replicas, orders.max_msgs_per_subject) == (replicas, 7)
+        assert (await (await js.key_value("sessions")).get("ada")).value == b"4"
+        assert (await js.consumer_info("JOBS", "idle")).num_pending == 20
+        await js.update_stream(name="OWN", subjects=["own"], num_replicas=replicas)
+        eventually(servers.failing_gates, [])
+        assert servers.compare() == ""
+
+
+async def subjects(deployment, verdicts):
+    js = (await Servers(deployment).connect()).jetstream()
+    for subject, is_valid in verdicts.items():
+        try:
+            await js.add_stream(name="S", subjects=[subject])
+        except APIError as error:
+            assert not is_valid, (subject, error)
+        else:
+            assert is_valid, subject
+            await js.delete_stream("S")
+
+
+prepare()
+asyncio.run(globals()[sys.argv[1]](*json.loads(Path("arguments.json").read_text())))
