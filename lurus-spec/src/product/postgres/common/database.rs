@@ -184,7 +184,7 @@ impl SqlDatabase {
     }
 
     /// The user or group that owns it, and may create tables in it, instead of the application role. Existing tables stay with
-    /// the former owner until you reassign them, as `diff` says.
+    /// the former owner until you reassign them, as `diff` says, unless that role is a member of the new owner.
     #[must_use]
     #[track_caller]
     pub fn owner(mut self, user: impl Into<Input<SqlName>>) -> Self {

@@ -2,11 +2,12 @@
 //!
 //! In: the databases that an author described. Out: keys of `contents.json` that tell such changes apart, and the cost of each. The
 //! runbook has the steps. The primary gives a database to its new owner, but not the tables in it. Programs that are still connected
-//! as the former owner need them, and so do its scheduled jobs, so an operator chooses the time.
+//! as the former owner need them, and so do its scheduled jobs, so an operator chooses the time. A former owner that is a member of
+//! the new one loses nothing, so then the primary reassigns the tables too.
 
 use crate::plan::{Cost, KeyCost};
 use crate::product::postgres::common::scripts::Databases;
-use crate::product::postgres::common::{Contents, in_sql};
+use crate::product::postgres::common::{Contents, SqlDatabase, in_sql};
 use crate::words::Words;
 use crate::yaml::{Node, map};
 
@@ -26,6 +27,14 @@ fn owned(contents: &Contents<'_>) -> Vec<[String; 2]> {
         [database.name.to_string(), owner.to_string()]
     });
     owned.collect()
+}
+
+/// The roles that have the privileges of a database's owner. If one of them still owns the database, its tables move with it.
+pub(super) fn members(contents: &Contents<'_>, database: &SqlDatabase) -> Vec<String> {
+    let owner = contents.owner(database);
+    let users = contents.users.iter().map(|set| &set.value.name);
+    let members = users.filter(|user| *user != owner && contents.groups_of(user).contains(owner));
+    members.map(ToString::to_string).collect()
 }
 
 /// A name in a key, where a dot would begin another part.
@@ -84,6 +93,14 @@ pub(in crate::product) fn key_costs(contents: &Contents<'_>, databases: Database
         let [database, with_owner] = [part(&database), part(&owner)];
         costs.push(key(format!(".{database}"), tables));
         costs.push(key(format!(".{database}.{with_owner}"), Cost::Nothing));
+    }
+    if matches!(databases, Databases::Own) {
+        for database in contents.databases.iter().map(|set| &set.value) {
+            let name = part(database.name.as_str());
+            for member in members(contents, database) {
+                costs.push(key(format!(".{name}.{}", part(&member)), Cost::Nothing));
+            }
+        }
     }
     costs
 }

@@ -185,7 +185,9 @@ fn described(contents: &Contents<'_>, particulars: Particulars, lowering: &Lower
     let databases = contents.databases.iter().map(|set| {
         let database = &set.value;
         match particulars.databases {
-            Databases::Own => of_database(contents, database).with_some("pooler", pooler),
+            Databases::Own => of_database(contents, database)
+                .with_some("pooler", pooler)
+                .with_filled("owner_members", seq(owners::members(contents, database))),
             Databases::Finished => of_database(contents, database).with("elsewhere", true),
             Databases::Received => of_database(contents, database)
                 .with("elsewhere", true)
