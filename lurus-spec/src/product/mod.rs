@@ -95,7 +95,11 @@ pub const BUILT_IN: &[BuiltIn] = &[
     BuiltIn::of::<clickhouse::ClickHouse>(
         clickhouse::RULES,
         "4GiB",
-        &[clickhouse::ClickHouseRef::MANUAL, EndpointRef::MANUAL],
+        &[
+            clickhouse::ClickHouseRef::MANUAL,
+            clickhouse::ClickHouseOwner::MANUAL,
+            EndpointRef::MANUAL,
+        ],
     ),
     BuiltIn::of::<consul::Consul>(
         consul::RULES,

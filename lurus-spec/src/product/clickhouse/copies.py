@@ -1,4 +1,4 @@
-"""Backs up a ClickHouse database: the definitions of its tables and views, and all rows.
+"""Backs up ClickHouse databases: the definitions of their tables and views, and all rows.
 
     copies.py copy|try|restore [PATTERN]    in the folder of one copy
 
@@ -6,7 +6,8 @@ With a pattern, such as `events`, the tables and views of that name are restored
 but a view takes the restored rows of a table that has no partitions (`Log`, `Memory`) once more.
 
 Reads CLICKHOUSE_SERVER (HOST:PORT of HTTP), CLICKHOUSE_USER, CLICKHOUSE_PASSWORD and CLICKHOUSE_DATABASE; for TLS also
-CLICKHOUSE_AUTHORITY, a file. Each table is of one moment, but tables are copied one after another.
+CLICKHOUSE_AUTHORITY, a file. CLICKHOUSE_OWNED lists further databases, whose tables a pattern names as `analytics.visits`.
+Each table is of one moment, but tables are copied one after another.
 
 The server sends a checksum with each row. A restore test computes it again from the values that it has loaded.
 """
@@ -26,6 +27,7 @@ import urllib.parse
 import uuid
 
 DATABASE = os.environ["CLICKHOUSE_DATABASE"]
+OWNED = os.environ.get("CLICKHOUSE_OWNED", "").split()
 DRILL = f"{DATABASE}_drill"
 LIST = "tables.json"
 CHECKSUM = "_backup_checksum"  # a further column in the files
@@ -78,14 +80,24 @@ def quoted(name):
     return "`" + name.replace("\\", "\\\\").replace("`", "\\`") + "`"
 
 
-def table(name, database=DATABASE):
-    return f"{quoted(database)}.{quoted(name)}"
+def table(about):
+    return f"{quoted(about['database'])}.{quoted(about['name'])}"
 
 
-def tables():
-    """Name, engine and definition of each table and view."""
-    query = f"""SELECT name, engine, create_table_query FROM system.tables
-        WHERE database = '{DATABASE}' AND name NOT LIKE '.inner%' ORDER BY name FORMAT JSONCompact"""
+def in_drill(name):
+    return table({"database": DRILL, "name": name})
+
+
+def label(about):
+    """The name of a table in patterns and messages."""
+    return about["name"] if about["database"] == DATABASE else f"{about['database']}.{about['name']}"
+
+
+def tables(databases):
+    """Database, name, engine and definition of each table and view."""
+    listed = ", ".join(f"'{database}'" for database in databases)
+    query = f"""SELECT database, name, engine, create_table_query AS definition FROM system.tables
+        WHERE database IN ({listed}) AND name NOT LIKE '.inner%' ORDER BY database, name FORMAT JSON"""
     return json.load(ask(query))["data"]
 
 
@@ -95,27 +107,28 @@ def is_table(engine):
 
 
 def copy():
-    copied, known = [], tables()
+    copied, known = [], tables([DATABASE, *OWNED])
     if not known:
         raise Refused(f"there is nothing in the database {DATABASE}: run the task that creates its tables")
-    for at, (name, engine, definition) in enumerate(known):
-        about = {"name": name, "table": is_table(engine), "definition": definition, "rows": None}
-        if is_table(engine) or engine == "MaterializedView" and not ELSEWHERE.match(definition):
-            about |= {"file": f"{at}.native", "columns": columns(name), "version": version()}
+    for at, about in enumerate(known):
+        engine = about["engine"]
+        about |= {"table": is_table(engine), "rows": None}
+        if is_table(engine) or engine == "MaterializedView" and not ELSEWHERE.match(about["definition"]):
+            about |= {"file": f"{at}.native", "columns": columns(about), "version": version()}
             selected = names(about)
             if int(about["version"].split(".")[0]) >= SKIPS_COLUMNS:
                 about["checksum"] = checksum(about["columns"])
                 selected.append(f"{about['checksum']} AS {CHECKSUM}")
-            about["rows"] = save(name, ", ".join(selected), about["file"])
+            about["rows"] = save(table(about), ", ".join(selected), about["file"])
         copied.append(about)
     with open(LIST, "w") as file:
         json.dump(copied, file)
     return sum(about["rows"] or 0 for about in copied)
 
 
-def columns(name):
+def columns(about):
     """Names and types of the columns that are stored. `SELECT *` would leave out the MATERIALIZED ones."""
-    described = json.load(ask(f"DESCRIBE TABLE {table(name)} FORMAT JSONCompact"))["data"]
+    described = json.load(ask(f"DESCRIBE TABLE {table(about)} FORMAT JSONCompact"))["data"]
     return [(column, kind) for column, kind, default, *_ in described if default not in ("ALIAS", "EPHEMERAL")]
 
 
@@ -133,7 +146,7 @@ def save(name, selected, path):
     """Writes all rows to a file, and returns how many."""
     query, broken = str(uuid.uuid4()), None
     with open(path, "wb") as file:
-        rows = ask(f"SELECT {selected} FROM {table(name)} FORMAT Native", query_id=query, log_queries=1, max_threads=1)
+        rows = ask(f"SELECT {selected} FROM {name} FORMAT Native", query_id=query, log_queries=1, max_threads=1)
         try:
             shutil.copyfileobj(rows, file)
         except http.client.IncompleteRead as error:
@@ -157,7 +170,8 @@ def save(name, selected, path):
 
 def copied():
     with open(LIST) as file:
-        return json.load(file)
+        # Backups of 0.5.0 and earlier name no database.
+        return [{"database": DATABASE} | about for about in json.load(file)]
 
 
 def load(about, into, *more_columns):
@@ -184,9 +198,9 @@ def attempt():
             is_comparable = "checksum" in about and about["version"] == version()
             rows, changed = read_back(about, is_comparable)
             if rows != about["rows"]:
-                raise Refused(f"the backup of {about['name']} has {rows} rows instead of {about['rows']}")
+                raise Refused(f"the backup of {label(about)} has {rows} rows instead of {about['rows']}")
             if changed:
-                raise Refused(f"the backup of {about['name']} is corrupt: {changed} of {rows} rows differ from their checksums")
+                raise Refused(f"the backup of {label(about)} is corrupt: {changed} of {rows} rows differ from their checksums")
             things += rows
             compared += rows if is_comparable else 0
     finally:
@@ -197,7 +211,7 @@ def attempt():
 
 def read_back(about, is_comparable):
     """Returns how many rows a file has, and how many of them differ from their checksums."""
-    rows, counts = table("rows", DRILL), table("counts", DRILL)
+    rows, counts = in_drill("rows"), in_drill("counts")
     types = ", ".join(f"{quoted(name)} {kind}" for name, kind in about["columns"])
     differs, more_columns = (f"{about['checksum']} != {CHECKSUM}", [CHECKSUM]) if is_comparable else ("0", [])
     ask(f"DROP DATABASE IF EXISTS {quoted(DRILL)}").read()
@@ -212,22 +226,24 @@ def read_back(about, is_comparable):
 
 
 def restore(pattern=None):
-    wanted = [about for about in copied() if fnmatch.fnmatchcase(about["name"], pattern or "*")]
+    wanted = [about for about in copied() if fnmatch.fnmatchcase(label(about), pattern or "*")]
     if not wanted:
-        sys.exit(f"refused: the backup has no table {pattern}, only {', '.join(about['name'] for about in copied())}")
-    for name, engine, _ in tables():
-        if not is_table(engine):
-            there = f"the view {table(name)} exists"
-        elif rows := number(f"SELECT count() FROM {table(name)}"):
-            there = f"{table(name)} holds {rows} rows"
+        sys.exit(f"refused: the backup has no table {pattern}, only {', '.join(map(label, copied()))}")
+    databases = sorted({about["database"] for about in wanted})
+    for live in tables(databases):
+        if not is_table(live["engine"]):
+            there = f"the view {table(live)} exists"
+        elif rows := number(f"SELECT count() FROM {table(live)}"):
+            there = f"{table(live)} holds {rows} rows"
         else:
             continue
         if not pattern:
             sys.exit(f"refused: {there}; {EMPTY}")
-        if any(about["name"] == name for about in wanted):
+        if any(table(about) == table(live) for about in wanted):
             print(f"{there}, and stays as it is; rename it first if you need the one from the backup", file=sys.stderr)
-            wanted = [about for about in wanted if about["name"] != name]
-    ask(f"CREATE DATABASE IF NOT EXISTS {quoted(DATABASE)}").read()
+            wanted = [about for about in wanted if table(about) != table(live)]
+    for database in databases:
+        ask(f"CREATE DATABASE IF NOT EXISTS {quoted(database)}").read()
     # Views come last: they would take the rows of their tables in once more.
     waiting = sorted(wanted, key=lambda about: not about["table"])
     things = 0
@@ -243,10 +259,10 @@ def restore(pattern=None):
             if about["rows"] and pattern and about["table"]:
                 attach(about)
             elif about["rows"]:
-                load(about, table(about["name"]))
+                load(about, table(about))
             if about["rows"] is not None:
-                things += number(f"SELECT count() FROM {table(about['name'])}")
-            print(f"{about['name']} is restored", file=sys.stderr)
+                things += number(f"SELECT count() FROM {table(about)}")
+            print(f"{label(about)} is restored", file=sys.stderr)
         if len(later) == len(waiting):
             raise why
         waiting = later
@@ -256,8 +272,8 @@ def restore(pattern=None):
 def attach(about):
     """Writes the rows of a copy into a table that views may read: they get only what is inserted, and have these rows already."""
     name = about["name"]
-    own, aside = table(name), table(name, DRILL)
-    if not {there: engine for there, engine, _ in tables()}[name].endswith("MergeTree"):
+    own, aside = table(about), in_drill(name)
+    if not {live["name"]: live["engine"] for live in tables([about["database"]])}[name].endswith("MergeTree"):
         return load(about, own)
     ask(f"DROP DATABASE IF EXISTS {quoted(DRILL)}").read()
     ask(f"CREATE DATABASE {quoted(DRILL)}").read()

@@ -43,6 +43,16 @@ pub(super) fn data(clickhouse: &ClickHouse, site: &Site<'_>) -> Data {
             (checked("CLICKHOUSE_DATABASE"), DATABASE.into()),
         ],
     };
+    let owned: Vec<&str> = clickhouse
+        .owned()
+        .iter()
+        .map(|name| name.as_str())
+        .collect();
+    if !owned.is_empty() {
+        copier
+            .env
+            .push((checked("CLICKHOUSE_OWNED"), owned.join(" ").into()));
+    }
     if site.encryption(&clickhouse.meta.name.value).is_used() {
         copier
             .env

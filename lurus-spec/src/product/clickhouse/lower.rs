@@ -12,8 +12,8 @@ use crate::plan::{
     Symbol, Text, Tls, Volume, Workload, checked, sorted,
 };
 use crate::product::clickhouse::{
-    CLIENT_MEMORY, ClickHouse, DATABASE, HTTP, HTTPS, METRICS, NATIVE, NATIVE_TLS, READER, WRITER,
-    used,
+    CLIENT_MEMORY, ClickHouse, ClickHouseDatabase, DATABASE, HTTP, HTTPS, METRICS, NATIVE,
+    NATIVE_TLS, READER, WRITER, used,
 };
 use crate::product::probe;
 use crate::template;
@@ -52,13 +52,13 @@ pub(super) struct Users {
 /// A ClickHouse user.
 #[derive(Debug, Serialize)]
 struct User {
-    name: &'static str,
+    name: String,
     /// The environment variable with the digest of the password.
-    variable: &'static str,
+    variable: String,
     profile: &'static str,
     networks: Vec<String>,
-    /// The only things that the user may do; `None` for everything but the management of users.
-    rights: Option<String>,
+    /// The only things that the user may do; empty for everything but the management of users.
+    rights: Vec<String>,
 }
 
 /// The values of `schema.sh.hbs`.
@@ -68,7 +68,15 @@ pub(super) struct Schema {
     /// The file that verifies the server; empty without TLS.
     authority: &'static str,
     database: &'static str,
+    owned: Vec<String>,
     days: u64,
+}
+
+/// The values of `start.sh.hbs`.
+#[derive(Debug, Serialize)]
+struct Start {
+    /// The prefix of each owner's variables.
+    owners: Vec<String>,
 }
 
 /// The image's own user and group.
@@ -123,8 +131,8 @@ fn server(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
     let name = &meta.name.value;
     let state = lowering.site.encryption(name);
     let (http, _) = used(state);
-    let copied = lowering.site.backed_up_by(name).map(|_| http);
-    let ports = [NATIVE, NATIVE_TLS].into_iter().chain(copied);
+    let owned = clickhouse.owned();
+    let ports = [NATIVE, NATIVE_TLS, HTTP, HTTPS].into_iter();
     let networks = sorted(ports.flat_map(|port| lowering.sources(name, port)));
     let networks: Vec<String> = networks.iter().map(ToString::to_string).collect();
     let config = template::render(
@@ -135,35 +143,38 @@ fn server(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
     let users = template::render(
         "users.xml",
         include_str!("users.xml.hbs"),
-        &users(clickhouse.memory_limit(&lowering.site), &networks),
+        &users(clickhouse.memory_limit(&lowering.site), &networks, &owned),
     );
+    let owners = owned.iter().map(|database| database.variable()).collect();
+    let start = template::render("start.sh", include_str!("start.sh.hbs"), &Start { owners });
     let (address, port) = (Symbol::OwnAddress, Symbol::OwnPort(http.into()));
     let ping = format!("{http}://{address}:{port}/ping");
     // The `wget` of the image has no option for an authority. It asks its own server, and sends no secret.
     let unverified = state.is_used().then_some("--no-check-certificate");
     let wget = ["wget", "-q", "-O", "/dev/null", "-T", "3"].into_iter();
     let disk = clickhouse.disk_or_default().value;
-    let secret = |variable: &str, suffix| {
+    let secret = |variable: &str, suffix: &str| {
         let value = Symbol::Secret(meta.secret(suffix));
         (checked::<EnvName>(variable), Text::from(value))
     };
+    let mut env = BTreeMap::from([
+        secret("CLICKHOUSE_ADMIN_PASSWORD", "admin-password"),
+        secret("CLICKHOUSE_WRITER_PASSWORD", "writer-password"),
+        secret("CLICKHOUSE_READER_PASSWORD", "reader-password"),
+    ]);
+    env.extend(owned.iter().map(|database| {
+        let variable = format!("{}_PASSWORD", database.variable());
+        secret(&variable, &database.secret_suffix())
+    }));
     Workload {
         user: Some(USER.to_owned()),
         command: ["sh", "/etc/clickhouse/start.sh"].map(Text::from).to_vec(),
-        env: BTreeMap::from([
-            secret("CLICKHOUSE_ADMIN_PASSWORD", "admin-password"),
-            secret("CLICKHOUSE_WRITER_PASSWORD", "writer-password"),
-            secret("CLICKHOUSE_READER_PASSWORD", "reader-password"),
-        ]),
+        env,
         config: vec![ConfigDir {
             mount: checked("/etc/clickhouse"),
             files: vec![
                 ConfigFile::new("config.xml", Body::Xml(config.into()), Cost::Restart),
-                ConfigFile::new(
-                    "start.sh",
-                    Body::Lines(include_str!("start.sh").into()),
-                    Cost::Restart,
-                ),
+                ConfigFile::new("start.sh", Body::Lines(start.into()), Cost::Restart),
                 // The server checks this file for changes every two seconds.
                 ConfigFile::new("users.xml", Body::Xml(users.into()), Cost::Nothing),
             ],
@@ -228,27 +239,44 @@ pub(super) fn configuration(memory: Size, state: Encryption) -> Configuration {
     }
 }
 
-pub(super) fn users(memory: Size, networks: &[String]) -> Users {
-    let user = |name, variable, profile, rights: Option<&str>| User {
-        name,
-        variable,
+pub(super) fn users(memory: Size, networks: &[String], owned: &[&ClickHouseDatabase]) -> Users {
+    let user = |name: &str, variable: &str, profile, rights| User {
+        name: name.to_owned(),
+        variable: format!("{variable}_DIGEST"),
         profile,
         networks: networks.to_vec(),
-        rights: rights.map(|rights| format!("{rights} ON {DATABASE}.*")),
+        rights,
     };
+    let on_logs = |rights| vec![format!("{rights} ON {DATABASE}.*")];
+    let mut users = vec![
+        user("admin", "CLICKHOUSE_ADMIN", "default", Vec::new()),
+        user(
+            WRITER,
+            "CLICKHOUSE_WRITER",
+            WRITER,
+            on_logs("SELECT, INSERT"),
+        ),
+        user(READER, "CLICKHOUSE_READER", READER, on_logs("SELECT")),
+    ];
+    for database in owned {
+        let rights = vec![
+            format!("ALL ON `{database}`.*"),
+            "CREATE TEMPORARY TABLE ON *.*".to_owned(),
+            // Migrations wait for their changes there. A user sees only the rows of its own tables.
+            "SELECT ON system.mutations".to_owned(),
+            "SELECT ON system.parts".to_owned(),
+        ];
+        users.push(user(
+            database.as_str(),
+            &database.variable(),
+            "default",
+            rights,
+        ));
+    }
     Users {
         query_memory: share(memory, 40),
         spill: share(memory, 20),
-        users: vec![
-            user("admin", "CLICKHOUSE_ADMIN_DIGEST", "default", None),
-            user(
-                WRITER,
-                "CLICKHOUSE_WRITER_DIGEST",
-                WRITER,
-                Some("SELECT, INSERT"),
-            ),
-            user(READER, "CLICKHOUSE_READER_DIGEST", READER, Some("SELECT")),
-        ],
+        users,
     }
 }
 
@@ -260,6 +288,7 @@ fn schema(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
         address: Symbol::Beside(server.clone(), used(state).1.into()).token(),
         authority: if state.is_used() { Tls::AUTHORITY } else { "" },
         database: DATABASE,
+        owned: clickhouse.owned().iter().map(ToString::to_string).collect(),
         days: clickhouse.retention_days(),
     };
     let schema = template::render("schema.sh", include_str!("schema.sh.hbs"), &schema);

@@ -1,11 +1,13 @@
 //! ClickHouse: the log store, on one host.
 //!
 //! The server has one table, and deletes lines that are older than the retention. It has three users: one writes, one reads, and
-//! one creates the table and is for operators. Servers on several hosts would not share their logs, so only one host is allowed.
+//! one creates the table and is for operators. Applications with tables of their own get a database each.
+//! Servers on several hosts would not share their logs, so only one host is allowed.
 //! If a cluster claims to survive the loss of a host, it has to exclude the logs: `Loss::of(1).hosts().except(&logs)`.
 
 mod check;
 mod copies;
+mod database;
 mod lower;
 mod observe;
 mod operations;
@@ -19,14 +21,16 @@ use crate::component::{
     Component, Data, Declaration, Endpoint, EndpointRef, Group, Login, Lowering, More, Need, Part,
     Reach, SecretDeclaration, Site, Speaks, Survival, Value, place, place_task,
 };
-use crate::literal::{Duration, Name, Port, Size};
-use crate::model::{Described, Encryption, Meta, Setting, Upgrade};
-use crate::plan::{ClientAccess, Details, Encrypted, Procedure, Rotation, Workload};
+use crate::literal::{Duration, Input, Name, Port, Size};
+use crate::model::{ChangeCosts, Described, Encryption, Meta, Setting, Upgrade};
+use crate::plan::{ClientAccess, Details, Encrypted, Procedure, Rotation, Workload, sorted};
 use crate::product::share::{HostShare, Smallest};
 use crate::product::{connected_to, never_back, probe};
+use crate::report::Origin;
 use crate::words::Words;
 
 pub use check::RULES;
+pub use database::{ClickHouseDatabase, ClickHouseOwner};
 
 /// A ClickHouse server that stores logs for a limited time, in the table `logs.events`.
 #[derive(Component, Clone, Debug)]
@@ -40,6 +44,14 @@ pub struct ClickHouse {
         call = r#".memory_share("25%")"#
     )]
     memory_share: Option<Setting<HostShare>>,
+    /// A database for an application that creates its own tables. A user of the same name owns it, and can use no other database.
+    /// Backups include it, and `retention` does not apply to it.
+    #[option(
+        each = "database",
+        cost = "recreate",
+        call = r#".database("analytics")"#
+    )]
+    databases: Vec<Setting<ClickHouseDatabase>>,
     /// How long log lines are kept, in days.
     #[option(default_value = "30d", cost = "data-danger")]
     retention: Option<Setting<Duration>>,
@@ -103,7 +115,7 @@ impl ClickHouseRef {
     }
 
     /// The connection string of the user that writes: `clickhouse://writer:password@address/logs`. This user may only insert into
-    /// the table and read it. With TLS, it ends in `?secure=true`, and [`Value::authority`] names the file that the driver needs.
+    /// the table and read it. With TLS, it ends in `?secure=true`, and [`Value::ca_file`] names the file that the driver needs.
     pub fn dsn(&self) -> Value {
         dsn(&self.writer())
     }
@@ -117,27 +129,52 @@ impl ClickHouseRef {
     pub fn database(&self) -> Value {
         Value::from(DATABASE)
     }
+
+    /// The HTTP interface, with the login of the user that writes. The other users can log in there too.
+    pub fn http(&self) -> EndpointRef {
+        EndpointRef::new(self, HTTP)
+    }
+
+    /// The URL of the HTTP interface, without a login: `http://address`, or `https://address` with TLS.
+    pub fn http_url(&self) -> Value {
+        http_scheme(&self.http()) + self.http()
+    }
+
+    /// The owner of a database of `.database(…)`, who may create tables in it: `logs.owner("analytics").dsn()`.
+    #[track_caller]
+    pub fn owner(&self, database: impl Into<Input<ClickHouseDatabase>>) -> ClickHouseOwner {
+        ClickHouseOwner::new(self, database.into(), Origin::caller())
+    }
 }
 
 fn dsn(endpoint: &EndpointRef) -> Value {
-    Value::new([
-        Part::Text("clickhouse://".to_owned()),
-        Part::User(endpoint.clone()),
-        Part::Text(":".to_owned()),
-        Part::Password(endpoint.clone()),
-        Part::Text("@".to_owned()),
-        Part::Addresses(endpoint.clone()),
-        Part::Text(format!("/{DATABASE}")),
-        Part::WithTls {
-            endpoint: endpoint.clone(),
-            text: "?secure=true",
-        },
-    ])
+    let login = endpoint.user_name() + ":" + endpoint.password();
+    "clickhouse://" + login + "@" + endpoint.clone() + "/" + DATABASE + secure_parameter(endpoint)
+}
+
+fn secure_parameter(endpoint: &EndpointRef) -> Value {
+    Value::new([Part::WithTls {
+        endpoint: endpoint.clone(),
+        text: "?secure=true",
+    }])
+}
+
+fn http_scheme(endpoint: &EndpointRef) -> Value {
+    let secure = Part::WithTls {
+        endpoint: endpoint.clone(),
+        text: "s",
+    };
+    "http" + Value::new([secure]) + "://"
 }
 
 impl ClickHouse {
     fn retention_days(&self) -> u64 {
         self.retention_or_default().value.as_secs() / DAY
+    }
+
+    /// The databases of applications, sorted, each once.
+    fn owned(&self) -> Vec<&ClickHouseDatabase> {
+        sorted(self.databases.iter().map(|set| &set.value))
     }
 
     fn task(&self) -> Name {
@@ -164,6 +201,10 @@ impl ClickHouse {
 impl Component for ClickHouse {
     fn differs_in_development(&self) -> bool {
         self.memory_share.is_some()
+    }
+
+    fn change_costs(&self) -> ChangeCosts {
+        database::change_cost
     }
 
     fn comes_back_alone(&self) -> Option<Words> {
@@ -228,18 +269,36 @@ impl Component for ClickHouse {
             ..Endpoint::new(user, "clickhouse", name.clone(), NATIVE, Reach::Any)
                 .with_tls_port(state, NATIVE_TLS)
         };
+        let owned = self.owned();
+        let writer = Endpoint {
+            logins: owned.iter().map(|database| database.login(meta)).collect(),
+            inside: owned.iter().map(ToString::to_string).collect(),
+            ..endpoint(WRITER, "writer-password")
+        };
+        let http = Endpoint {
+            login: writer.login.clone(),
+            logins: writer.logins.clone(),
+            inside: writer.inside.clone(),
+            ..Endpoint::new(HTTP, "http", name.clone(), HTTP, Reach::Any)
+                .with_tls_port(state, HTTPS)
+        };
+        let of_owners = owned.iter().map(|database| {
+            let purpose = Words::new(
+                format!("the owner of the database {database}"),
+                format!("数据库 {database} 的所有者"),
+            );
+            SecretDeclaration::new(meta, &database.secret_suffix(), purpose)
+        });
         let secret = |suffix, english: &'static str, chinese: &'static str| {
             SecretDeclaration::new(meta, suffix, Words::new(english, chinese))
         };
         Declaration {
             image: Some("clickhouse"),
-            endpoints: [
-                endpoint(WRITER, "writer-password"),
-                endpoint(READER, "reader-password"),
-            ]
-            .into_iter()
-            .chain(copies::endpoint(self, site))
-            .collect(),
+            endpoints: [writer, endpoint(READER, "reader-password")]
+                .into_iter()
+                .chain(copies::endpoint(self, site))
+                .chain([http])
+                .collect(),
             needs: vec![Need {
                 group: self.task(),
                 endpoint: EndpointRef::new(&self.reference(), WRITER),
@@ -249,7 +308,7 @@ impl Component for ClickHouse {
             metrics: vec![observe::metrics(name)],
             rule_groups: vec![vitals::with_alert(observe::rules(name), site)],
             dashboards: vec![observe::dashboard(name)],
-            secrets: vec![
+            secrets: [
                 secret(
                     "admin-password",
                     "the user that creates the table, and operators",
@@ -265,7 +324,10 @@ impl Component for ClickHouse {
                     "the user that reads logs",
                     "读取日志的用户",
                 ),
-            ],
+            ]
+            .into_iter()
+            .chain(of_owners)
+            .collect(),
             survival: vec![survival],
             ..Declaration::default()
         }

@@ -11,7 +11,7 @@ pub(super) fn rotations(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Vec
         says: Words::new("Give the new password to the server", "让服务器使用新密码"),
         members: servers.map(|server| server.name.clone()).collect(),
     };
-    let rotation = |suffix| Rotation {
+    let rotation = |suffix: &str| Rotation {
         secret: clickhouse.meta.secret(suffix),
         explains: Words::new(
             "The server is unavailable while it restarts. Then it rejects each client that still has the old password, until that client is recreated too. Rows that the writers cannot buffer for that long are lost.",
@@ -19,7 +19,8 @@ pub(super) fn rotations(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Vec
         ),
         turns: vec![server.clone(), RotationStep::RecreateClients],
     };
-    ["admin-password", "writer-password", "reader-password"]
-        .map(rotation)
-        .to_vec()
+    let built_in = ["admin-password", "writer-password", "reader-password"].map(rotation);
+    let owned = clickhouse.owned().into_iter();
+    let owners = owned.map(|database| rotation(&database.secret_suffix()));
+    built_in.into_iter().chain(owners).collect()
 }

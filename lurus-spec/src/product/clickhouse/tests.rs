@@ -26,7 +26,7 @@ fn logs() -> ClickHouse {
 fn the_templates_read_what_they_are_given() {
     let (config, users) = (
         configuration(super::MEMORY, Encryption::Accepted),
-        users(super::MEMORY, &[String::new()]),
+        users(super::MEMORY, &[String::new()], &[]),
     );
     let mut mistakes = check_against(include_str!("config.xml.hbs"), &config);
     mistakes.extend(check_against(include_str!("users.xml.hbs"), &users));

@@ -31,9 +31,8 @@ sed -e 's|<listen_host>.*</listen_host>|<listen_host>127.0.0.1</listen_host>|' \
   -e "s|<tcp_port_secure>.*<|<tcp_port_secure>$7<|" \
   -e "s|/var/tmp/clickhouse|$2/data|" \
   -e "s|/etc/clickhouse/users.xml|${1%/*}/users.xml|" "$1" >"$2/config.xml"
-CLICKHOUSE_ADMIN_DIGEST=$(printf %064d 1)
-CLICKHOUSE_WRITER_DIGEST=$(printf %064d 2)
-CLICKHOUSE_READER_DIGEST=$(printf %064d 3)
-export CLICKHOUSE_ADMIN_DIGEST CLICKHOUSE_WRITER_DIGEST CLICKHOUSE_READER_DIGEST
+for digest in $(sed -n 's/.*from_env="\([A-Z0-9_]*\)".*/\1/p' "${1%/*}/users.xml"); do
+  export "$digest=$(printf %064d 1)"
+done
 exec clickhouse-server --config-file="$2/config.xml"
 "#;
