@@ -52,7 +52,8 @@ A migration has the variables of its service. Add one with the address of the pr
 `.migrate_timeout(…)` limits the command of `.migrate(…)`, so it needs one, and cannot be zero. HAProxy counts a running
 statement as idle time, so its `.session_timeout(…)` has to be at least as long.
 
-A replica is read-only. A user with `.writes(…)` may change rows, but only the owner of a database may create tables."#,
+A replica is read-only. A user with `.writes(…)` may change rows, but only the owner of a database may create tables.
+In ClickHouse, that is `logs.owner("app")` of a `.database("app")`: the user of `logs.dsn()` may only insert and read."#,
     source: "PgBouncer, Features: SET and session-level advisory locks do not work with transaction pooling",
     check: Check::Described(check),
 };

@@ -2,7 +2,8 @@
 //!
 //! These are warnings, because the command may migrate a database that the description does not know.
 
-use crate::component::{Component as _, EndpointRef, Part, Rule, View, name_of};
+use crate::component::{Component as _, EndpointRef, Need, Part, Rule, View, name_of};
+use crate::product::clickhouse::ClickHouse;
 use crate::product::haproxy::HaProxy;
 use crate::product::postgres::{PRIMARY, REPLICA, missing_owner};
 use crate::product::service::Service;
@@ -74,6 +75,23 @@ pub(super) fn findings(rule: &Rule, view: &View<'_>, service: &Service) -> Vec<D
                 )),
         );
     }
+    // Beside PostgreSQL, ClickHouse usually only takes the logs.
+    if writable.is_empty()
+        && let Some(need) = without_clickhouse_owner(view, service)
+    {
+        let server = &need.endpoint.component;
+        let reference = server.as_str().replace('-', "_");
+        found.push(
+            warning(
+                format!("cannot create tables in `{server}`"),
+                "only the owner of a database can change its schema",
+            )
+            .secondary(need.origin.clone(), "this login owns no database")
+            .help(format!(
+                "add `.database(\"app\")` to `{server}`, and use `{reference}.owner(\"app\").dsn()`"
+            )),
+        );
+    }
     let timeout = service.migrate_timeout_or_default().value;
     for (proxy, declaration) in view.all::<HaProxy>() {
         let mut fronts = declaration.fronts.iter();
@@ -97,6 +115,24 @@ pub(super) fn findings(rule: &Rule, view: &View<'_>, service: &Service) -> Vec<D
         }
     }
     found
+}
+
+/// A connection to ClickHouse, if the service has no owner's password for any.
+fn without_clickhouse_owner(view: &View<'_>, service: &Service) -> Option<Need> {
+    let is_clickhouse = |to: &EndpointRef| {
+        view.all::<ClickHouse>()
+            .any(|(server, _)| *name_of(server) == to.component)
+    };
+    let mut parts = service.values().into_iter().flat_map(|value| value.parts());
+    if parts
+        .any(|part| matches!(part, Part::PasswordOf { endpoint, .. } if is_clickhouse(endpoint)))
+    {
+        return None;
+    }
+    service
+        .needs()
+        .into_iter()
+        .find(|need| is_clickhouse(&need.endpoint))
 }
 
 fn connections(view: &View<'_>, service: &Service) -> Vec<Connection> {

@@ -29,6 +29,7 @@
 //! host listens on the service's port plus k − 1.
 
 mod check;
+mod client_settings;
 mod container;
 mod container_check;
 mod env_file;
@@ -609,7 +610,11 @@ impl Service {
             Ok(name) => name.to_string(),
             Err(refusal) => refusal.text.clone(),
         };
-        if let Some(why) = value.texts().find_map(unfit) {
+        if let Some(why) = value
+            .texts()
+            .find_map(unfit)
+            .or_else(|| too_long(&variable, &value))
+        {
             self.meta.refused.push(Refused {
                 option: "env",
                 text: variable,
@@ -869,6 +874,19 @@ fn unfit(text: &str) -> Option<String> {
     has_token_characters(text).then(|| {
         "its value contains characters of a Unicode private use area, which mean nothing outside of one program; leave them out"
             .to_owned()
+    })
+}
+
+/// Why Linux would not start a program with this variable. `MAX_ARG_STRLEN` includes the name, the `=` and a final zero.
+fn too_long(name: &str, value: &Value) -> Option<String> {
+    const MAX_ARG_STRLEN: usize = 128 * 1024;
+    let longest_text = |part: &Part| Value::new([part.clone()]).texts().map(str::len).max();
+    let length: usize = value.parts().iter().filter_map(longest_text).sum();
+    (name.len() + length + 2 > MAX_ARG_STRLEN).then(|| {
+        format!(
+            "its value has {length} bytes, and Linux starts no program with a variable above \
+             128 KiB; pass the text with `.file(…)`"
+        )
     })
 }
 

@@ -1,6 +1,6 @@
 //! Reads the URLs of a service as its drivers will, and compares each with the endpoint that it leads to.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::component::{
     Check, Declaration, Endpoint, EndpointRef, FreeText, Part, Rule, Speaks, Transport, Value,
@@ -9,17 +9,23 @@ use crate::component::{
 use crate::literal::Name;
 use crate::plan::Tls;
 use crate::product::service::Service;
+use crate::product::service::client_settings::ClientSettings;
 use crate::report::{Diagnostic, Origin, Report};
 
 pub(super) const URLS: Rule = Rule {
     code: "L1223",
-    ensures: "Ensure each URL of a service fits the endpoint that it leads to.",
+    ensures: "Ensure each URL or address of a service fits the endpoint that it leads to.",
     explain: r#"A URL that is joined from values and text can be wrong in ways that show only when the application connects. So each finished
 URL is parsed, and its scheme, login, path and parameters are compared with the endpoint.
 
 `dsn(…)` already ends in parameters: add more with `&`, as in `pg.primary().dsn("app") + "&pool=20"`. A scheme that is typed stays the same when
 TLS is turned on: use `cache.url()`, or `cache.if_tls("rediss", "redis")`. A URL of Redis or NATS cannot name the CA, so pass it in the
 variable that the program reads: `.env("REDIS_CA_FILE", cache.url().ca_file())`.
+
+A list of addresses, or a host and a port, says nothing of a login or of TLS. Pass `.password()`, `.tls()` and `.ca_file()` of the store too.
+A CA in a variable of one driver, such as `NATS_CA_FILE`, does not count for another; one in `SSL_CERT_FILE` counts for all.
+
+ClickHouse has one port for its native protocol, as in `logs.dsn()`, and another for HTTP, as in `logs.http_url()`.
 
 Only a second `?` is an error. The rest are warnings, because a program may take the missing part from elsewhere."#,
     source: "RFC 3986; libpq, connection URIs; the IANA schemes redis and rediss",
@@ -65,7 +71,7 @@ struct Finished<'v> {
 }
 
 /// The endpoints as one service reaches them.
-struct Endpoints<'v> {
+pub(super) struct Endpoints<'v> {
     declared: BTreeMap<&'v Name, &'v Declaration>,
     speaks_tls: bool,
 }
@@ -112,12 +118,27 @@ impl<'v> Endpoints<'v> {
     }
 
     /// The component that has the logins of an endpoint.
-    fn owner(&self, to: &EndpointRef) -> Name {
+    pub(super) fn owner(&self, to: &EndpointRef) -> Name {
         let behind = self.get(to).and_then(|endpoint| endpoint.behind.as_ref());
         behind.unwrap_or(to).component.clone()
     }
 
-    fn transport(&self, to: &EndpointRef) -> Transport {
+    /// The endpoint that has the logins and the databases.
+    pub(super) fn server(&self, to: &EndpointRef) -> Option<&'v Endpoint> {
+        let endpoint = self.answering(to)?;
+        endpoint
+            .behind
+            .as_ref()
+            .map_or(Some(endpoint), |behind| self.get(behind))
+    }
+
+    pub(super) fn protocol(&self, to: &EndpointRef) -> &'static str {
+        self.answering(to).map_or("", |endpoint| {
+            endpoint.protocol.trim_end_matches("-cluster")
+        })
+    }
+
+    pub(super) fn transport(&self, to: &EndpointRef) -> Transport {
         let transport = self
             .answering(to)
             .map(|endpoint| endpoint.transport.clone());
@@ -200,10 +221,7 @@ impl<'v> Endpoints<'v> {
                 query: query.to_owned(),
                 to: to.clone(),
                 endpoint,
-                server: endpoint
-                    .behind
-                    .as_ref()
-                    .map_or(Some(endpoint), |behind| self.get(behind))?,
+                server: self.server(to)?,
                 transport: self.transport(to),
                 stranger,
                 lacks_port,
@@ -226,6 +244,7 @@ pub(super) fn of<'v>(view: &'v View<'_>, service: &Service) -> Vec<Url<'v>> {
 }
 
 fn urls(view: &View<'_>, report: &mut Report) {
+    let mut reported = BTreeSet::new();
     for (service, _) in view.all::<Service>() {
         // Parts of a refused value are missing.
         if service
@@ -239,25 +258,16 @@ fn urls(view: &View<'_>, report: &mut Report) {
             .iter()
             .flat_map(|typed| endpoints.urls(typed))
             .collect();
-        if all.is_empty() {
-            continue;
-        }
-        let parts = || texts.iter().flat_map(|typed| typed.value.parts());
-        // The CA in a connection string of PostgreSQL is of no use to another driver.
-        let has_ca = texts.iter().any(|typed| {
-            let text = endpoints.finished(&typed.value).text;
-            text.matches(Tls::AUTHORITY).count()
-                > text
-                    .matches(&format!("sslrootcert={}", Tls::AUTHORITY))
-                    .count()
-        });
+        let settings = ClientSettings {
+            endpoints: &endpoints,
+            texts: &texts,
+        };
+        let parts = || settings.parts();
+        // The stores that have a finding, and those with a URL that settles the use of TLS.
+        let (mut judged, mut settled) = (BTreeSet::new(), BTreeSet::new());
         for url in all {
             let is_told_of_tls = parts()
                 .any(|part| matches!(part, Part::IfTls { endpoint, .. } if *endpoint == url.to));
-            let has_password = parts().any(|part| {
-                matches!(part, Part::Password(endpoint) | Part::PasswordOf { endpoint, .. } | Part::Urls { endpoint, .. }
-                    if endpoints.owner(endpoint) == endpoints.owner(&url.to))
-            });
             // `L0420` reports a service that has the port nowhere, and a program may read it from a variable of its own.
             let has_address = parts().any(|part| matches!(part, Part::Addresses(endpoint) | Part::Urls { endpoint, .. } if *endpoint == url.to));
             let has_port = parts().any(|part| matches!(part, Part::Port(of) if *of == url.to));
@@ -265,10 +275,29 @@ fn urls(view: &View<'_>, report: &mut Report) {
                 .or_else(|| url.protocol())
                 .or_else(|| url.port().filter(|_| has_address && !has_port))
                 .or_else(|| url.encryption().filter(|_| !is_told_of_tls))
-                .or_else(|| url.login(has_password))
+                .or_else(|| url.login(settings.has_password(&url.to)))
                 .or_else(|| url.database())
-                .or_else(|| url.authority().filter(|_| !has_ca));
+                .or_else(|| url.authority().filter(|_| !settings.has_ca(&url.to)));
+            if finding.is_some() {
+                judged.insert(url.to.component.clone());
+            }
+            if url.asks_for_tls() {
+                settled.insert(url.to.component.clone());
+            }
             report.extend(finding);
+        }
+        for (to, typed) in settings.addresses() {
+            if !judged.insert(to.component.clone()) {
+                continue;
+            }
+            let tls = settings
+                .missing_tls(to, typed)
+                .filter(|_| !settled.contains(&to.component));
+            let found = Vec::from_iter(settings.missing_password(to, typed).into_iter().chain(tls));
+            // Services may get their variables from one function.
+            if !found.is_empty() && reported.insert((typed.origin.clone(), to.clone())) {
+                report.extend(found);
+            }
         }
     }
 }
@@ -345,6 +374,19 @@ impl Url<'_> {
             .iter()
             .find(|(_, plain, tls)| plain.contains(&scheme) || tls.contains(&scheme))?;
         let speaks = self.speaks();
+        if speaks == "clickhouse" && *named == "http" {
+            return Some(self.warning(
+                &format!("has the scheme `{scheme}`"),
+                format!(
+                    "`{}` speaks its native protocol at this port",
+                    self.to.component
+                ),
+                format!(
+                    "use `{0}.http_url()`, or the host and the port of `{0}.http()`",
+                    self.reference()
+                ),
+            ));
+        }
         // A service may speak anything on a port.
         (["postgresql", "redis", "nats"].contains(&speaks) && *named != speaks).then(|| {
             self.warning(
@@ -392,6 +434,14 @@ impl Url<'_> {
             format!("`{}` {has} at this address", self.to.component),
             help,
         ))
+    }
+
+    fn asks_for_tls(&self) -> bool {
+        let is_strict =
+            |mode: &str| matches!(mode, "require" | "verify-ca" | "verify-full" | "no-verify");
+        self.is_tls() == Some(true)
+            || self.parameter("secure") == Some("true")
+            || self.parameter("sslmode").is_some_and(is_strict)
     }
 
     /// `None` if the scheme is unknown.
@@ -460,7 +510,7 @@ impl Url<'_> {
     fn authority(&self) -> Option<Diagnostic> {
         let verifies = match self.speaks() {
             "postgresql" => self.parameter("sslmode")?.starts_with("verify"),
-            _ => self.is_tls()?,
+            _ => self.asks_for_tls(),
         };
         let is_missing =
             verifies && self.transport.is_of_cluster() && !self.query.contains(Tls::AUTHORITY);

@@ -168,7 +168,7 @@ fn is_placeholder(text: &str) -> bool {
                 .all(|c| matches!(c, 'A'..='Z' | '0'..='9' | '_'))
     };
     text.contains(FreeText::HOLE)
-        || ["${", "$(", "{", "<", "%("]
+        || ["${", "$(", "{", "<", "%(", "os.environ/"]
             .iter()
             .any(|start| text.starts_with(start))
         || text.strip_prefix('$').is_some_and(is_variable)
