@@ -176,10 +176,12 @@ pub struct Nginx {
     #[option(default = "no", cost = "reload", manual, call = ".compress()")]
     compress: Option<Setting<bool>>,
     /// Whether it buffers slow uploads and downloads on the host's disk, so that their size does not matter.
+    /// A platform's own edge streams them instead.
     #[option(
         default = "in 256MiB of its memory",
         cost = "recreate",
         manual,
+        entrusted,
         call = ".buffer_on_disk()"
     )]
     buffer_on_disk: Option<Setting<bool>>,
