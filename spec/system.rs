@@ -110,6 +110,7 @@ pub(crate) fn describe(mut cluster: Cluster, layout: &Layout<'_>) -> Cluster {
     };
     cluster
         // Only the site's hosts and operators are on these networks, so members use plaintext.
+        // For TLS to every store, add `.encryption(Encryption::Required)` here.
         .trusts(layout.app_network)
         .trusts(layout.data_network)
         .trusts(layout.monitoring_network)
@@ -142,10 +143,16 @@ fn data(cluster: &mut Cluster, layout: &Layout<'_>) -> Data {
         Nats::new("nats")
             .stack("nats-cluster")
             .on(layout.nats.iter().copied())
-            .stream(Stream::new("USAGE").subject("usage.>").max_bytes("512MiB"))
+            .stream(
+                Stream::new("USAGE")
+                    .subject("usage.>")
+                    .subject("billing.usage")
+                    .max_bytes("512MiB"),
+            )
             .stream(
                 Stream::new("EVENTS")
                     .subject("events.>")
+                    .subject("log.write")
                     .max_bytes("512MiB"),
             ),
     );
@@ -154,6 +161,7 @@ fn data(cluster: &mut Cluster, layout: &Layout<'_>) -> Data {
             .stack("monitoring")
             .network(layout.monitoring_network)
             .on(layout.monitoring.last().copied())
+            .database("lurus_logs")
             .retention("30d")
             .disk(layout.log_disk)
             .memory(layout.log_memory),
@@ -182,7 +190,11 @@ fn postgres(cluster: &mut Cluster, layout: &Layout<'_>) -> (PatroniRef, PgBounce
             .etcd(&etcd)
             .role("lurus")
             .database("lurus_billing")
-            .database("lurus_provider"),
+            .database(SqlDatabase::new("lurus_provider").owner("provider"))
+            // Tables that `lurus` creates there, or that a restore brings back as its own, stay writable.
+            .user(SqlUser::new("provider").writes("lurus_provider"))
+            // Where `lurus` still owns that database, this lets its tables move to `provider` while both keep working.
+            .user(SqlUser::new("lurus").member_of("provider")),
     );
     cluster.add(
         HaProxy::new("haproxy")
@@ -229,6 +241,14 @@ fn real_or_placeholder(inventory: &Inventory, name: &'static str, image: ImageRe
     }
 }
 
+/// The connection string of a database, with the login of its owner. Only billing gets that of `lurus`.
+fn dsn(server: SqlEndpoint, database: &'static str) -> Value {
+    match database {
+        "lurus_billing" => server.dsn(database),
+        _ => server.user("provider").dsn(database),
+    }
+}
+
 /// The services, each on every application host.
 fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Applications {
     let inventory = cluster.inventory.clone();
@@ -241,39 +261,48 @@ fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Appl
             .user(10001)
             .port("http", port)
             .env("PORT", Own::port("http"))
-            .env("PG_DSN", data.pool.primary().dsn(database))
-            .env("PG_REPLICA_DSN", data.pool.replica().dsn(database))
+            .env("PG_DSN", dsn(data.pool.primary(), database))
+            .env("PG_REPLICA_DSN", dsn(data.pool.replica(), database))
             .env("REDIS_ADDRS", data.redis.addresses())
             .env("REDIS_PASSWORD", data.redis.password())
+            .env("REDIS_TLS", data.redis.tls())
             .env("NATS_URL", data.nats.url())
+            // With TLS, the CA of all stores. Go trusts it in addition to the public ones in /etc/ssl/certs.
+            .env("SSL_CERT_FILE", data.nats.ca_file())
             .readiness(Check::http("/health"))
             .liveness(Check::tcp())
             .probe_with(ProbeTool::Wget)
             .metrics("/metrics")
             .memory("256MiB")
     };
+    // These two run the schema migrations of their databases.
+    let migrates = |service: Service, database: &'static str| {
+        service.env("PG_MIGRATION_DSN", dsn(data.primary.clone(), database))
+    };
+    let provider = cluster.add(migrates(
+        service("provider", images::PROVIDER, 18110, "lurus_provider").reaches("0.0.0.0/0", 443),
+        "lurus_provider",
+    ));
+    let billing = cluster.add(migrates(
+        service("billing", images::BILLING, 18120, "lurus_billing"),
+        "lurus_billing",
+    ));
     let gateway = cluster.add(
         service("gateway", images::GATEWAY, 18100, "lurus_provider")
             .replicas(2)
+            .file("/app/configs/config.yaml", include_str!("gateway.yaml"))
+            .fill("@PROVIDER@", provider.url())
+            .fill("@BILLING@", billing.url())
             // It calls model APIs anywhere on the internet.
             .reaches("0.0.0.0/0", 443)
             // A model may take minutes to answer.
             .timeout("300s"),
     );
-    // These two run the schema migrations of their databases.
-    let migrates = |service: Service, database: &'static str| {
-        service.env("PG_MIGRATION_DSN", data.primary.dsn(database))
-    };
-    cluster.add(migrates(
-        service("provider", images::PROVIDER, 18110, "lurus_provider").reaches("0.0.0.0/0", 443),
-        "lurus_provider",
-    ));
-    cluster.add(migrates(
-        service("billing", images::BILLING, 18120, "lurus_billing"),
-        "lurus_billing",
-    ));
     let log = cluster.add(
-        service("log", images::LOG, 18130, "lurus_provider").env("CLICKHOUSE_DSN", data.logs.dsn()),
+        service("log", images::LOG, 18130, "lurus_provider")
+            .env("CLICKHOUSE_DSN", data.logs.dsn())
+            // For the tables that its migrations create.
+            .env("CLICKHOUSE_OWNER_DSN", data.logs.owner("lurus_logs").dsn()),
     );
     let sync = cluster.add(service("sync", images::SYNC, 18140, "lurus_provider").singleton());
     // It does not support Redis Cluster, and a single Redis would be a single point of failure, so it caches in memory.
@@ -287,7 +316,7 @@ fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Appl
             .user(1000)
             .port("http", 3000)
             .env("PORT", Own::port("http"))
-            .env("SQL_DSN", data.pool.primary().dsn("lurus_provider"))
+            .env("SQL_DSN", dsn(data.pool.primary(), "lurus_provider"))
             .env("NODE_TYPE", Own::first_else("master", "slave"))
             // Without the first, an instance never sees settings that were changed through another one.
             .env("MEMORY_CACHE_ENABLED", "true")
@@ -296,6 +325,10 @@ fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Appl
             .env("SQL_MAX_OPEN_CONNS", "50")
             .env("SQL_MAX_IDLE_CONNS", "10")
             .pool(data.pool.primary(), 50)
+            .env("SESSION_COOKIE_SECURE", "true")
+            .env("SESSION_COOKIE_TRUSTED_URL", "https://api.lurus.cn")
+            // As long as a request may take. By default it cuts streams 120 s after SIGTERM.
+            .env("SHUTDOWN_TIMEOUT_SECONDS", "300")
             .secret("SESSION_SECRET", "session-secret")
             .secret("CRYPTO_SECRET", "crypto-secret")
             // The first caller becomes its root user. Each instance records that separately.
@@ -324,18 +357,22 @@ fn edge(cluster: &mut Cluster, layout: &Layout<'_>, applications: &Applications)
             .stack("edge")
             .network(layout.app_network)
             .on(layout.app.iter().copied())
-            .with(Route::new("/v1/", applications.gateway.http()).streaming()),
+            .with(Route::new("/", applications.gateway.http()).streaming()),
     );
+    // Besides `/v1/`, the gateway serves `/v1beta/`, `/responses` and `/chat/completions`.
+    let gateway = Route::new("/", caddy.http()).streaming();
+    // Codes for sign-up and password reset exist only in the memory of the instance that sent them.
+    let new_api = Route::new("/", applications.new_api.http()).sticky();
     let nginx = cluster.add(
         Nginx::new("nginx")
             .stack("edge")
             .network(layout.app_network)
             .on(layout.app.iter().copied())
             .certificate(Certificate::new("lurus-cn").covers("*.lurus.cn"))
-            .serves(VirtualHost::new("api.lurus.cn").route("/", applications.new_api.http()))
-            .serves(
-                VirtualHost::new("ai.lurus.cn").with(Route::new("/v1/", caddy.http()).streaming()),
-            ),
+            // A request is kept until the model answers, so a few large ones would fill the memory.
+            .buffer_on_disk()
+            .serves(VirtualHost::new("api.lurus.cn").with(new_api))
+            .serves(VirtualHost::new("ai.lurus.cn").with(gateway)),
     );
     let vip = cluster.add(
         Vip::new("vip", ip!("10.0.0.100"))
