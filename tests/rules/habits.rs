@@ -225,6 +225,11 @@ fn public_values_and_references_to_secrets_are_no_secrets() {
             .env("VAPID_PUBLIC_KEY", "BOnlyThePublicHalf")
             .env("ALLOW_EMPTY_PASSWORD", "True")
             .env("CACHE_BYPASS", "admin")
+            .env("MASTER_KEY", "os.environ/KEY")
+            .file(
+                "/etc/web/models.yml",
+                "api_key: os.environ/A\ntoken: \"os.environ/B\"\n",
+            )
             .env("DB_PASSWORD", db().password())
             .env(
                 "JDBC_URL",
@@ -248,7 +253,8 @@ fn an_address_has_a_host_and_a_port() {
         "Warning L0420",
         "`.host()`",
     );
-    is_fine(with(host().env("PGPORT", db().port())));
+    let whole = host().env("PGPORT", db().port());
+    is_fine(with(whole.env("PGPASSWORD", db().password())));
 }
 
 #[test]
@@ -354,6 +360,14 @@ fn a_file_is_not_a_path_and_has_no_placeholder_left() {
     }
     is_fine(with(file(zone).env("ZONE", "UTC")));
     is_fine(with(file(zone).fill("${ZONE}", "UTC")));
+}
+
+#[test]
+fn a_variable_has_to_fit_the_limit_of_linux() {
+    let half = "a".repeat(64 * 1024);
+    let joined = |less: usize| with(web().env("A", Value::from(&*half) + &half[less..]));
+    finds(joined(2), "Error L0102", "`.file(…)`");
+    is_fine(joined(3));
 }
 
 #[test]

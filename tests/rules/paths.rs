@@ -2,6 +2,7 @@
 
 use lurus_spec::model::Described as _;
 use lurus_spec::prelude::*;
+use lurus_spec::product::clickhouse::ClickHouseRef;
 use lurus_spec::product::postgres::SqlEndpoint;
 use lurus_spec::product::redis::RedisRef;
 
@@ -109,6 +110,7 @@ fn each_part_of_a_url_is_compared_with_its_endpoint() {
     // Otherwise `L0420` would miss the other halves.
     let mixed = url(login() + db().host() + ":" + cache().port());
     let mixed = mixed.env("PORT", db().port()).env("HOST", cache().host());
+    let mixed = mixed.env("PASSWORD", cache().password());
     finds(with(mixed), "Warning L1223", "the port of `cache`");
     let in_file = service("web").file("/app/db.toml", "url = \"" + db().dsn("app") + "?a=b\"\n");
     finds(with(in_file), "Error L1223", "write `&`");
@@ -124,8 +126,113 @@ fn each_part_of_a_url_is_compared_with_its_endpoint() {
     let either = url(redis(cache().if_tls("rediss", "redis")));
     is_fine(with_tls(either.env("CA", cache().url().ca_file())));
     is_fine(with_tls(
-        url(redis("redis".into())).env("TLS", cache().address().tls()),
+        url(redis("redis".into()))
+            .env("TLS", cache().address().tls())
+            .env("CA", cache().ca_file()),
     ));
+}
+
+fn logs() -> ClickHouseRef {
+    ClickHouse::new("logs").reference()
+}
+
+fn with_logs(service: Service) -> Cluster {
+    let mut cluster = empty();
+    cluster.add(
+        ClickHouse::new("logs")
+            .on([NODE_1])
+            .disk("5GiB")
+            .database("app"),
+    );
+    cluster.add(Nats::new("nats").on(NODES));
+    cluster.add(service);
+    cluster
+}
+
+#[test]
+fn an_address_needs_a_password() {
+    let web = || {
+        service("web")
+            .env("HOST", cache().host())
+            .env("PORT", cache().port())
+    };
+    finds(with(web()), "Warning L1223", "`.password()`");
+    is_fine(with(web().env("PASSWORD", cache().password())));
+}
+
+#[test]
+fn each_kind_of_address_needs_a_tls_setting_and_the_ca() {
+    type Stores = fn(Service) -> Cluster;
+    let nats = Nats::new("nats").reference().servers();
+    let stores: [(Stores, _, Value); 7] = [
+        (with, cache().address(), cache().address().into()),
+        (with, db().into(), db().host() + " " + db().port()),
+        (
+            with,
+            db().into(),
+            "postgres://" + db().host() + ":" + db().port(),
+        ),
+        (with_logs, nats.clone(), nats.clone().into()),
+        (with_logs, nats.clone(), "nats://" + nats),
+        (
+            with_logs,
+            logs().writer(),
+            "clickhouse://" + logs().writer(),
+        ),
+        (with_logs, logs().http(), logs().http().into()),
+    ];
+    for (stores, endpoint, address) in stores {
+        let encrypted = |web: &Service| stores(web.clone()).encryption(Encryption::Required);
+        let web = || service("web").env("PASSWORD", endpoint.password());
+        for web in [
+            web()
+                .env("AT", address.clone())
+                .command(["sh", "-c", "serve $AT"]),
+            web()
+                .file("/app/app.conf", "at @AT@\n")
+                .fill("@AT@", address.clone()),
+        ] {
+            finds(encrypted(&web), "Warning L1223", "without a TLS setting");
+            let web = web.env("TLS", endpoint.tls());
+            finds(encrypted(&web), "Warning L1223", "without the cluster's CA");
+            is_fine(encrypted(&web.env("CA", endpoint.clone().ca_file())));
+        }
+    }
+}
+
+#[test]
+fn the_ca_of_one_driver_does_not_reach_another() {
+    let nats = Nats::new("nats").reference();
+    let ca_in = |variable: &str| {
+        let web = service("web")
+            .env("LOGS", logs().dsn())
+            .env("NATS_URL", nats.url());
+        with_logs(web.env(variable, nats.ca_file())).encryption(Encryption::Required)
+    };
+    finds(ca_in("NATS_CA_FILE"), "Warning L1223", "the CA of `logs`");
+    is_fine(ca_in("SSL_CERT_FILE"));
+}
+
+#[test]
+fn clickhouse_has_a_port_for_http_and_an_owner_for_migrations() {
+    let (web, native) = (|url: Value| service("web").env("URL", url), logs().writer());
+    let over_http = |url| with_logs(web(url).env("PASSWORD", native.password()));
+    let wrong = "http://" + native.host() + ":" + native.port();
+    finds(over_http(wrong), "Warning L1223", "`logs.http_url()`");
+    let typed = "http://" + native.host() + ":8123";
+    let report = found(&over_http(typed));
+    assert!(super::drawn(&report).contains("take both from `.http()`"));
+    is_fine(over_http(logs().http_url()));
+
+    let migrating = |url| with_logs(web(url).migrate(["goose", "up"]));
+    finds(
+        migrating(logs().dsn()),
+        "Warning L1229",
+        "`logs.owner(\"app\").dsn()`",
+    );
+    finds(migrating(logs().owner("apq").dsn()), "Error L0410", "`app`");
+    is_fine(migrating(logs().owner("app").dsn()));
+    is_fine(migrating(logs().owner("app").http_dsn()));
 }
 
 #[test]

@@ -12,7 +12,7 @@ pub(crate) fn l1211() -> Cluster {
         Service::new("new-api", ImageRef::new("app"))
             .on(NODES)
             .speaks(RedisClient::Single)
-            .env("REDIS_CONN_STRING", redis.addresses()),
+            .env("REDIS_CONN_STRING", redis.urls()),
     );
     cluster
 }
@@ -227,7 +227,9 @@ pub(crate) fn l0419() -> Cluster {
         Service::new("web", ImageRef::new("app"))
             .on(NODES)
             .env("DB", pg.primary().host() + ":" + pg.primary().port())
-            .env("NATS", nats.host() + ":" + nats.port()),
+            .env("NATS", nats.host() + ":" + nats.port())
+            .env("DB_PASSWORD", pg.primary().password())
+            .env("NATS_PASSWORD", nats.password()),
     );
     cluster
 }

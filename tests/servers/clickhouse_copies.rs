@@ -37,9 +37,13 @@ struct Server {
 
 impl Server {
     fn start() -> Self {
+        Self::with_grants_of("admin")
+    }
+
+    fn with_grants_of(user: &str) -> Self {
         let mut cluster = empty();
         cluster.omit(TargetFeature::Hosts, "local");
-        let logs = cluster.add(ClickHouse::new("logs").on([NODE_1]));
+        let logs = cluster.add(ClickHouse::new("logs").on([NODE_1]).database("analytics"));
         let backups = Backups::new("backups").on([NODE_2]).of(&logs);
         let backups = backups.passphrase_stored("the safe of the operations team");
         cluster.add(backups.image(ImageRef::new("patroni")));
@@ -69,6 +73,8 @@ impl Server {
             .env("CLICKHOUSE_ADMIN_PASSWORD", "0123456789abcdef")
             .env("CLICKHOUSE_WRITER_PASSWORD", "1")
             .env("CLICKHOUSE_READER_PASSWORD", "2")
+            .env("CLICKHOUSE_OWNER_ANALYTICS_PASSWORD", "3")
+            .env("ENGINE_USER", user)
             .stdout(Stdio::piped())
             .spawn()
             .expect("a shell");
@@ -92,6 +98,7 @@ impl Server {
             .env("CLICKHOUSE_USER", "admin")
             .env("CLICKHOUSE_PASSWORD", "0123456789abcdef")
             .env("CLICKHOUSE_DATABASE", "logs")
+            .env("CLICKHOUSE_OWNED", "analytics")
             .env("CLICKHOUSE_ADMIN_PASSWORD", "0123456789abcdef")
             .output()
             .expect("the program is installed");
@@ -109,10 +116,14 @@ impl Server {
         assert_eq!(said.as_deref(), Ok("logs.events keeps lines for 30 days"));
     }
 
-    fn ask(&self, query: &str) -> String {
+    fn query(&self, query: &str) -> Result<String, String> {
         let mut client = Command::new("python3");
         client.args(["clickhouse-client", "--config-file=client.xml"]);
-        let answer = self.run(client.arg(format!("--query={query}")));
+        self.run(client.arg(format!("--query={query}")))
+    }
+
+    fn ask(&self, query: &str) -> String {
+        let answer = self.query(query);
         answer.unwrap_or_else(|error| panic!("{query}: {error}"))
     }
 
@@ -262,4 +273,57 @@ fn a_backup_of_release_0_4_is_restored() {
         server.ask("SELECT n, m FROM logs.a ORDER BY n"),
         "3\t4\n7\t8"
     );
+}
+
+#[test]
+#[ignore = "needs chdb; .ci/run has it"]
+fn the_database_of_an_application_is_restored_too() {
+    let server = Server::start();
+    server.create();
+    server.ask("INSERT INTO logs.events (time) SELECT now()");
+    server.ask("CREATE TABLE analytics.events ORDER BY number AS SELECT number FROM numbers(5)");
+    assert_eq!(server.copies("copy").as_deref(), Ok("6"));
+    assert_eq!(server.copies("try"), tested(6, 6));
+    server.ask("DROP DATABASE analytics SYNC");
+    assert_eq!(server.copies("restore events").as_deref(), Ok("0"));
+    assert_eq!(server.copies("restore analytics.*").as_deref(), Ok("5"));
+    server.ask("TRUNCATE TABLE logs.events");
+    refused(
+        server.copies("restore"),
+        "`analytics`.`events` holds 5 rows",
+    );
+    server.ask("DROP DATABASE analytics SYNC");
+    assert_eq!(server.copies("restore").as_deref(), Ok("6"));
+    assert_eq!(server.ask("SELECT sum(number) FROM analytics.events"), "10");
+}
+
+#[test]
+#[ignore = "needs chdb; .ci/run has it"]
+fn an_owner_migrates_its_own_database_only() {
+    let server = Server::with_grants_of("analytics");
+    // The task writes the client's login before it is refused.
+    refused(
+        server.run(&mut shell(&server.folder, "schema.sh")),
+        "ACCESS_DENIED",
+    );
+    for query in [
+        "CREATE DATABASE IF NOT EXISTS analytics",
+        "CREATE TABLE analytics.a (n UInt8) ENGINE = ReplacingMergeTree ORDER BY n",
+        "CREATE MATERIALIZED VIEW analytics.v ENGINE = TinyLog AS SELECT n FROM analytics.a",
+        "INSERT INTO analytics.a SELECT 1",
+        "ALTER TABLE analytics.a ADD COLUMN m UInt8",
+        "SELECT count() FROM system.mutations",
+        "CREATE TEMPORARY TABLE t (n UInt8)",
+        "DROP VIEW analytics.v",
+        "RENAME TABLE analytics.a TO analytics.b",
+    ] {
+        server.ask(query);
+    }
+    assert_eq!(server.ask("SELECT sum(rows) FROM system.parts"), "1");
+    for query in [
+        "CREATE TABLE logs.a (n UInt8) ENGINE = Log",
+        "SELECT * FROM file('a', CSV, 'n UInt8')",
+    ] {
+        refused(server.query(query), "ACCESS_DENIED");
+    }
 }

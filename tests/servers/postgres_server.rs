@@ -296,6 +296,56 @@ fn a_slot_that_is_created_after_its_publications_has_their_rows() {
     assert_eq!(inserts.trim(), "chosen|1\neverything|2");
 }
 
+#[test]
+#[ignore = "needs PostgreSQL; .ci/run has it"]
+fn tables_move_to_an_owner_whose_member_the_former_one_is() {
+    let server = Server::start();
+    // Returns the drift that is left.
+    let apply = |pg: Streaming| {
+        let mut cluster = empty();
+        cluster.add(pg.on(NODES).database("billing"));
+        let compiled = compiled(&cluster);
+        for name in ["contents.json", "cluster.sql", "database.sql"] {
+            let path = format!("test/hosts/node-1/config/pg-1/postgresql/{name}");
+            fs::write(server.path().join(name), read(&compiled, &path)).expect("a file");
+        }
+        server.ask(
+            r"\set ON_ERROR_STOP 1
+            \set described `cat contents.json`
+            \set cluster `cat cluster.sql`
+            \set database `cat database.sql`
+            SELECT statement FROM (:cluster) AS it WHERE kept ORDER BY turn \gexec
+            \connect shop
+            SELECT statement FROM (:database) AS it WHERE kept ORDER BY turn \gexec
+            SELECT said FROM (:database) AS it;
+            \connect postgres
+            SELECT said FROM (:cluster) AS it;",
+        )
+    };
+    let run = |login: &str, sql: &str| {
+        server
+            .shell(&format!("psql -Xc '{sql}' {login}"))
+            .status
+            .success()
+    };
+    assert_eq!(apply(Streaming::new("pg").database("shop")), "");
+    for login in ["shop app", "billing app"] {
+        assert!(run(login, "CREATE TABLE t (id serial)"));
+    }
+    let apart = Streaming::new("pg")
+        .database(SqlDatabase::new("shop").owner("seller"))
+        .user("seller")
+        .user(SqlUser::new("app").member_of("seller"));
+    assert_eq!(apply(apart), "");
+    let insert = "INSERT INTO t VALUES (DEFAULT)";
+    for login in ["shop app", "shop seller", "billing app"] {
+        assert!(run(login, insert), "{login}");
+        assert!(run(login, "ALTER TABLE t ALTER id TYPE bigint"), "{login}");
+    }
+    assert!(!run("billing seller", insert));
+    assert!(!run("shop seller", "DROP DATABASE billing"));
+}
+
 /// What Patroni answers, and the member that it is asked to let lead.
 const PATRONI: &str = r#"#!/bin/sh
 case $* in

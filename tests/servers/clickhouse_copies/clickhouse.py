@@ -17,8 +17,9 @@ import xml.etree.ElementTree as xml
 
 def server():
     # The engine knows only one client, this program: it is called `default` and gives no password.
+    # It has the profile and the grants of ENGINE_USER.
     users = xml.parse("users.xml")
-    admin = users.find("users/admin")
+    admin = users.find("users/" + os.environ["ENGINE_USER"])
     admin.tag = "default"
     admin.remove(admin.find("networks"))
     admin.remove(admin.find("password_sha256_hex"))

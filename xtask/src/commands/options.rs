@@ -215,9 +215,10 @@ fn heading(option: &OptionDoc) -> String {
 }
 
 /// An example for each type that authors write as a text. In `spec/` they do not need its name.
-const EXAMPLES: [(&str, &str); 15] = [
+const EXAMPLES: [(&str, &str); 16] = [
     ("Address", "ops@example.com"),
     ("Cidr", "10.9.0.0/16"),
+    ("ClickHouseDatabase", "analytics"),
     ("CompanyId", "ww0123456789abcdef"),
     ("Day", "2027-12-31"),
     ("DomainName", "example.com"),

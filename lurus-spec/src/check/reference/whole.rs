@@ -30,7 +30,7 @@ fn whole(view: &View<'_>, report: &mut Report) {
     for (component, declaration) in &view.declared {
         let (name, values) = (name_of(*component), component.values());
         for need in &declaration.needs {
-            report.extend(half(name, &values, need));
+            report.extend(half(view, name, &values, need));
             for pair in values.iter().flat_map(|value| value.parts().windows(2)) {
                 report.extend(joined_list(view, name, declaration, need, pair));
             }
@@ -38,7 +38,7 @@ fn whole(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn half(name: &Name, values: &[&Value], need: &Need) -> Option<Diagnostic> {
+fn half(view: &View<'_>, name: &Name, values: &[&Value], need: &Need) -> Option<Diagnostic> {
     let (wanted, store) = (&need.endpoint, &need.endpoint.component);
     let parts = || values.iter().flat_map(|value| value.parts());
     // Beside a whole address, a host is usually the name to verify.
@@ -56,6 +56,14 @@ fn half(name: &Name, values: &[&Value], need: &Need) -> Option<Diagnostic> {
         (false, true) => ("port", "host", "the host differs between targets"),
         (true, true) | (false, false) => return None,
     };
+    let has_http = view
+        .by_name()
+        .get(store)
+        .is_some_and(|own| own.endpoint("http").is_some());
+    let for_http = match has_http && wanted.endpoint != "http" {
+        true => "; for HTTP, take both from `.http()`",
+        false => "",
+    };
     Some(
         WHOLE
             .warning(format!(
@@ -63,7 +71,7 @@ fn half(name: &Name, values: &[&Value], need: &Need) -> Option<Diagnostic> {
             ))
             .primary(need.origin.clone(), why)
             .help(format!(
-                "pass `.{lacks}()` of the same endpoint too, in the variable that the program reads"
+                "pass `.{lacks}()` of the same endpoint too, in the variable that the program reads{for_http}"
             )),
     )
 }

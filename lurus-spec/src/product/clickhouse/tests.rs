@@ -2,7 +2,7 @@
 
 use crate::component::{Cluster, View};
 use crate::fixture::{NODES, cluster, codes, file, plan};
-use crate::literal::Name;
+use crate::literal::{Name, SecretName};
 use crate::model::{Described as _, Encryption, ImageRef, Loss};
 use crate::plan::{ProcedureKind, checked};
 use crate::product::backups::Backups;
@@ -26,7 +26,7 @@ fn logs() -> ClickHouse {
 fn the_templates_read_what_they_are_given() {
     let (config, users) = (
         configuration(super::MEMORY, Encryption::Accepted),
-        users(super::MEMORY, &[String::new()], &[]),
+        users(super::MEMORY, &[String::new()], &[&checked("analytics")]),
     );
     let mut mistakes = check_against(include_str!("config.xml.hbs"), &config);
     mistakes.extend(check_against(include_str!("users.xml.hbs"), &users));
@@ -194,4 +194,52 @@ fn clients_move_to_tls_while_both_kinds_of_ports_are_open() {
         found,
         [[true, false], [true, true], [true, true], [false, true]]
     );
+}
+
+#[test]
+fn an_owner_reaches_its_database_over_http() {
+    let owner = logs().reference().owner("request_log");
+    let web = Service::new("web", ImageRef::new("app")).on([NODES[1]]);
+    let mut cluster = with(logs().database("request_log"));
+    cluster.add(web.env("LOGS", owner.http_dsn()));
+    let users = file(&cluster, "hosts/node-1/config/logs-1/clickhouse/users.xml");
+    assert!(users.contains("<ip>10.0.1.12/32</ip>"), "{users}");
+    let secret = checked::<SecretName>("logs-owner-request-log-password");
+    assert_eq!(plan(&cluster, "hosts").rotations[&secret].turns.len(), 2);
+
+    let login = "request_log:${LOGS_OWNER_REQUEST_LOG_PASSWORD}";
+    let told = file(&cluster, "local/connections/web.env");
+    assert!(
+        told.contains(&format!("http://{login}@logs-1:8123/request_log")),
+        "{told}"
+    );
+    let told = file(
+        &cluster.encryption(Encryption::Required),
+        "local/connections/web.env",
+    );
+    assert!(
+        told.contains(&format!("https://{login}@logs-1:8443/request_log")),
+        "{told}"
+    );
+}
+
+#[test]
+fn a_database_has_a_plain_name_of_its_own() {
+    for name in [
+        "",
+        "logs",
+        "admin",
+        "A",
+        "a-b",
+        "a__b",
+        "1a",
+        "a'b",
+        &"a".repeat(25),
+    ] {
+        assert_eq!(
+            codes(&with(logs().database(name))),
+            ["error L0102"],
+            "{name}"
+        );
+    }
 }

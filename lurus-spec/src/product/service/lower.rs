@@ -147,6 +147,7 @@ fn node(value: &Value, text: &Text) -> Node {
 fn subject(service: &Service, value: &Value, lowering: &Lowering<'_>) -> Option<(String, String)> {
     let endpoint = value.endpoints().next()?;
     let inside = |part: &Part| matches!(part, Part::Inside { .. });
+    let is_clickhouse = lowering.endpoint(endpoint)?.protocol == "clickhouse";
     let key = match value.parts() {
         [Part::Addresses(_)] => "addresses".to_owned(),
         [Part::Authority(_)] => "authority".to_owned(),
@@ -159,6 +160,7 @@ fn subject(service: &Service, value: &Value, lowering: &Lowering<'_>) -> Option<
         parts if parts.iter().any(inside) && goes_past(service, endpoint, lowering) => {
             "migration_dsn".to_owned()
         }
+        parts if parts.iter().any(inside) && is_clickhouse => "owner_dsn".to_owned(),
         parts if parts.iter().any(inside) => {
             format!("{}_dsn", endpoint.endpoint.replace('-', "_"))
         }

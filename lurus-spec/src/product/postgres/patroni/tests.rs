@@ -352,6 +352,21 @@ fn each_key_costs_what_the_program_needs() {
     insta::assert_snapshot!("costs", costs.join("\n"));
 }
 
+#[test]
+fn a_member_of_the_new_owner_needs_no_manual_step() {
+    let cluster = database(|pg| {
+        pg.database(SqlDatabase::new("crm").owner("sales"))
+            .user("sales")
+            .user(SqlUser::new("lurus").member_of("sales"))
+    });
+    let plan = plan(&cluster, "hosts");
+    let costs = &plan.workload(&checked("pg")).unwrap().key_costs;
+    let former = costs
+        .iter()
+        .find(|it| it.key == "owners.database.crm.lurus");
+    assert_eq!(former.unwrap().cost.to_string(), "nothing");
+}
+
 /// The keys are those of the file, so that `diff` finds the cost of the one that changes.
 #[test]
 fn tables_and_data_that_stay_behind_are_told() {
