@@ -34,15 +34,6 @@ without_rust() {
     PATH=$work/tools "$@"
 }
 
-# left_out FILE: the options with which `up` starts no member of the groups in WITHOUT.
-left_out() {
-    local group
-    [ -n "${WITHOUT:-}" ] || return 0
-    for group in $WITHOUT; do
-        docker compose -f "$1" config --services | sed -n "s/^$group-[0-9]*\$/--scale=&=0/p"
-    done | xargs -r echo --pull=never
-}
-
 said() { grep -qF -- "$1" "$work/said" || fail "the step did not print '$1'"; }
 
 # expect TEXT COMMAND…: the command succeeds at the first try, and prints this.

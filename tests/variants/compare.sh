@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # compare.sh BASE [COMMIT]: prints how the generated files of the clusters in main.rs differ between two commits, or between BASE and the
-# working tree. Exits with 0 if they are the same, with 1 if they differ, and with 2 if it cannot tell. It works from 0.4.0 on.
+# working tree. Exits with 0 if they are the same, with 1 if they differ, and with 2 if it cannot tell. It works from 0.5.0 on.
 set -Eeuo pipefail
 trap 'exit 2' ERR
 cd "$(dirname "$0")/../.."
@@ -21,12 +21,11 @@ generate() {
 # generate_at COMMIT FOLDER: with today's list of clusters, and that commit's template and compiler.
 generate_at() (
     rm -rf "$work/source"
-    mkdir -p "$work/source/tests/variants"
+    mkdir -p "$work/source/tests/xtask/starts"
     # With the times of the commit, cargo would take the build of another one for fresh.
     git archive "$1" -- . ':!generated' | tar -xmC "$work/source"
-    for file in tests/variants/main.rs tests/xtask/scheme/clusters.rs; do cp "$file" "$work/source/$file"; done
+    for file in tests/variants/main.rs tests/xtask/starts/clusters.rs; do cp "$file" "$work/source/$file"; done
     cd "$work/source"
-    grep -q variants/main.rs tests/Cargo.toml || printf '[[example]]\nname = "variants"\npath = "variants/main.rs"\n' >>tests/Cargo.toml
     generate "$work/build" "$2"
 )
 

@@ -2,17 +2,20 @@
 //!
 //! `compare.sh` also builds this program with earlier commits, so it uses only what the last release has.
 
-#[path = "../xtask/scheme/clusters.rs"]
-mod schemes;
+#[path = "../xtask/starts/clusters.rs"]
+#[expect(
+    dead_code,
+    reason = "the example has the products of the other clusters"
+)]
+mod clusters;
 
 use std::path::PathBuf;
 
 use fs_err as fs;
-use lurus_spec::model::ImagePin;
 use lurus_spec::plan::Plan;
 use lurus_spec::prelude::*;
-use released::inventory::images;
-use released::inventory::minimal::hosts::{NODE_1, NODE_2, NODE_3};
+
+use self::clusters::{NODE_1, NODES};
 
 fn variants() -> Vec<(String, Cluster)> {
     let mut all = Vec::new();
@@ -30,10 +33,11 @@ fn variants() -> Vec<(String, Cluster)> {
         }
     }
     for cluster in [
-        schemes::streaming(NODE_1),
-        schemes::citus(),
-        schemes::managed(),
-        schemes::websocket(),
+        clusters::before_switchover(),
+        clusters::citus(3, 2, 1),
+        clusters::managed(),
+        clusters::edge(),
+        clusters::stores(),
     ] {
         all.push(("schemes".to_owned(), cluster));
     }
@@ -42,12 +46,8 @@ fn variants() -> Vec<(String, Cluster)> {
 
 /// The stores that the template lacks, a pooler and a migration.
 fn other_stores() -> Cluster {
-    let nodes = [NODE_1, NODE_2, NODE_3];
-    let inventory = schemes::with_images(&[
-        ImagePin::new(name!("nats"), image!("nats:2.14.10-alpine")),
-        ImagePin::new(name!("redis"), image!("redis:7.2.17-alpine")),
-    ]);
-    let mut cluster = schemes::on_one_engine("stores", inventory);
+    let nodes = NODES;
+    let mut cluster = clusters::empty("stores").development();
     cluster.add(RedisCluster::new("redis").on(nodes).max_memory("64MiB"));
     let cache = cluster.add(Redis::new("cache").on(nodes).max_memory("64MiB"));
     let events = Stream::new("EVENTS").subject("events.>").max_bytes("64MiB");
@@ -66,7 +66,7 @@ fn other_stores() -> Cluster {
     );
     let pool = cluster.add(PgBouncer::new("pool").on(nodes).postgres(&pg));
     cluster.add(
-        Service::new("web", images::GATEWAY)
+        Service::new("web", clusters::BUSYBOX)
             .on([NODE_1])
             .env("DATABASE_URL", pool.primary().dsn("app"))
             .migrate(["migrate"]),

@@ -1,9 +1,8 @@
-//! End-to-end tests of clusters that no repository describes: setups that few teams have, and a cluster that changes while clients
-//! write to it.
+//! Tests on this machine's Docker: the first start of every product, and clusters that change while clients write to them.
 
 mod life;
 mod move_in;
-mod scheme;
+mod starts;
 mod writes;
 
 use std::process::ExitCode;
@@ -11,14 +10,12 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::Parser;
 use lurus_commands::tool::Files;
-use lurus_e2e::drill;
 
 /// Tests clusters that no repository describes. Run `cargo xtask down` first: they need the same ports as others.
 #[derive(Parser)]
 enum Trials {
-    /// Starts each setup of PostgreSQL that no cluster of `spec/` has, with an application that needs the database and a manual
-    /// switchover as its book says; and an edge in front of a WebSocket server
-    Schemes(drill::Options),
+    /// Starts every built-in product at its smallest size, the example and the template, and uses each once
+    Starts(starts::Options),
     /// Moves a database in from a plain PostgreSQL 15 while a client writes, kills the primary, switches, and switches back
     MoveIn,
     /// Writes to the stores of a cluster that a script of `tests/rollout` has started, and records what they acknowledge
@@ -46,7 +43,7 @@ fn main() -> ExitCode {
 async fn tested(trials: Trials) -> Result<bool> {
     let files = || Files::of(released::clusters);
     match trials {
-        Trials::Schemes(options) => scheme::run(&files()?, &options).await,
+        Trials::Starts(options) => starts::run(&files()?, &options).await,
         Trials::MoveIn => move_in::run(),
         Trials::Write(options) => writes::write(&options).await,
         Trials::ReadBack(arguments) => writes::read_back(&arguments).await,

@@ -7,8 +7,7 @@ use lurus_spec::model::ImagePin;
 use lurus_spec::name;
 use lurus_spec::prelude::*;
 use released::inventory::minimal::hosts::{NODE_1, NODE_2};
-
-use crate::scheme::{on_one_engine, with_images};
+use released::inventory::minimal::{inventory, networks};
 
 /// The variable that makes this program `cargo xtask`. Its words say what is described: `source`, `migration`.
 pub(crate) const REVISION: &str = "LURUS_MOVE_IN";
@@ -29,8 +28,13 @@ pub(crate) fn clusters() -> Vec<Cluster> {
         (name!("postgres"), "postgres-next"),
     ];
     let pins = pins.map(|(name, pin)| ImagePin::new(name, pinned(pin).parse().expect("an image")));
-    let mut cluster =
-        on_one_engine("e2e-move", with_images(&pins)).encryption(Encryption::Required);
+    let site = inventory();
+    let site = Inventory::new(site.networks().to_vec(), site.hosts().to_vec(), pins.into());
+    let mut cluster = Cluster::new("e2e-move", site)
+        .network(networks::DATA)
+        .development()
+        .encryption(Encryption::Required);
+    cluster.omit(TargetFeature::Hosts, "local");
     let mut shop = SqlDatabase::new("shop")
         .locale("en_US.UTF-8")
         .extension("pg_trgm");
@@ -85,4 +89,9 @@ pub(crate) fn run() -> Result<bool> {
         .current_dir(folder.path())
         .status()?;
     Ok(status.success())
+}
+
+#[test]
+fn the_cluster_passes_every_check() {
+    lurus_spec::compile(&clusters()[0]).unwrap();
 }

@@ -160,6 +160,11 @@ impl Project {
         Ok(left_out)
     }
 
+    /// Leaves out these services too.
+    pub(crate) fn leave_out(&mut self, services: BTreeSet<String>) {
+        self.left_out.extend(services);
+    }
+
     /// The services that are left out.
     pub fn left_out(&self) -> &BTreeSet<String> {
         &self.left_out

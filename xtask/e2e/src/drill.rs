@@ -5,6 +5,7 @@
 //! check passed. This module knows services only through [`crate::service`].
 
 mod alarm;
+pub(crate) mod first_use;
 mod knowledge;
 mod loss;
 mod round;
@@ -225,13 +226,23 @@ impl Drill {
 
     /// Starts the cluster, and uses every service once.
     pub async fn begin(&mut self) -> Result<()> {
+        self.find_images().await?;
+        self.come_up("first start", Volumes::Delete).await?;
+        self.use_once().await;
+        Ok(())
+    }
+
+    /// Leaves out the services whose images are not available.
+    async fn find_images(&mut self) -> Result<()> {
         eprintln!("checking images");
         for LeftOut { service, image } in self.project.leave_out_what_cannot_be_had().await? {
             let why = format!("image {image} is not available");
             self.score.leave_out(&service, &why);
         }
-        self.come_up("first start", Volumes::Delete).await?;
+        Ok(())
+    }
 
+    async fn use_once(&mut self) {
         eprintln!("using every service once");
         for service in &self.services {
             let component = service.component();
@@ -249,7 +260,6 @@ impl Drill {
             let title = format!("{component}: a key is written and read");
             self.score.check(component, &title, cache.exercise().await);
         }
-        Ok(())
     }
 
     async fn test(&mut self) -> Result<()> {

@@ -45,7 +45,7 @@ pub fn build(folder: &Utf8Path) -> Result<()> {
     if let Some(image) = images.into_iter().find(|image| !is_there(image)) {
         bail!("{image} cannot be built; the reason is printed above");
     }
-    eprintln!("warning: they cannot be built, so the test runs older ones of these names");
+    eprintln!("  left out: building the images (it failed, so the test runs older ones)");
     Ok(())
 }
 

@@ -16,6 +16,7 @@ pub use program::{on_host, run};
 /// For the package `lurus`. It is not part of the API.
 #[doc(hidden)]
 pub mod __private {
+    pub use crate::drill::first_use::{check_monitoring, prepare, use_services};
     pub use crate::recovery::recovery_command;
 }
 

@@ -4,6 +4,7 @@
 //! the answers to queries. This module does not know what an alert is about.
 
 mod query;
+mod quiet;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -52,6 +53,7 @@ struct Targets {
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Target {
+    labels: BTreeMap<String, String>,
     scrape_pool: String,
     scrape_url: String,
     health: String,
@@ -76,6 +78,8 @@ struct Rule {
     health: String,
     #[serde(default, rename = "lastError")]
     last_error: String,
+    #[serde(default, rename = "lastEvaluation")]
+    last_evaluation: String,
     /// The seconds for which the condition must hold. Only alerts have this.
     duration: Option<f64>,
     /// The alerts that are pending or firing. Only alerting rules have them.

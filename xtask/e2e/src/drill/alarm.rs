@@ -106,7 +106,8 @@ impl Drill {
         Ok(())
     }
 
-    async fn watched(&mut self, watch: &Watch) -> Result<Vec<Expected>> {
+    /// Checks the targets, rules and panels. Returns the alerts, with the time for which each condition must hold.
+    pub(super) async fn check_collection(&mut self, watch: &Watch) -> BTreeMap<String, Duration> {
         for service in &self.unseen {
             let what = format!("metrics of {service}");
             self.score.leave_out(&what, "excluded on the command line");
@@ -138,7 +139,11 @@ impl Drill {
         );
         self.score.check("", &title, outcome);
         self.values(watch).await;
+        rules
+    }
 
+    async fn watched(&mut self, watch: &Watch) -> Result<Vec<Expected>> {
+        let rules = self.check_collection(watch).await;
         let mut all = Vec::new();
         for service in &self.services {
             let Some(alarm) = service.alarm(&self.project).await? else {

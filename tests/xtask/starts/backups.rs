@@ -14,23 +14,25 @@ const ASKED: &str = "DATABASE TABLE MOMENT";
 const ANSWER: &str =
     r#"postgres e2e_dropped "$(awk '/ files dropped$/ { print $3; exit }' moments.txt)""#;
 
-/// The steps before and after the procedure; none if the cluster does not claim that lost data comes back.
+/// The first backups, and their restore tests.
+pub(super) fn first(plan: &Plan) -> Vec<RunbookStep> {
+    [steps(plan, "made"), steps(plan, "proven")].concat()
+}
+
+/// The steps before and after a procedure. The restore tests are last, so that they cover what was written since.
 pub(super) fn around(plan: &Plan, component: &str) -> [Vec<RunbookStep>; 2] {
-    if plan.recovers.is_none() {
-        return [Vec::new(), Vec::new()];
-    }
-    let mut keepers = plan.operations.keys();
-    let id = format!("table-dropped-{component}");
-    let found = keepers.find_map(|keeper| {
-        let found = |id| procedure(plan, keeper.as_str(), id);
-        Some([found("made")?, found(&id)?, found("proven")?])
-    });
-    let [made, table, proven] = found.expect("the book says how a table comes back");
-    let steps = |own: &Procedure| own.steps.iter().map(|step| typed(plan, step)).collect();
-    // They are tried at the end, together with what was written since.
-    let mut before: Vec<RunbookStep> = steps(made);
-    before.extend(table_back(plan, table));
-    [before, steps(proven)]
+    let table = find(plan, &format!("table-dropped-{component}"));
+    let before = [steps(plan, "made"), table_back(plan, table)].concat();
+    [before, steps(plan, "proven")]
+}
+
+fn find<'p>(plan: &'p Plan, id: &str) -> &'p Procedure {
+    procedure(plan, "backups", id).unwrap_or_else(|| panic!("the runbook of `backups` lacks {id}"))
+}
+
+fn steps(plan: &Plan, id: &str) -> Vec<RunbookStep> {
+    let steps = find(plan, id).steps.iter();
+    steps.map(|step| typed(plan, step)).collect()
 }
 
 /// Drops a table, and brings it back as the procedure says.

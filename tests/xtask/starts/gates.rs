@@ -1,0 +1,61 @@
+//! The gates that a rollout waits for, asked of the real programs.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use lurus_e2e::book::RunbookStep;
+use lurus_e2e::drill::Drill;
+use lurus_e2e::patience;
+use lurus_e2e::shell::LocalShell;
+use lurus_spec::literal::Name;
+use lurus_spec::model::Described as _;
+use lurus_spec::plan::{Instruction, Plan};
+use lurus_spec::prelude::Prometheus;
+use lurus_spec::targets::local::Local;
+
+/// The members that this machine cannot run as they are described.
+pub(super) struct Lacking {
+    pub(super) images: BTreeSet<String>,
+    pub(super) metrics: BTreeSet<String>,
+}
+
+/// Waits until a component has passed each of its gates.
+pub(super) async fn pass(
+    drill: &mut Drill,
+    shell: &LocalShell,
+    plan: &Plan,
+    (component, kind): (&Name, &str),
+    lacking: &Lacking,
+) {
+    for gated in plan.gates(component) {
+        let title = format!("gate of {component}: {}", gated.gate.claim);
+        // The gate of Prometheus is about all of its targets.
+        let needed: Vec<&String> = if kind == Prometheus::KIND {
+            lacking.images.union(&lacking.metrics).collect()
+        } else {
+            let members = gated.acts.iter().map(|(member, _)| member.as_str());
+            members
+                .filter_map(|member| lacking.images.get(member))
+                .collect()
+        };
+        if let Some(member) = needed.first() {
+            drill.score.leave_out(&title, &format!("it needs {member}"));
+            continue;
+        }
+        let instruction = Instruction {
+            says: title.clone().into(),
+            acts: gated.acts.to_vec(),
+            expect: Some(gated.expect.to_owned()),
+            until: None,
+            gate: None,
+        };
+        let step = RunbookStep::new(&Local, plan, &instruction);
+        let ask = async || {
+            let printed = step.follow(async |line| shell.types(&line.types).await);
+            printed.await.map(drop)
+        };
+        let outcome =
+            patience::until(&title, drill.bounds.rejoin, Duration::from_secs(5), ask).await;
+        drill.score.check(component.as_str(), &title, outcome);
+    }
+}

@@ -1,0 +1,124 @@
+//! The manual switchover of streaming replication, typed from the runbook while clients write. No acknowledged write may be lost.
+
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, bail};
+use camino::Utf8Path;
+use lurus_e2e::book::{Line, RunbookStep, procedures};
+use lurus_e2e::drill::{Drill, INTERVAL};
+use lurus_e2e::service::Hazard;
+use lurus_e2e::shell::LocalShell;
+use lurus_e2e::{lane, patience};
+use lurus_spec::Compiled;
+use lurus_spec::plan::{Platform as _, ProcedureKind};
+use lurus_spec::targets::Target as _;
+use lurus_spec::targets::local::Local;
+
+use super::backups;
+
+/// The steps of an operator who follows the cluster's runbook. Members are stopped in order, not killed.
+pub(super) struct Procedure {
+    /// Its purpose.
+    pub(super) title: String,
+    /// The folder in which its commands run.
+    pub(super) directory: PathBuf,
+    /// Its steps, in order.
+    pub(super) steps: Vec<RunbookStep>,
+}
+
+/// Follows a procedure while clients write, waits until every member has rejoined, and reads everything back.
+pub(super) async fn follow(drill: &mut Drill, procedure: &Procedure) -> Result<()> {
+    drill.open_lanes(Hazard::Stopped).await?;
+    let title = &procedure.title;
+    eprintln!("{title}");
+    lane::start(&mut drill.lanes, "the procedure", drill.bounds.others).await?;
+    let (first, shell) = (Instant::now(), LocalShell(procedure.directory.clone()));
+    for (number, step) in (1..).zip(&procedure.steps) {
+        eprintln!("  {number}. {}", step.says);
+        let outcome = step
+            .follow(async |line| shell.types(&line.types).await)
+            .await
+            .map(drop);
+        let failed = outcome.is_err();
+        let done = format!("{title}: step {number}");
+        drill.score.check("", &done, outcome);
+        if failed {
+            bail!("skipped the rest of the procedure");
+        }
+    }
+    let bound = drill.bounds.rejoin;
+    let last = Instant::now();
+    let whole = drill.wait_whole(bound).await;
+    let done = format!("{title}: every member has joined and is up to date");
+    drill.score.check("", &done, whole);
+    let what = "every client gets answers after the procedure";
+    let recovered = async || lane::recovered(&drill.lanes, last);
+    let recovered = patience::until(what, drill.bounds.others, INTERVAL, recovered).await;
+    let done = format!("{title}: writes work afterwards");
+    drill.score.check("", &done, recovered);
+    lane::stop(&mut drill.lanes).await?;
+    let during = (first, Instant::now());
+    let longest = lane::longest_pause(drill.lanes.iter(), during, bound);
+    let longest = longest.map_or(Duration::ZERO, |(pause, _)| pause);
+    let event = "longest pause of writes";
+    drill.score.measure(title, event, longest, bound);
+    drill.read_back(&format!("after: {title}")).await;
+    Ok(())
+}
+
+/// The procedure that moves a role of `component` to another member. Below `root`, the folder `generated` has the generated
+/// files, and the folder `new` has those of the description that the procedure asks for. The backups are tested too,
+/// before and after the role has moved.
+pub(super) fn procedure(compiled: &Compiled, component: &str, root: &Utf8Path) -> Procedure {
+    let plan = &compiled.plans[Local.name()];
+    let mut procedures = procedures(plan, component);
+    let procedure = procedures.find(|own| own.kind == ProcedureKind::Switchover);
+    let procedure = procedure.expect("the component says how to switch over");
+    let [mut steps, after] = backups::around(plan, component);
+    for step in &procedure.steps {
+        let mut step = RunbookStep::new(&Local, plan, step);
+        if step.lines.is_empty() {
+            step.lines = another_description(compiled);
+        }
+        steps.push(step);
+    }
+    steps.extend(after);
+    Procedure {
+        title: procedure.title.to_string(),
+        directory: root.into(),
+        steps,
+    }
+}
+
+/// What to type where a step only asks for another description: its files replace the old ones, and the cluster is started with them
+/// in the same way as the first time.
+fn another_description(compiled: &Compiled) -> Vec<Line> {
+    let name = &compiled.name;
+    let copy =
+        format!("cp --recursive --remove-destination new/generated/{name}/. generated/{name}");
+    let mut up = Local.start(&compiled.plans[Local.name()]).into_iter();
+    let up = up.find(|step| step.command.starts_with("docker compose"));
+    // `--wait` would give up at a member that has not yet recovered.
+    let up = up.map(|step| step.command.replace("--wait", "-d"));
+    let lines = [copy].into_iter().chain(up);
+    lines.map(|types| Line::new(name, types)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_switchover_asks_for_the_other_description_between_backups() {
+        let compiled = lurus_spec::compile(&super::super::clusters::before_switchover()).unwrap();
+        let procedure = procedure(&compiled, "pg", "/x".into());
+        let lines = procedure.steps.iter().flat_map(|step| &step.lines);
+        let typed: Vec<&str> = lines.map(|line| line.types.as_str()).collect();
+        let at = |text| typed.iter().position(|line| line.contains(text)).unwrap();
+        let copied = at("cp --recursive --remove-destination new/generated/switchover/.");
+        assert!(typed[copied + 1].starts_with("docker compose"));
+        assert!(at("DROP TABLE") < copied && copied < typed.len() - 2);
+        assert!(typed.last().unwrap().contains("-try"), "{typed:?}");
+    }
+}

@@ -1,0 +1,232 @@
+//! The cases, and the tests that keep their table complete.
+
+use lurus_spec::prelude::*;
+
+use super::clusters;
+
+/// The end-to-end test deletes only projects with this prefix.
+pub(super) const PREFIX: &str = "lurus-e2e";
+
+#[derive(Clone)]
+pub(super) struct Case {
+    pub(super) name: String,
+    describe: fn() -> Cluster,
+    requires_tls: bool,
+    pub(super) uses: &'static [Use],
+    pub(super) extra: Extra,
+}
+
+/// A script that runs in a member, for what the clients of `clients.json` do not try.
+pub(super) struct Use {
+    pub(super) claim: &'static str,
+    pub(super) member: &'static str,
+    pub(super) script: &'static str,
+    pub(super) prints: &'static str,
+}
+
+/// What sets a case apart from a plain start.
+#[derive(Clone, Copy)]
+pub(super) enum Extra {
+    None,
+    /// The first backups and restore tests are run, as the runbook says.
+    Backups,
+    /// Only this stack is started, from its own compose file.
+    OnlyStack(&'static str),
+    /// The server of `provider.yml` runs beside the cluster.
+    Provider,
+    /// The primary moves to where this description has it.
+    Switchover(fn() -> Cluster),
+    /// The edge leads to a WebSocket server at this host name and path.
+    WebSocket(&'static str),
+}
+
+const SQL: Use = Use {
+    claim: "an application writes and reads with its connection strings",
+    member: "client-1",
+    script: "psql \"$PG_DSN\" -qc 'CREATE TABLE first_use AS SELECT 42 AS id'; \
+             psql \"$PG_REPLICA_DSN\" -Atc 'TABLE first_use'",
+    prints: "42",
+};
+
+const DISTRIBUTED: Use = Use {
+    claim: "a table is distributed, and read from the worker",
+    member: "client-1",
+    script: "psql \"$PG_DSN\" -qc \"SELECT create_distributed_table('first_use', 'id')\"; \
+             psql \"$PG_DSN\" -Atc 'TABLE first_use'",
+    prints: "42",
+};
+
+const ALERT: Use = Use {
+    claim: "Alertmanager takes an alert, and lists it",
+    member: "alertmanager-1",
+    script: "url=--alertmanager.url=http://alertmanager-1:9093; \
+             amtool $url alert add alertname=FirstUse; \
+             amtool $url --output=json alert query | grep -o FirstUse",
+    prints: "FirstUse",
+};
+
+const PANEL: Use = Use {
+    claim: "Grafana queries Prometheus for its administrator",
+    member: "grafana-1",
+    script: "wget -q -O - \"http://admin:$GF_SECURITY_ADMIN_PASSWORD@grafana-1:3000\
+             /api/datasources/proxy/uid/prometheus/api/v1/query?query=1\" | grep -o scalar",
+    prints: "scalar",
+};
+
+/// Every built-in product at the smallest size that `check` allows. Each row runs in plaintext, and as `NAME-tls` with TLS required.
+fn smallest() -> Vec<Case> {
+    let websocket = Extra::WebSocket("www.example.com/live/");
+    vec![
+        case("stores", clusters::stores)
+            .uses(&[SQL])
+            .with(Extra::Backups),
+        case("streaming", clusters::streaming).uses(&[SQL]),
+        case("citus", || clusters::citus(1, 1, 0)).uses(&[SQL, DISTRIBUTED]),
+        case("managed", clusters::managed)
+            .uses(&[SQL])
+            .with(Extra::Provider),
+        case("redis-cluster", || clusters::redis_cluster(3, 3, 1)),
+        case("consul", clusters::consul),
+        case("clickhouse", clusters::clickhouse),
+        case("edge", clusters::edge)
+            .uses(&[ALERT, PANEL])
+            .with(websocket),
+    ]
+}
+
+/// Larger clusters, with the encryption that they describe.
+fn larger() -> Vec<Case> {
+    let example = || lurus_example::clusters().remove(0);
+    let stack = |name| case(&format!("stack-{name}"), example).with(Extra::OnlyStack(name));
+    let switchover = Extra::Switchover(clusters::after_switchover);
+    vec![
+        case("switchover", clusters::before_switchover).with(switchover),
+        stack("pg-ha"),
+        stack("redis-cluster"),
+        stack("nats-cluster"),
+        stack("consul"),
+        case("template", || shop::clusters().remove(0)).with(Extra::Backups),
+        case("example", example).with(Extra::Backups),
+    ]
+}
+
+pub(super) fn cases() -> Vec<Case> {
+    let both = smallest().into_iter().flat_map(|plaintext| {
+        let encrypted = Case {
+            name: format!("{}-tls", plaintext.name),
+            requires_tls: true,
+            ..plaintext.clone()
+        };
+        [plaintext, encrypted]
+    });
+    both.chain(larger()).collect()
+}
+
+fn case(name: &str, describe: fn() -> Cluster) -> Case {
+    Case {
+        name: name.to_owned(),
+        describe,
+        requires_tls: false,
+        uses: &[],
+        extra: Extra::None,
+    }
+}
+
+impl Case {
+    fn uses(self, uses: &'static [Use]) -> Self {
+        Self { uses, ..self }
+    }
+
+    fn with(self, extra: Extra) -> Self {
+        Self { extra, ..self }
+    }
+
+    pub(super) fn cluster(&self) -> Cluster {
+        let cluster = (self.describe)().prefix(PREFIX);
+        match self.requires_tls {
+            true => cluster.encryption(Encryption::Required),
+            false => cluster,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use lurus_spec::check::check;
+    use lurus_spec::product::BUILT_IN;
+
+    use super::*;
+
+    #[test]
+    fn every_built_in_product_has_a_row() {
+        let components = smallest()
+            .into_iter()
+            .flat_map(|case| case.cluster().components);
+        let kinds: BTreeSet<&str> = components.map(|component| component.kind()).collect();
+        for product in BUILT_IN {
+            let kind = product.manual.kind;
+            assert!(kinds.contains(kind), "add {kind} to a row of `smallest`");
+        }
+    }
+
+    #[test]
+    fn every_case_compiles() {
+        let mut refused = Vec::new();
+        for case in cases() {
+            let mut clusters = vec![case.cluster()];
+            if let Extra::OnlyStack(stack) = case.extra {
+                // The case `example` compiles it.
+                let mut metas = clusters[0]
+                    .components
+                    .iter()
+                    .map(|component| component.meta());
+                let exists = metas
+                    .any(|meta| meta.stack.as_ref().unwrap_or(&meta.name).value.as_str() == stack);
+                assert!(exists, "the example has no stack {stack}");
+                continue;
+            }
+            if let Extra::Switchover(after) = case.extra {
+                clusters.push(after());
+            }
+            for cluster in clusters {
+                if let Err(report) = lurus_spec::compile(&cluster) {
+                    refused.push(format!("{}: {report:?}", case.name));
+                }
+            }
+        }
+        assert!(refused.is_empty(), "{}", refused.join("\n"));
+    }
+
+    #[test]
+    fn check_allows_no_smaller_size() {
+        for case in smallest() {
+            let cluster = case.cluster();
+            let checked = check(&cluster).unwrap();
+            for (name, declaration) in &checked.declarations {
+                let sizes = declaration.groups.iter().map(|group| group.members.len());
+                let least = match (case.name.as_str(), name.as_str()) {
+                    ("redis-cluster", "redis") => 6,
+                    _ => 1,
+                };
+                assert!(
+                    sizes.max() <= Some(least),
+                    "{name} of {} can shrink",
+                    case.name
+                );
+            }
+        }
+        for (what, cluster, code) in [
+            ("two hosts", clusters::redis_cluster(2, 3, 1), "L0208"),
+            ("two shards", clusters::redis_cluster(3, 2, 1), "L0208"),
+            ("no replica", clusters::redis_cluster(3, 3, 0), "L0208"),
+            ("no worker", clusters::citus(1, 0, 0), "L0212"),
+        ] {
+            let Err(report) = check(&cluster.development()).map(drop) else {
+                panic!("`check` allows {what}: make its row smaller");
+            };
+            assert!(format!("{report:?}").contains(code), "{what}: {report:?}");
+        }
+    }
+}
