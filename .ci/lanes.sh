@@ -58,8 +58,29 @@ consent() {
     [[ $answer == [yY]* ]] || { echo "Nothing was changed. To allow it without a question, set CI=1." >&2 && exit 2; }
 }
 
-# step NAME COMMAND...: runs it if it is chosen, and says how long it took and what it counted. All else that it prints is shown if
-# it fails.
+skip_patterns=() skip_reasons=()
+
+# allow_skip PATTERN REASON: accepts the skips whose `STEP: WHAT (WHY)` matches this extended regular expression.
+allow_skip() { skip_patterns+=("$1") && skip_reasons+=("$2"); }
+
+# check_skips STEP: prints what the step has skipped, and fails unless all of it is allowed.
+# A test reports a skip as `  left out: WHAT (WHY)`. Cargo may have begun that line.
+check_skips() {
+    local skip index status=0
+    while IFS= read -r skip; do
+        for index in "${!skip_patterns[@]}"; do
+            [[ "$1: $skip" =~ ${skip_patterns[index]} ]] || continue
+            echo "    skipped: $skip: ${skip_reasons[index]}"
+            continue 2
+        done
+        echo "    SKIPPED: $skip: make it run, or give the reason with allow_skip in .ci/run"
+        status=1
+    done < <(sed -n 's/^.*  left out: \(.*)\)$/\1/p' "$logs/$1.log" | sort -u)
+    return $status
+}
+
+# step NAME COMMAND...: runs it if it is chosen, and says how long it took, what it counted and what it skipped. All else that it prints
+# is shown if it fails.
 step() {
     local name=$1 begin=$SECONDS code
     shift
@@ -69,16 +90,19 @@ step() {
     (set -e; "$@") >"$logs/$name.log" 2>&1 </dev/null
     code=$?
     set -e
+    check_skips "$name" >"$logs/$name.skips" || code=1
     if [ "$code" -ne 0 ]; then
         tail -n 300 "$logs/$name.log"
         grep '^  FAIL ' "$logs/$name.log" || true
         grep -A 6 -m 10 ' panicked at ' "$logs/$name.log" || true
+        cat "$logs/$name.skips"
         printf '==> %s: FAILED after %d s\n\n%d passed, 1 failed\n' "$name" $((SECONDS - begin)) "$(wc -l <"$logs/passed")"
         exit 1
     fi
     echo "$name" >>"$logs/passed"
     printf '==> %s: passed after %d s, at %d s\n' "$name" $((SECONDS - begin)) "$SECONDS"
-    sed -En 's/^((\w+: )?[0-9]+ (passed|confirmed writes), |skipped: |figures: |scenario \w+ passed |test result: ok. [1-9])/    &/p' "$logs/$name.log"
+    sed -En 's/^((\w+: )?[0-9]+ (passed|confirmed writes), |figures: |(scenario|case) \S+ passed |test result: ok. [1-9])/    &/p' "$logs/$name.log"
+    cat "$logs/$name.skips"
 }
 
 # after STEP...: waits until other lanes have passed those of these steps that are chosen.

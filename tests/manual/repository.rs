@@ -58,6 +58,49 @@ fn the_long_steps_fit_their_budget() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
+fn a_step_fails_at_a_skip_that_no_list_allows() {
+    const SCRIPT: &str = r#"set -euo pipefail; . ../.ci/lanes.sh
+        allow_skip '^one: grafana ' 'it has no package'
+        chosen=" $0 "; step "$0" echo "$1""#;
+    for (step, printed, passes, reported) in [
+        (
+            "one",
+            "  left out: grafana (no image)",
+            true,
+            "it has no package",
+        ),
+        (
+            "two",
+            "  left out: grafana (no image)",
+            false,
+            "SKIPPED: grafana",
+        ),
+        (
+            "one",
+            "test a ...   left out: nft (missing)",
+            false,
+            "SKIPPED: nft",
+        ),
+        // What `rollout --without` tells an operator is no skip.
+        (
+            "one",
+            "left out: node-3, until the next rollout",
+            true,
+            "passed",
+        ),
+    ] {
+        let output = Command::new("bash")
+            .args(["-c", SCRIPT, step, printed])
+            .output()
+            .unwrap();
+        let said = String::from_utf8_lossy(&output.stdout);
+        assert_eq!(output.status.success(), passes, "{said}");
+        assert!(said.contains(reported), "{said}");
+    }
+}
+
+#[test]
 fn a_step_that_changes_the_system_needs_consent() {
     let output = run_outside_ci("engine");
     let said = String::from_utf8_lossy(&output.stderr);

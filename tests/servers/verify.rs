@@ -120,8 +120,7 @@ fn each_judge_refuses_what_its_program_would_refuse() {
 
 /// Prints to the terminal, which the test runner does not capture, so that users see which tests were skipped.
 fn say_skipped(judge: &str) {
-    let said =
-        format!("skipped: {judge} cannot judge here; `cargo xtask verify` says how to let it\n");
+    let said = format!("  left out: {judge} (`cargo xtask verify` says how to get it)\n");
     std::io::stderr().write_all(said.as_bytes()).unwrap();
 }
 
