@@ -27,7 +27,7 @@ pub(super) fn stores() -> Cluster {
     cluster.add(sql_client(&pool.primary(), &pool.replica()));
     let cache = cluster.add(Redis::new("cache").on(ONE).max_memory("64MiB"));
     let events = Stream::new("EVENTS").subject("events.>").max_bytes("64MiB");
-    let nats = cluster.add(Nats::new("nats").on(ONE).stream(events));
+    let nats = cluster.add(Nats::new("nats").on(ONE).stream(events.replicas(1)));
     cluster.add(backups(NODE_1).of(&pg).of(&cache).of(&nats));
     cluster
 }
