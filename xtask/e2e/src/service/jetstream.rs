@@ -107,6 +107,10 @@ impl JetStream {
     }
 
     pub async fn whole(&self) -> Result<()> {
+        // A standalone server has no peers to report.
+        if self.entry.members.len() == 1 {
+            return self.stream().await.map(drop);
+        }
         whole(&self.cluster().await?, self.entry.replicas)
     }
 
