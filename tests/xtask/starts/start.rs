@@ -129,15 +129,15 @@ impl Run<'_> {
             );
         }
         self.without_rust(&up).await?;
-        use_services(drill).await?;
 
         let shell = LocalShell(self.root.into());
-        for step in self.further_uses(drill, &lacking)? {
+        for step in self.first_uses(drill, &lacking)? {
             let outcome = step
                 .follow(async |line| shell.types(&line.types).await)
                 .await;
             drill.score.check("", &step.says, outcome.map(drop));
         }
+        use_services(drill).await?;
         for component in &self.case.cluster().components {
             let name = &component.meta().name.value;
             let mut workloads = self.plan.workloads.iter();
@@ -154,8 +154,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// The uses that the clients of `clients.json` do not cover.
-    fn further_uses(&self, drill: &mut Drill, lacking: &Lacking) -> Result<Vec<RunbookStep>> {
+    /// What has to work as soon as `up --wait` returns.
+    fn first_uses(&self, drill: &mut Drill, lacking: &Lacking) -> Result<Vec<RunbookStep>> {
         let mut steps = Vec::new();
         for usage in self.case.uses {
             if lacking.images.contains(usage.member) {

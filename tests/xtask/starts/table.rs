@@ -16,7 +16,7 @@ pub(super) struct Case {
     pub(super) extra: Extra,
 }
 
-/// A script that runs in a member, for what the clients of `clients.json` do not try.
+/// A script that runs in a member as soon as `up --wait` returns, and gets one try. The clients of `clients.json` follow.
 pub(super) struct Use {
     pub(super) claim: &'static str,
     pub(super) member: &'static str,
@@ -73,6 +73,35 @@ const PANEL: Use = Use {
     prints: "scalar",
 };
 
+const REPLICAS: Use = Use {
+    claim: "the pool leads to a primary with both replicas",
+    member: "pg-1",
+    script: "PGPASSWORD=$ROLE_APP_PASSWORD psql -h pgbouncer-1 -p 6432 -U lurus -d lurus_provider \
+             -Atc 'SELECT count(*) FROM pg_stat_replication'",
+    prints: "2",
+};
+
+const SLOTS: Use = Use {
+    claim: "the Redis Cluster is formed",
+    member: "redis-1",
+    script: "redis-cli -p 7001 cluster info | grep -o 'cluster_state:[a-z]*'",
+    prints: "cluster_state:ok",
+};
+
+const STREAMS: Use = Use {
+    claim: "the streams exist",
+    member: "nats-1",
+    script: "sh /etc/nats/ask.sh app '$JS.API.STREAM.NAMES' | grep -o EVENTS",
+    prints: "EVENTS",
+};
+
+const LEADER: Use = Use {
+    claim: "Consul has a leader",
+    member: "consul-1",
+    script: "consul operator raft list-peers | grep -ow leader",
+    prints: "leader",
+};
+
 /// Every built-in product at the smallest size that `check` allows. Each row runs in plaintext, and as `NAME-tls` with TLS required.
 fn smallest() -> Vec<Case> {
     let websocket = Extra::WebSocket("www.example.com/live/");
@@ -86,7 +115,7 @@ fn smallest() -> Vec<Case> {
             .uses(&[SQL])
             .with(Extra::Provider),
         case("redis-cluster", || clusters::redis_cluster(3, 3, 1)),
-        case("consul", clusters::consul),
+        case("consul", clusters::consul).uses(&[LEADER]),
         case("clickhouse", clusters::clickhouse),
         case("edge", clusters::edge)
             .uses(&[ALERT, PANEL])
@@ -101,10 +130,10 @@ fn larger() -> Vec<Case> {
     let switchover = Extra::Switchover(clusters::after_switchover);
     vec![
         case("switchover", clusters::before_switchover).with(switchover),
-        stack("pg-ha"),
-        stack("redis-cluster"),
-        stack("nats-cluster"),
-        stack("consul"),
+        stack("pg-ha").uses(&[REPLICAS]),
+        stack("redis-cluster").uses(&[SLOTS]),
+        stack("nats-cluster").uses(&[STREAMS]),
+        stack("consul").uses(&[LEADER]),
         case("template", || shop::clusters().remove(0)).with(Extra::Backups),
         case("example", example).with(Extra::Backups),
     ]

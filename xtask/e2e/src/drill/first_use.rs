@@ -20,11 +20,12 @@ pub async fn prepare(drill: &mut Drill, unwanted: BTreeSet<String>) -> Result<BT
     Ok(drill.project.left_out() - &unwanted)
 }
 
-/// Uses every service once, without waiting for it, and then waits until all members have joined.
+/// Waits until all members have joined, and uses every service once.
 pub async fn use_services(drill: &mut Drill) -> Result<()> {
+    drill.wait_whole(drill.bounds.rejoin).await?;
     drill.use_once().await;
     drill.listed().await;
-    drill.wait_whole(drill.bounds.rejoin).await
+    Ok(())
 }
 
 /// Checks that Prometheus scrapes every target, evaluates every rule, and has no alert besides the `ignored` ones.

@@ -258,7 +258,7 @@ impl Postgres {
             !in_recovery(&client).await?,
             "a replica answers where the primary is expected"
         );
-        if self.entry.synchronous {
+        if self.entry.synchronous && self.entry.members.len() > 1 {
             let standby = show(&client, "SHOW synchronous_standby_names").await?;
             ensure!(
                 !standby.is_empty(),
