@@ -76,7 +76,7 @@ const PANEL: Use = Use {
 const REPLICAS: Use = Use {
     claim: "the pool leads to a primary with both replicas",
     member: "pg-1",
-    script: "PGPASSWORD=$ROLE_APP_PASSWORD psql -h pgbouncer-1 -p 6432 -U lurus -d lurus_provider \
+    script: "PGPASSWORD=$ROLE_APP_PASSWORD psql -h pgbouncer-1 -p 6432 -U lurus -d lurus_billing \
              -Atc 'SELECT count(*) FROM pg_stat_replication'",
     prints: "2",
 };
