@@ -2,13 +2,13 @@
 # Builds the programs of tests/shop with the last release, and prints their folder.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-commit=87ff35ca
+commit=23861955
 folder=$(realpath --canonicalize-missing "${CARGO_TARGET_DIR:-target}/released-$commit")
-program=$folder/tests/shop/src/bin/shop-sequence.rs
+program=$folder/tests/shop/sequence.rs
 mkdir -p "${program%/*}"
 [ -e "$program" ] || git archive $commit | tar --directory "$folder" --extract
 # There, the released template is the current one.
-{ sed '\|// Not in the last release|,/^$/d' tests/shop/sequence.rs && echo 'use shop as shop_0_4;'; } >"$program.new"
+{ cat tests/shop/sequence.rs && echo 'use shop as shop_0_5;'; } >"$program.new"
 cmp --quiet "$program.new" "$program" || mv "$program.new" "$program"
 (cd "$folder" && cargo build --locked --quiet --target-dir target --package shop --bins)
 echo "$folder/target/debug"

@@ -8,7 +8,7 @@
 //! With `WORKER_CRASHES=yes`, the worker of that application exits some seconds after each start.
 //! `MAILER` adds a service with a third-party secret. `BUCKET_URL` replaces both clusters with those of the test of restores.
 //! With `OFFSITE`, it is the object store of the cluster in `offsite.rs` instead.
-//! `FORMER` takes the description that release 0.4.0 wrote. `VARIANT` and `ACME_ROOT` are explained in `variants.rs`.
+//! `FORMER` takes the description that release 0.5.0 wrote. `VARIANT` and `ACME_ROOT` are explained in `variants.rs`.
 //! Out: the commands, for the edited description.
 
 // The literal macros refer to this name.
@@ -40,7 +40,7 @@ fn main() -> ExitCode {
             return vec![variants::cluster(&variant)];
         }
         let clusters = match std::env::var("FORMER") {
-            Ok(_) => shop_0_4::clusters(),
+            Ok(_) => shop_0_5::clusters(),
             Err(_) => shop::clusters(),
         };
         let clusters = clusters.into_iter().map(edited);

@@ -56,7 +56,6 @@ impl Settings {
             .map(|(name, image)| ImagePin::new(name.parse().unwrap(), image.parse().unwrap()));
         let networks = shop::inventory::production::inventory().networks().to_vec();
         let inventory = Inventory::new(networks, hosts.collect(), images.collect());
-        // Not in the last release.
         let inventory = self
             .pairs("ipv6")
             .fold(inventory, |inventory, (host, address)| {
@@ -70,7 +69,7 @@ impl Settings {
 fn production(settings: Settings) -> Cluster {
     let hosts = Vec::from_iter(settings.pairs("host").map(|(name, _)| HostRef::new(name)));
     let system = match settings.get("template") {
-        Some("released") => shop_0_4::system,
+        Some("released") => shop_0_5::system,
         _ => shop::system,
     };
     let mut shop = system(settings.cluster("shop", "host"), &hosts, "shop.example.com");

@@ -1,72 +1,24 @@
 //! Today's commands, with the description of 0.4.0 and the files that 0.4.0 wrote. `command_line/sealed.rs` opens its sealed secrets.
+//! It wrote `state/` in a rollout, and in a restore that failed halfway.
 
+#[path = "../commands.rs"]
+mod commands;
 #[path = "../files.rs"]
 mod files;
 
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Command;
 
 use fs_err as fs;
 use tempfile::TempDir;
 
+use crate::commands::{on_hosts, printed, xtask};
+
 const GENERATED: &str = "../87ff35ca.tar.gz";
-
-fn xtask(generated: &Path) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_shop-0-4"));
-    command.arg("--generated").arg(generated);
-    command.env("NO_COLOR", "1");
-    command
-}
-
-#[track_caller]
-fn printed(output: &Output, code: i32) -> String {
-    let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(code), "{text}");
-    text.into_owned()
-}
-
-fn service(generated: &Path, name: &str) -> serde_json::Value {
-    let text = fs::read_to_string(generated.join("shop/hosts/node-1/docker-compose.yml"));
-    let file: serde_json::Value = serde_yaml::from_str(&text.unwrap()).unwrap();
-    file["services"].get(name).cloned().unwrap()
-}
 
 #[test]
 fn a_cluster_keeps_its_data_and_its_edge_and_gets_no_new_finding() {
-    let folder = files::unpack(GENERATED);
-    let generated = folder.path();
-    let [edge, acme] = ["edge-1", "edge-acme-1"].map(|name| service(generated, name));
-    files::assert_data_is_kept(generated, || {
-        let written = xtask(generated).arg("gen").output().unwrap();
-        let text = printed(&written, 0);
-        assert!(!text.contains("warning["), "{text}");
-        written
-    });
-    let why = "a new container would refuse requests";
-    assert_eq!(service(generated, "edge-1"), edge, "{why}");
-    let mounts = &service(generated, "edge-acme-1")["volumes"];
-    assert_eq!(*mounts, acme["volumes"], "they have the ACME state");
-}
-
-/// Runs a command against hosts that have the files of `state/`: 0.4.0 wrote them in a rollout, and in a restore that failed halfway.
-#[track_caller]
-fn on_hosts(line: &str, code: i32) -> String {
-    let folder = TempDir::new().unwrap();
-    let root = folder.path();
-    for host in ["node-1", "node-2", "node-3"] {
-        let state = root.join(host).join("shop.state");
-        fs::create_dir_all(&state).unwrap();
-        for file in ["history", "procedure"] {
-            fs::copy(Path::new("state").join(file), state.join(file)).unwrap();
-        }
-    }
-    for tool in ["ssh", "sudo"] {
-        fs::os::unix::fs::symlink(fs::canonicalize("ssh.sh").unwrap(), root.join(tool)).unwrap();
-    }
-    let path = format!("{}:{}", root.display(), std::env::var("PATH").unwrap());
-    let mut command = xtask(&root.join("generated"));
-    command.env("PATH", path).env("HOSTS", root);
-    printed(&command.args(line.split(' ')).output().unwrap(), code)
+    commands::assert_upgrade_is_safe(GENERATED);
 }
 
 #[test]

@@ -11,10 +11,12 @@ OFFSITE=yes BUCKET_URL=http://10.0.0.1:8333 CARGO_MANIFEST_DIR=$PWD/tests/shop \
     "${PROGRAMS:-${CARGO_TARGET_DIR:-target}/debug}/shop-edited" --generated "$work/generated" gen >/dev/null
 host=$work/generated/shop/hosts/node-2
 image=$(docker build --quiet "$host/build/patroni-backups")
-[ $# -gt 0 ] || set -- protection break_in killed new_keys old_copies outage from_s3 second_attempt killed_download monthly_of_groups
+mkdir "$work/released"
+git archive 23861955:lurus-spec/src/product/backups/files | tar -x -C "$work/released"
+[ $# -gt 0 ] || set -- protection released break_in killed new_keys old_copies outage from_s3 second_attempt killed_download monthly_of_groups
 for scenario; do
     tar -c -C lurus-spec/src product/backups/files product/postgres/common -C "$PWD/tests/servers" offsite restore/server.sh \
-        -C "$host/config/backups-offsite-1/backups" bucket-policy.json lifecycle.json |
+        -C "$host/config/backups-offsite-1/backups" bucket-policy.json lifecycle.json -C "$work" released |
         docker run --rm --init --interactive --network none --tmpfs /etc/pgbackrest:mode=1777 --workdir /tmp --env "FILES=${FILES:-1000}" \
             --volume "$weed:/usr/local/bin/weed:ro" "$image" sh -c 'tar -x --touch && bash offsite/scenarios.sh "$1"' sh "$scenario" 2>&1
     echo "scenario $scenario passed, at $SECONDS s"

@@ -114,6 +114,26 @@ protection() {
     done
 }
 
+# The programs of 0.5.0 make the copy. Today's restore it, and go on with it.
+released() {
+    export PYTHONDONTWRITEBYTECODE=1
+    rm -rf __pycache__
+    cp /tmp/released/*.py .
+    protect
+    back_up 1
+    add_row 1
+    offsite live
+    add_row 2
+    send_wal
+    stop
+    lose_disk
+    cp /tmp/product/backups/files/*.py .
+    offsite fetch-site
+    restores "1 2"
+    has_book 1
+    offsite live
+}
+
 break_in() {
     local early before during versions
     protect

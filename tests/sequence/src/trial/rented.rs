@@ -41,10 +41,7 @@ impl Trial<'_> {
 
     /// The container of a release that was rolled back is gone, and its log is not.
     pub(super) fn logs_are_kept(&self) -> Result<()> {
-        if self.step.operation != Operation::BadRelease
-            || self.fault.has_struck
-            || self.site.description.has_released_template
-        {
+        if self.step.operation != Operation::BadRelease || self.fault.has_struck {
             return Ok(());
         }
         let log = self.site.must("cargo xtask logs shop web --since 1h")?;
