@@ -158,8 +158,26 @@ impl Maintenance<'_> {
             format!("the members on {name} stop"),
             stop,
         );
-        stages.push(self.for_members(step, host, &Does::Stop).alone());
+        stages.push(Stage {
+            notes: self.virtual_ip_notes(host),
+            ..self.for_members(step, host, &Does::Stop).alone()
+        });
         stages
+    }
+
+    /// A connection cannot follow its address to another host, so draining does not save it.
+    fn virtual_ip_notes(&self, host: &HostState) -> Vec<String> {
+        let members = self.members(host);
+        let addresses = self.plan().floating.iter();
+        let addresses = addresses
+            .filter(|address| members.iter().any(|(group, _)| group.name == address.group));
+        let note = |ip| {
+            format!(
+                "if {} has the virtual IP {ip}, its open connections are cut",
+                host.name
+            )
+        };
+        addresses.map(|address| note(address.ip)).collect()
     }
 
     /// A stage for each component that may have a leader on this host. Leaders may have moved by then, so each member is asked again.

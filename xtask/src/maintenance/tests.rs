@@ -8,7 +8,7 @@ fn plan(on: On) -> Plan {
 }
 
 /// The stages that reboot three hosts which answer this, while `pg-1` is the primary.
-fn reboots(on: On, answers: [&str; 3]) -> Vec<Step> {
+fn stages(on: On, answers: [&str; 3]) -> Vec<Stage> {
     let plan = plan(on);
     let hosts = (1..).zip(answers).map(|(number, answer)| HostState {
         containers: plan
@@ -27,8 +27,22 @@ fn reboots(on: On, answers: [&str; 3]) -> Vec<Step> {
         anyway: false,
         updates: true,
     };
-    let stages = maintenance.reboots(&hosts.iter().collect::<Vec<_>>());
-    stages.into_iter().flat_map(|stage| stage.steps).collect()
+    maintenance.reboots(&hosts.iter().collect::<Vec<_>>())
+}
+
+fn reboots(on: On, answers: [&str; 3]) -> Vec<Step> {
+    let stages = stages(on, answers).into_iter();
+    stages.flat_map(|stage| stage.steps).collect()
+}
+
+#[test]
+fn the_plan_says_that_connections_to_the_virtual_ip_are_cut() {
+    let mut stages = stages(On::Hosts, [""; 3]);
+    stages.retain(|stage| !stage.notes.is_empty());
+    assert_eq!(stages.len(), 3);
+    assert_eq!(stages[0].steps[0].title, "the members on node-2 stop");
+    let note = "if node-2 has the virtual IP 10.0.0.100, its open connections are cut";
+    assert_eq!(stages[0].notes, [note]);
 }
 
 /// The hosts in the titles with this ending, in order.
