@@ -241,11 +241,21 @@ impl On {
                 says: format!("{component}: {says}"),
                 types: procedure
                     .or_else(|| ends.and_then(typed))
+                    .or_else(|| self.first_run(plan, says))
                     .into_iter()
                     .collect(),
             }
         });
         findings.collect()
+    }
+
+    /// The command that runs the scheduled task whose first run this line misses.
+    fn first_run(self, plan: &Plan, line: &str) -> Option<String> {
+        let (_, task) = plan.members().find(|(task, _)| {
+            let details = plan.details_of(task);
+            details.before_first_run.as_deref() == Some(line) && !details.has_automatic_first_run
+        })?;
+        self.target().command(plan, task, &Act::Repeat)
     }
 }
 

@@ -19,6 +19,7 @@ mod departures;
 mod encryption;
 mod exposure;
 mod facts;
+mod first_runs;
 mod former;
 mod kubernetes;
 mod lists;
@@ -158,6 +159,10 @@ impl Rollout<'_> {
         let roles = self.roles(observed, &change, anyway)?;
         let cluster = check::cluster(self.plan, observed, &roles.leaders);
         let mut stages = self.stages(observed, change, roles, anyway);
+        // The restore of a site makes its own backups, once the data is back.
+        if options.extent == Extent::Whole && self.without.is_empty() {
+            first_runs::add(self.plan, observed, &mut stages);
+        }
         safety::check(self.plan, On::Hosts, cluster, &mut stages, options.anyway)?;
         Ok(stages)
     }

@@ -165,8 +165,10 @@ pub struct WorkloadDetails {
     /// Whether each connection to them has to begin with a header of the PROXY protocol.
     pub needs_proxy_protocol: bool,
     /// For a scheduled task, the line that its component's [`Comparison`](super::Comparison) prints until the task has run once.
-    /// `up` runs such a task, because `local` has no scheduler.
+    /// `up` and a rollout on hosts run such a task.
     pub before_first_run: Option<String>,
+    /// Whether its component soon makes that run by itself, so that a rollout need not wait for it.
+    pub has_automatic_first_run: bool,
     /// A command that prints a few words for the table of `status`, or nothing. It runs in each member.
     pub summary: Option<Vec<Text>>,
     /// Whether a member that starts empty at a new address gets its data from the others. Without that, members that talk to each

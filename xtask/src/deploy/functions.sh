@@ -254,6 +254,12 @@ if_primary() {
     esac
 }
 
+# if_prints LINE QUESTION COMMAND: runs a command if the answer to a question has this line. Fails if there is no answer.
+if_prints() {
+    printed=$(query "$2" "${attempt_limit:?}") || return
+    if printf '%s\n' "$printed" | grep -xF -- "$1" >/dev/null; then eval "$3"; fi
+}
+
 # on_edges [EDGE COMMAND ANSWERS]…: runs a command in each member of a load balancer, all at once. Skips those that are known to be
 # down. One that cannot be reached may still send requests.
 on_edges() {

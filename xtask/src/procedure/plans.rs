@@ -1,13 +1,8 @@
 //! The whole plan of each restore: its checks and steps, and which of them need the journal.
 
-use std::any::Any;
-
-use lurus_spec::model::Described as _;
-use lurus_spec::prelude::{Backups, Redis};
-
 use super::{label, must_be_finished};
 use crate::description::Description;
-use crate::fixture::template::{TEMPLATE, assert_plan, edited};
+use crate::fixture::template::{TEMPLATE, WITH_CACHE_BACKUPS, assert_plan};
 
 /// Every form of `restore` for a store, or for the cluster as a site.
 fn restores(description: &Description, subject: &str) -> String {
@@ -36,16 +31,6 @@ fn postgres() {
 /// Redis stands for all stores without point-in-time recovery, which share their steps.
 #[test]
 fn another_store_and_the_site() {
-    let with_cache = edited(|mut cluster| {
-        cluster.recovers.clear();
-        for component in &mut cluster.components {
-            let component: &mut dyn Any = component.as_mut();
-            if let Some(backups) = component.downcast_mut::<Backups>() {
-                *backups = backups.clone().of(&Redis::new("cache").reference());
-            }
-        }
-        cluster
-    });
-    assert_plan("restore-cache", &restores(&with_cache, "cache"));
-    assert_plan("restore-site", &restores(&with_cache, "shop"));
+    assert_plan("restore-cache", &restores(&WITH_CACHE_BACKUPS, "cache"));
+    assert_plan("restore-site", &restores(&WITH_CACHE_BACKUPS, "shop"));
 }

@@ -15,8 +15,9 @@ use tempfile::TempDir;
 
 use super::*;
 use crate::Spec;
+use crate::deploy::runner::FUNCTIONS;
 use crate::deploy::session::listing;
-use crate::fixture::template::{TEMPLATE, assert_plan, edited, placed, shell};
+use crate::fixture::template::{TEMPLATE, WITH_CACHE_BACKUPS, assert_plan, edited, placed, shell};
 use crate::sync::{Mode, sync};
 
 /// A description with its generated files.
@@ -235,6 +236,25 @@ fn empty_hosts() {
         .values_mut()
         .for_each(|facts| *facts = empty_host());
     assert_plan("first-start", &commit.plan(&hosts, &[]));
+}
+
+#[test]
+fn a_store_with_new_backups_gets_its_first_one_unless_it_has_some() {
+    let (before, after) = (Commit::of(&TEMPLATE), Commit::of(&WITH_CACHE_BACKUPS));
+    let (_, mut stages) = after.stages(&before.deployed(), &[]).unwrap();
+    stages.retain(|stage| stage.steps[0].title.ends_with("has no backup yet"));
+    assert_eq!(stages.len(), 1, "PostgreSQL needs none");
+    let folder = after.workspace.above_generated();
+    for (answer, runs) in [
+        ("pg has no backup yet", false),
+        ("cache has no backup yet", true),
+    ] {
+        let mut shell = shell(folder);
+        shell.prelude =
+            format!("{FUNCTIONS}query() {{ echo {answer}; }}; ssh() {{ touch ran; }}\n");
+        shell.ask(&stages[0].steps[0].lines[0]).unwrap();
+        assert_eq!(folder.join("ran").exists(), runs);
+    }
 }
 
 #[test]

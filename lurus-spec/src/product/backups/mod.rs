@@ -468,6 +468,7 @@ impl Component for Backups {
         for store in self.stores(&lowering.site) {
             let task = details.workload_mut(&self.copies_of(store.name));
             task.before_first_run = Some(format!("{} has no backup yet", store.name));
+            task.has_automatic_first_run = matches!(store.copied.means, Means::Archive(_));
         }
     }
 
