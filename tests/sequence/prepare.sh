@@ -3,7 +3,8 @@
 set -euo pipefail
 # shellcheck source=tests/rollout/hosts.sh
 . tests/rollout/hosts.sh
-clone=$1 work=${1%/*} provided=$1/generated/shop/provided/web
+clone=$1 work=${1%/*} provided=$1/generated/shop/provided/web tags=("${@:2}")
+application=$(basename "${2%:*}")
 
 git -C "$clone" init --quiet
 cp xtask/lurus/template/gitignore "$clone/.gitignore"
@@ -15,8 +16,12 @@ for program in "$work"/bin/{current,released}; do
     [ -e "$program" ] || continue
     rm -rf "$clone/generated"
     env --chdir "$clone" "CARGO_MANIFEST_DIR=$clone" "$program" gen
-    docker build --quiet --tag "$(pinned patroni)" "$clone"/generated/shop/hosts/node-1/build/patroni
-    for tag in "${@:2}"; do docker build --quiet --build-arg "BASE=$(pinned patroni)" --tag "$tag" tests/sequence/application; done
+    base=$(pinned postgres)
+    if [ "$application" = ledger ]; then
+        base=$(pinned patroni)
+        docker build --quiet --tag "$base" "$clone"/generated/shop/hosts/node-1/build/patroni
+    fi
+    docker build --quiet --build-arg "BASE=$base" "${tags[@]/#/--tag=}" "tests/sequence/$application"
     get_images "$clone"/generated/shop/hosts/node-[13]
 done
 

@@ -1,4 +1,4 @@
-//! The template's cluster for `tests/sequence`, which edits `spec/settings` in place of Rust, so that no step waits for rustc.
+//! The two clusters of `tests/sequence`, which edits `spec/settings` in place of Rust, so that no step waits for rustc.
 //! The last release compiles this file too.
 
 // The literal macros refer to this name.
@@ -16,7 +16,10 @@ const LAN: NetworkRef = NetworkRef::new("lan");
 fn main() -> ExitCode {
     lurus::run(|| {
         let settings = Settings(std::fs::read_to_string("spec/settings").unwrap().leak());
-        let mut clusters = vec![production(settings)];
+        let mut clusters = vec![match settings.get("virtual-ip") {
+            Some(address) => light(settings, address),
+            None => production(settings),
+        }];
         clusters.extend(settings.get("staging").map(|_| staging(settings)));
         clusters
     })
@@ -86,27 +89,81 @@ fn production(settings: Settings) -> Cluster {
         }
         pg.on(hosts.iter().copied().take(4))
     });
-    let release = settings.get("release").unwrap();
     let database = Patroni::new("pg").reference().primary().dsn("app");
     edit(&mut shop, |_: Service| {
-        Service::new("web", ImageRef::new("web"))
-            .on(hosts.clone())
-            // The image is built on that of PostgreSQL.
-            .anonymous_volume("/var/lib/postgresql")
-            .replicas(if hosts.len() == 1 { 2 } else { 1 })
-            .port("http", 8000)
-            .env("PORT", Own::port("http"))
+        application(settings, &hosts)
             .env("DATABASE_URL", database.clone())
-            .env("RELEASE", release)
             .migrate(["python3", "/ledger.py", "migrate"])
-            .readiness(Check::http("/ready"))
-            .start_timeout(if release.starts_with("bad") {
-                "20s"
-            } else {
-                "3m"
-            })
     });
     shop
+}
+
+/// The stores and the edge of the example that the template lacks.
+fn light(settings: Settings, virtual_ip: &'static str) -> Cluster {
+    let hosts = Vec::from_iter(settings.pairs("host").map(|(name, _)| HostRef::new(name)));
+    let on = || hosts.iter().copied();
+    let mut shop = settings
+        .cluster("shop", "host")
+        .book(Language::English)
+        .journal("2GiB");
+    let redis = shop.add(RedisCluster::new("redis").on(on()).max_memory("64MiB"));
+    let usage = Stream::new("USAGE").subject("usage.>").max_bytes("64MiB");
+    let nats = shop.add(Nats::new("nats").on(on()).stream(usage));
+    shop.add(Consul::new("consul").on(on()).ui());
+    let web = shop.add(
+        application(settings, &hosts)
+            .env("REDIS_ADDRS", redis.addresses())
+            .env("REDIS_PASSWORD", redis.password())
+            .env("NATS_URL", nats.url())
+            .timeout("150s"),
+    );
+    let caddy = shop.add(
+        Caddy::new("caddy")
+            .on(on())
+            .with(Route::new("/", web.http()).streaming()),
+    );
+    let site = VirtualHost::new("shop.example.com").with(Route::new("/", caddy.http()).streaming());
+    let edge = shop.add(
+        Nginx::new("edge")
+            .on(on())
+            .certificate(Certificate::new("web").covers("shop.example.com"))
+            .buffer_on_disk()
+            .serves(site),
+    );
+    let address: lurus::literal::Ip = virtual_ip.parse().unwrap();
+    let vip = shop.add(
+        Vip::new("vip", address)
+            .on(on())
+            .leads_to(&edge)
+            .interface("eth0"),
+    );
+    shop.omit(&vip, "local");
+    let backups = shop.add(
+        Backups::new("backups")
+            .on(on().rev().take(1))
+            .of(&redis)
+            .of(&nats)
+            .disk("20GiB")
+            .data("128MiB")
+            .changes("128MiB")
+            .passphrase_stored("the sealed secrets"),
+    );
+    shop.survives(Loss::of(1).hosts().except(&backups))
+}
+
+fn application(settings: Settings, hosts: &[HostRef]) -> Service {
+    let release = settings.get("release").unwrap();
+    let is_bad = release.starts_with("bad");
+    Service::new("web", ImageRef::new("web"))
+        .on(hosts.iter().copied())
+        // The image is built on that of PostgreSQL.
+        .anonymous_volume("/var/lib/postgresql")
+        .replicas(if hosts.len() == 1 { 2 } else { 1 })
+        .port("http", 8000)
+        .env("PORT", Own::port("http"))
+        .env("RELEASE", release)
+        .readiness(Check::http("/ready"))
+        .start_timeout(if is_bad { "20s" } else { "3m" })
 }
 
 fn staging(settings: Settings) -> Cluster {

@@ -30,17 +30,27 @@ static STOPPED: AtomicBool = AtomicBool::new(false);
 
 /// Prints a line of JSON for each request, until the standard input ends.
 #[tokio::main(flavor = "current_thread")]
-pub(crate) async fn run(certificate: &Path, mut edges: Vec<String>) -> Result<()> {
+pub(crate) async fn run(
+    certificate: &Path,
+    mut edges: Vec<String>,
+    long_streams: bool,
+) -> Result<()> {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(certificate)?)?;
     let config = ClientConfig::builder().with_root_certificates(roots);
     let tls = TlsConnector::from(Arc::new(config.with_no_client_auth()));
     let mut users = JoinSet::new();
-    for _ in 0..edges.len() {
+    let kinds: &[Kind] = if long_streams {
+        &Kind::ALL
+    } else {
+        &Kind::SHORT
+    };
+    for number in 0..edges.len() {
         edges.rotate_left(1);
-        for kind in Kind::ALL {
+        for &kind in kinds {
             let user = User {
                 kind,
+                number,
                 edges: edges.clone(),
                 not_in_dns: certificate.with_file_name(NOT_IN_DNS),
                 tls: tls.clone(),
@@ -55,8 +65,15 @@ pub(crate) async fn run(certificate: &Path, mut edges: Vec<String>) -> Result<()
     Ok(())
 }
 
+async fn in_time<T>(answer: impl Future<Output = T>) -> Result<T> {
+    timeout(REQUEST_TIMEOUT, answer)
+        .await
+        .or_else(|_| bail!("no answer"))
+}
+
 struct User {
     kind: Kind,
+    number: usize,
     edges: Vec<String>,
     not_in_dns: PathBuf,
     tls: TlsConnector,
@@ -68,9 +85,11 @@ impl User {
     async fn run(mut self) {
         while !STOPPED.load(Ordering::Relaxed) {
             let (kind, began) = (self.kind, now());
-            let id = format!("{kind:?}-{}-{began}", self.edges[0]);
-            let answer = timeout(REQUEST_TIMEOUT, self.request(&id)).await;
-            let error = answer.unwrap_or_else(|_| bail!("no answer")).err();
+            let id = format!("{kind:?}-{}-{began}", self.number);
+            let error = self.request(&id).await.err();
+            if error.is_none() && self.has_left() {
+                return;
+            }
             let request = Request {
                 kind,
                 id,
@@ -85,19 +104,31 @@ impl User {
         }
     }
 
+    /// The end of a step does not wait for a long stream that still flows.
+    fn has_left(&self) -> bool {
+        self.kind == Kind::LongStream && STOPPED.load(Ordering::Relaxed)
+    }
+
     async fn request(&mut self, id: &str) -> Result<()> {
         let mut connection = match self.connection.take() {
             Some(open) if open.is_ready() && self.kind != Kind::New => open,
-            _ => self.connect().await?,
+            _ => in_time(self.connect()).await??,
         };
         let request = match self.kind {
             Kind::Kept => hyper::Request::post(format!("/kept/{id}")),
             Kind::New => hyper::Request::post(format!("/new/{id}")),
             Kind::Stream => hyper::Request::get("/stream"),
+            Kind::LongStream => hyper::Request::get("/long"),
         };
         let request = request.header("host", DOMAIN).body(String::new())?;
-        let (head, body) = connection.send_request(request).await?.into_parts();
-        let body = body.collect().await?.to_bytes();
+        let response = in_time(connection.send_request(request)).await??;
+        let ((head, mut frames), mut body) = (response.into_parts(), Vec::new());
+        while let Some(frame) = in_time(frames.frame()).await? {
+            body.extend(frame?.into_data().unwrap_or_default());
+            if self.has_left() {
+                break;
+            }
+        }
         let body = String::from_utf8_lossy(&body).replace(char::is_control, " ");
         ensure!(head.status.is_success(), "{}: {body:.200}", head.status);
         self.connection = Some(connection);

@@ -2,9 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::light::VIRTUAL_IP;
 use crate::machines::Host;
 
 const PINS: &str = include_str!("../../../xtask/lurus/template/spec/images.toml");
+/// The light cluster also has products that the template lacks.
+const EXAMPLE_PINS: &str = include_str!("../../../spec/images.toml");
 pub(crate) const STAGING_ADDRESS: &str = "10.0.0.200";
 /// Hosts reach no registry, so they get all tags of the application at the start, and releases take them in turn.
 pub(crate) const TAGS: usize = 8;
@@ -18,6 +21,8 @@ pub(crate) struct Description {
     pub(crate) options: usize,
     /// A team that upgrades Lurus keeps the description that it has.
     pub(crate) has_released_template: bool,
+    /// Whether it is the light cluster, and not the template's.
+    pub(crate) is_light: bool,
 }
 
 impl Description {
@@ -46,9 +51,11 @@ impl Description {
     pub(crate) fn text(&self) -> String {
         let quality = if self.is_bad_release { "bad-" } else { "" };
         let mut text = format!("release {quality}{}\n", self.release);
-        text += &format!("image web {}\n", application(self.release));
+        text += &format!("image web {}\n", self.application(self.release));
         text += &format!("cache-memory {}MiB\n", self.cache_mebibytes());
-        for (name, image) in pins().filter(|(name, _)| *name != "web") {
+        let further = pins(EXAMPLE_PINS)
+            .filter(|(name, _)| self.is_light && ["caddy", "consul", "nats"].contains(name));
+        for (name, image) in pins(PINS).filter(|(name, _)| *name != "web").chain(further) {
             text += &format!("image {name} {image}\n");
         }
         for host in &self.hosts {
@@ -60,15 +67,20 @@ impl Description {
         if self.has_released_template {
             text += "template released\n";
         }
+        if self.is_light {
+            text += &format!("virtual-ip {VIRTUAL_IP}\n");
+        }
         text
+    }
+
+    /// The image of a release. It is named after the folder of its sources.
+    pub(crate) fn application(&self, release: usize) -> String {
+        let name = if self.is_light { "gateway" } else { "ledger" };
+        format!("lurus-test/{name}:1.0.{}", release % TAGS)
     }
 }
 
-pub(crate) fn application(release: usize) -> String {
-    format!("lurus-test/ledger:1.0.{}", release % TAGS)
-}
-
-fn pins() -> impl Iterator<Item = (&'static str, &'static str)> {
-    let lines = PINS.lines().filter(|line| !line.starts_with('#'));
+fn pins(file: &'static str) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let lines = file.lines().filter(|line| !line.starts_with('#'));
     lines.filter_map(|line| line.strip_suffix('"')?.split_once(" = \""))
 }

@@ -44,6 +44,14 @@ member_lists() {
         awk -F '\t' 'NR > 1 { state = $4 " " $5; print $2 " at " $3 "\t" (state ~ /^(Leader running|Quorum Standby streaming)$/ ? "up" : state) }'
 }
 
+gateway() { inside "web-$1" python3 /gateway.py "$2"; }
+
+# The same for Redis Cluster, the replicas of the stream, and Consul's voters.
+light_member_lists() {
+    gateway "$1" members
+    inside "consul-$1" consul operator raft list-peers | awk 'NR > 1 { sub(/:.*/, "", $3); print $1 " at " $3 "\t" ($5 == "true" ? "up" : "no voter") }'
+}
+
 # Disturbances of the member with this number. A command may have replaced it before the cure.
 freeze() { docker pause "lurus-shop-pg-$1-1"; }
 thaw() { containers --quiet --filter status=paused | xargs --no-run-if-empty docker unpause; }

@@ -2,6 +2,7 @@
 
 mod clients;
 mod description;
+mod light;
 mod machines;
 mod operation;
 mod output;
@@ -54,6 +55,8 @@ enum Sequence {
     Clients {
         certificate: PathBuf,
         edges: Vec<String>,
+        #[arg(long)]
+        long_streams: bool,
     },
 }
 
@@ -94,7 +97,11 @@ fn execute(command: Sequence) -> Result<()> {
             run(&list, &options)
         }
         Sequence::Down => Machines::new()?.remove_all(),
-        Sequence::Clients { certificate, edges } => clients::run(&certificate, edges),
+        Sequence::Clients {
+            certificate,
+            edges,
+            long_streams,
+        } => clients::run(&certificate, edges, long_streams),
     }
 }
 
@@ -102,6 +109,14 @@ fn run(list: &str, options: &Options) -> Result<()> {
     let mut steps = parse_list(list)?;
     let starts_again = steps[1..].iter().any(|step| step.operation.is_start());
     ensure!(!starts_again, "only the first step can be a start");
+    if steps[0].operation == Operation::StartLight {
+        ensure!(!options.released, "`--released` needs the template");
+        let unfit = steps.iter().filter(|step| step.needs_template());
+        trial::none(
+            "the light cluster cannot take these steps",
+            unfit.map(|step| &step.text),
+        )?;
+    }
     if options.released && steps[0].operation.is_start() {
         steps[0] = Step::parse("start-released")?;
     }

@@ -98,6 +98,7 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
         | Operation::Start
         | Operation::StartReleased
         | Operation::StartRented
+        | Operation::StartLight
         | Operation::Rebuild => {
             return Ok(Intent::default());
         }

@@ -10,7 +10,9 @@ use anyhow::{Result, ensure};
 use fs_err as fs;
 use serde::{Deserialize, Serialize};
 
-use crate::machines::{Host, Machines};
+use crate::description::Description;
+use crate::light::VIRTUAL_IP;
+use crate::machines::Machines;
 
 /// A disturbance explains nothing once all has gone well for so long.
 const CALM: f64 = 12.0;
@@ -26,10 +28,13 @@ pub(crate) enum Kind {
     /// A write on new ones.
     New,
     Stream,
+    /// A stream of two minutes, as from a model. Only the light cluster has these.
+    LongStream,
 }
 
 impl Kind {
-    pub(crate) const ALL: [Self; 3] = [Self::Kept, Self::New, Self::Stream];
+    pub(crate) const ALL: [Self; 4] = [Self::Kept, Self::New, Self::Stream, Self::LongStream];
+    pub(crate) const SHORT: [Self; 3] = [Self::Kept, Self::New, Self::Stream];
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -43,7 +48,7 @@ pub(crate) struct Request {
 
 impl Request {
     pub(crate) fn is_acknowledged_write(&self) -> bool {
-        self.kind != Kind::Stream && self.error.is_none()
+        matches!(self.kind, Kind::Kept | Kind::New) && self.error.is_none()
     }
 
     pub(crate) fn overlaps(&self, time: &Range<f64>) -> bool {
@@ -62,14 +67,23 @@ pub(crate) struct Clients {
 }
 
 impl Clients {
-    pub(crate) fn start(machines: &Machines, edges: &[Host]) -> Result<Self> {
+    pub(crate) fn start(machines: &Machines, description: &Description) -> Result<Self> {
+        let edges = description
+            .hosts
+            .iter()
+            .take(3)
+            .map(|host| match description.is_light {
+                true => VIRTUAL_IP.to_owned(),
+                false => machines.entrance(*host),
+            });
         let log = machines.path("requests");
         let process = machines
             .command(&["laptop", "admin"])
             .arg(machines.path("bin/sequence"))
             .arg("clients")
             .arg(machines.path("tls.crt"))
-            .args(edges.iter().take(3).map(|host| machines.entrance(*host)))
+            .args(edges)
+            .args(description.is_light.then_some("--long-streams"))
             .stdin(Stdio::piped())
             .stdout(File::create(&log)?)
             .spawn()?;
@@ -88,11 +102,11 @@ impl Clients {
         Ok(requests)
     }
 
-    /// Succeeds if each kind of request has been answered since then.
+    /// Succeeds if each kind of short request has been answered since then.
     pub(crate) fn served_since(&self, time: f64) -> Result<()> {
         let mut requests = self.requests()?;
         requests.retain(|request| request.began > time && request.error.is_none());
-        for kind in Kind::ALL {
+        for kind in Kind::SHORT {
             let is_served = requests.iter().any(|request| request.kind == kind);
             ensure!(is_served, "no request of the kind {kind:?} succeeds");
         }
@@ -115,7 +129,8 @@ impl Clients {
 pub(crate) fn aftermath(requests: &[Request], struck: f64) -> Range<f64> {
     let mut end = struck;
     for request in requests {
-        let is_troubled = request.error.is_some() || request.ended - request.began > SLOW;
+        let is_slow = request.kind != Kind::LongStream && request.ended - request.began > SLOW;
+        let is_troubled = request.error.is_some() || is_slow;
         if is_troubled && request.began < end + CALM {
             end = end.max(request.ended);
         }

@@ -10,7 +10,8 @@ use anyhow::{Context as _, Result, bail, ensure};
 use fs_err as fs;
 use serde::{Deserialize, Serialize};
 
-use crate::description::{Description, STAGING_ADDRESS, TAGS, application};
+use crate::description::{Description, STAGING_ADDRESS, TAGS};
+use crate::light;
 use crate::machines::{Facts, Host, Machines, output};
 use crate::output::Outcome;
 use crate::requests::now;
@@ -30,7 +31,7 @@ pub(crate) struct Site {
     pub(crate) has_staging: bool,
     /// The number of the current clone, and of its laptop.
     clone: usize,
-    /// The rows that the database has to have.
+    /// The writes that the stores have to have.
     pub(crate) acknowledged: BTreeSet<String>,
     /// The time after the first step, and the number of rows then.
     pub(crate) first_state: Option<(f64, usize)>,
@@ -51,6 +52,7 @@ impl Site {
             description: Description {
                 hosts: hosts.clone(),
                 has_released_template: is_released,
+                is_light: *start == Operation::StartLight,
                 ..Description::default()
             },
             previous: None,
@@ -66,7 +68,8 @@ impl Site {
         site.copy_programs()?;
         site.write_description()?;
         let mut prepare = Command::new("tests/sequence/prepare.sh");
-        output(prepare.arg(site.folder()).args((0..TAGS).map(application)))?;
+        let tags = (0..TAGS).map(|release| site.description.application(release));
+        output(prepare.arg(site.folder()).args(tags))?;
         site.machines.install(&hosts)?;
         site.must("cargo xtask secrets shop --on hosts")?;
         site.must("cargo xtask secrets seal shop")?;
@@ -222,6 +225,14 @@ impl Site {
         bail!("no described member is the primary")
     }
 
+    /// The host that steps call `primary`.
+    pub(crate) fn primary_host(&self) -> Result<Host> {
+        match self.description.is_light {
+            true => light::holder(self),
+            false => Ok(self.primary()?.1),
+        }
+    }
+
     pub(crate) fn sql(&self, statement: &str) -> Result<String> {
         let (member, host) = self.primary()?;
         self.machines.ask(host, &["sql", &member, statement])
@@ -236,7 +247,7 @@ impl Site {
 
     /// The place in the inventory, from 0, of a HOST of a step.
     pub(crate) fn place(&self, host: &str) -> Result<usize> {
-        let (hosts, (_, primary)) = (&self.description.hosts, self.primary()?);
+        let (hosts, primary) = (&self.description.hosts, self.primary_host()?);
         let place = match host {
             "primary" => hosts.iter().position(|host| *host == primary),
             "standby" => hosts.iter().position(|host| *host != primary),

@@ -20,6 +20,8 @@ pub(crate) enum Operation {
     StartReleased,
     /// Deploy it onto one host, which has a public and a private interface, as all later ones
     StartRented,
+    /// Deploy the light cluster onto three new hosts. Its `primary` is the host with the virtual IP
+    StartLight,
     /// Roll out this version of Lurus, from a clone that has only a key
     Upgrade,
     /// Release the application, with a migration
@@ -157,6 +159,26 @@ impl Step {
         })
     }
 
+    /// Whether it needs PostgreSQL, etcd, TLS or the last release.
+    pub(crate) fn needs_template(&self) -> bool {
+        use Disturbance::{EtcdRemoved, Frozen};
+        use Operation::{
+            Backup, Copy, Grow, Options, Rebuild, Recall, Reclone, Restore, Rotate, Shrink,
+            Survive, Switchover, Upgrade,
+        };
+        let mut disturbances = self.disturbances.iter();
+        disturbances.any(|(what, _)| matches!(what, EtcdRemoved { .. } | Frozen { .. }))
+            || [
+                Backup, Copy, Grow, Options, Rebuild, Recall, Shrink, Switchover, Upgrade,
+            ]
+            .contains(&self.operation)
+            || matches!(
+                self.operation,
+                Reclone { .. } | Restore { .. } | Survive { .. }
+            )
+            || matches!(&self.operation, Rotate { what } if what == "ca" || what == "certificates")
+    }
+
     /// The operation with each disturbance, or with an empty one, without hosts and moments.
     pub(crate) fn pairs(&self) -> Vec<(String, String)> {
         let (operation, mut disturbances) = split(&self.text);
@@ -221,7 +243,10 @@ impl Operation {
     }
 
     pub(crate) fn is_start(&self) -> bool {
-        matches!(self, Self::Start | Self::StartReleased | Self::StartRented)
+        matches!(
+            self,
+            Self::Start | Self::StartReleased | Self::StartRented | Self::StartLight
+        )
     }
 
     fn admits(&self, disturbance: &Disturbance, moment: &Moment) -> Result<()> {

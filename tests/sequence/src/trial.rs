@@ -63,12 +63,16 @@ struct Before {
 /// Returns a summary, or fails with every check that does not hold.
 pub(crate) fn run(site: &mut Site, step: &Step) -> Result<String> {
     if step.operation.is_start() {
-        site.must(ROLLOUT)?;
+        println!("$ {ROLLOUT}");
+        ensure!(
+            site.shell(ROLLOUT).status()?.success(),
+            "`{ROLLOUT}` failed"
+        );
     } else if step.operation == Operation::Rebuild {
         rebuild::run(site)?;
     }
     let mut trial = Trial {
-        clients: Clients::start(&site.machines, &site.description.hosts)?,
+        clients: Clients::start(&site.machines, &site.description)?,
         before: Before {
             time: now(),
             description: site.description.clone(),
@@ -97,7 +101,7 @@ pub(crate) fn run(site: &mut Site, step: &Step) -> Result<String> {
     if step.operation.is_edit() && !trial.is_reverted {
         trial.site.previous = Some(trial.before.description);
     }
-    if trial.site.first_state.is_none() {
+    if trial.site.first_state.is_none() && !trial.site.description.is_light {
         trial.site.first_state = Some((
             now(),
             trial.site.sql("SELECT count(*) FROM ledger")?.parse()?,

@@ -6,9 +6,10 @@ use std::thread;
 use anyhow::{Result, ensure};
 
 use super::{Snapshot, Trial};
-use crate::machines::{Facts, differences};
+use crate::light;
+use crate::machines::{Facts, Host, differences};
 use crate::output::{Outcome, is_preparation, names, verb};
-use crate::requests::{Request, aftermath, now};
+use crate::requests::{Kind, Request, aftermath, now};
 use crate::site::{ROLLOUT, STATUS, eventually};
 
 /// chrony cannot reload this file.
@@ -59,8 +60,13 @@ impl Trial<'_> {
         let slowest = writes
             .map(|write| write.ended - write.began)
             .fold(0.0, f64::max);
+        let is_whole = |one: &&Request| one.kind == Kind::LongStream && one.error.is_none();
+        let long = match requests.iter().filter(is_whole).count() {
+            0 => String::new(),
+            count => format!("; {count} whole streams of two minutes"),
+        };
         Ok(format!(
-            "commands: {}; {} of {} requests failed; slowest write {slowest:.1} s",
+            "commands: {}; {} of {} requests failed; slowest write {slowest:.1} s{long}",
             self.commands.len(),
             failed.count(),
             requests.len()
@@ -68,14 +74,18 @@ impl Trial<'_> {
     }
 
     fn no_write_is_lost(&mut self, requests: &[Request]) -> Result<()> {
-        let rows = self.site.sql("TABLE ledger")?;
-        let rows = BTreeSet::from_iter(rows.lines());
         let given_up = self.given_up_by_restore();
         for write in requests.iter().filter(|one| one.is_acknowledged_write()) {
             if !given_up.as_ref().is_some_and(|time| write.overlaps(time)) {
                 self.site.acknowledged.insert(write.id.clone());
             }
         }
+        if self.site.description.is_light {
+            // A message that a stopped consumer had taken is delivered again after 30 s.
+            return eventually(60.0, || light::has_all_writes(self.site));
+        }
+        let rows = self.site.sql("TABLE ledger")?;
+        let rows = BTreeSet::from_iter(rows.lines());
         let lost = self
             .site
             .acknowledged
@@ -173,15 +183,21 @@ impl Trial<'_> {
 
     /// Asks the stores themselves, because `status` may count only containers.
     fn member_lists(&self) -> Result<()> {
-        let (site, (_, host)) = (&self.site, self.site.primary()?);
-        let mut described = Facts::new();
-        for component in ["etcd", "pg"] {
-            for (member, host) in site.description.members(component) {
-                described.insert(format!("{member} at {}", host.address()), "up".into());
-            }
-        }
+        let (site, host) = (&self.site, self.site.primary_host()?);
+        let (function, described) = if site.description.is_light {
+            ("light_member_lists", light::described_members(site)?)
+        } else {
+            let members = ["etcd", "pg"].map(|component| site.description.members(component));
+            let up = |(member, host): (String, Host)| {
+                (format!("{member} at {}", host.address()), "up".into())
+            };
+            (
+                "member_lists",
+                Facts::from_iter(members.concat().into_iter().map(up)),
+            )
+        };
         let number = (site.place("primary")? + 1).to_string();
-        let listed = site.machines.facts(host, &["member_lists", &number])?;
+        let listed = site.machines.facts(host, &[function, &number])?;
         let wrong = differences(&described, &listed).into_iter().map(|member| {
             let state = listed.get(member).map_or("not listed", String::as_str);
             format!("{member}: {state}")

@@ -194,6 +194,6 @@ impl Trial<'_> {
         for &host in &self.site.machines.running {
             ensure!(self.site.machines.ask(host, &["unready"])?.is_empty());
         }
-        self.site.primary().map(drop)
+        self.site.primary_host().map(drop)
     }
 }

@@ -5,14 +5,16 @@ use std::collections::BTreeSet;
 use anyhow::{Context as _, Result, ensure};
 
 use super::{Trial, none};
-use crate::description::application;
 use crate::machines::Host;
 use crate::output::is_preparation;
 use crate::site::Site;
 use crate::step::{Disturbance, Moment, Operation};
 
-/// It grows with each promotion.
+/// It grows with each promotion in PostgreSQL.
 pub(super) fn timeline(site: &Site) -> Result<u32> {
+    if site.description.is_light {
+        return Ok(0);
+    }
     let digits = site.sql("SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)")?;
     Ok(u32::from_str_radix(&digits, 16)?)
 }
@@ -28,7 +30,10 @@ impl Trial<'_> {
         };
         for (member, host) in description.members("web") {
             let image = site.machines.ask(host, &["image_of", &member])?;
-            compare(&member, image, application(description.release));
+            compare(&member, image, description.application(description.release));
+        }
+        if description.is_light {
+            return none("members do not run as described", wrong);
         }
         let show = description
             .parameters()

@@ -12,7 +12,7 @@ use fs_err as fs;
 use super::Trial;
 use crate::machines::output;
 use crate::output::{Outcome, Stage, is_preparation};
-use crate::requests::{announced, now};
+use crate::requests::{Kind, announced, now};
 use crate::step::{Disturbance, Moment};
 
 /// After so many seconds in one stage the operator presses Ctrl-C: if the cause is plain to see, and if not.
@@ -20,6 +20,8 @@ const PATIENCE_WITH_FAULT: f64 = 90.0;
 const PATIENCE: f64 = 420.0;
 /// The same for a check that waits for a host which has just died.
 const PATIENCE_WITH_DEAD_HOST: f64 = 45.0;
+/// The seconds in which the virtual IP has moved, from the beginning of the stage that gives it up.
+const VIRTUAL_IP_MOVE: f64 = 5.0;
 
 impl Trial<'_> {
     /// Types a line once, or as often as a disturbance `at each` stops it.
@@ -96,6 +98,10 @@ impl Trial<'_> {
                     if is_noticed && !std::mem::replace(&mut has_begun, true) {
                         self.announced.push((announced(&text), now()..f64::MAX));
                     }
+                    if self.moves_virtual_ip(&text, &stage) {
+                        self.announced
+                            .push((&Kind::ALL, now()..now() + VIRTUAL_IP_MOVE));
+                    }
                     if !has_ended && self.is_due(&stage) {
                         self.fault.stage = stage.number;
                         self.strike(Some(child))?;
@@ -122,6 +128,14 @@ impl Trial<'_> {
             }
             sleep(Duration::from_millis(50));
         }
+    }
+
+    /// Whether the plan has said that this stage may cut the connections to the virtual IP.
+    fn moves_virtual_ip(&self, plan: &str, stage: &Stage<'_>) -> bool {
+        self.intent.hosts.iter().any(|host| {
+            stage.title == format!("the members on {host} stop")
+                && plan.contains(&format!("if {host} has the virtual IP"))
+        })
     }
 
     fn is_due(&self, stage: &Stage<'_>) -> bool {

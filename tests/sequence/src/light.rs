@@ -1,0 +1,57 @@
+//! What the checks ask the light cluster, which has Redis Cluster, NATS and Consul in place of PostgreSQL.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Context as _, Result, bail};
+
+use crate::machines::{Facts, Host};
+use crate::site::Site;
+use crate::trial::none;
+
+pub(crate) const VIRTUAL_IP: &str = "10.0.0.100";
+
+/// The host that has the virtual IP.
+pub(crate) fn holder(site: &Site) -> Result<Host> {
+    for &host in &site.machines.running {
+        let question = ["ip", "-oneline", "address", "show", "to", VIRTUAL_IP];
+        if !site.machines.ask(host, &question)?.is_empty() {
+            return Ok(host);
+        }
+    }
+    bail!("no host has the virtual IP")
+}
+
+/// Each acknowledged write is a key, a message in the stream, and a delivery to the durable consumer.
+pub(crate) fn has_all_writes(site: &Site) -> Result<()> {
+    let number = (site.place("primary")? + 1).to_string();
+    let question = ["gateway", &number, "stored"];
+    let stored = site.machines.ask(holder(site)?, &question)?;
+    let stored = BTreeSet::from_iter(stored.lines());
+    let expected = site.acknowledged.iter();
+    let expected =
+        expected.flat_map(|id| ["key", "message", "delivery"].map(|kind| format!("{kind}:{id}")));
+    none(
+        "acknowledged writes are lost",
+        expected.filter(|line| !stored.contains(line.as_str())),
+    )
+}
+
+/// The members that the stores have to count, named as `light_member_lists` of `host.sh` names them.
+pub(crate) fn described_members(site: &Site) -> Result<Facts> {
+    let mut members = Vec::new();
+    for (number, host) in (1..=3).zip(&site.description.hosts) {
+        members.push(format!("nats-{number}"));
+        members.push(format!("consul-{number} at {}", host.address()));
+        // The compiler chooses the hosts of Redis's replicas.
+        let configuration = format!("generated/shop/hosts/{host}/config");
+        for entry in fs_err::read_dir(site.folder().join(configuration))? {
+            let name = entry?.file_name();
+            let name = name.to_str().context("a member's name is not text")?;
+            let number = name.strip_prefix("redis-").map(str::parse::<u8>);
+            if let Some(Ok(_)) = number {
+                members.push(format!("{name} at {}", host.address()));
+            }
+        }
+    }
+    Ok(members.into_iter().map(|one| (one, "up".into())).collect())
+}
