@@ -1,5 +1,6 @@
 # What the generated Dockerfiles are built from, out of Debian's packages, where no registry can be reached: see `make`.
 ARG SUITE=bookworm
+ARG CLICKHOUSE=scratch
 
 FROM lurus-ci/debian:bookworm AS programs
 RUN sed 's/bookworm/sid/' /etc/apt/sources.list >/etc/apt/sources.list.d/sid.list \
@@ -37,6 +38,24 @@ RUN apt-get update \
  && rm -rf /var/lib/apt/lists/* ./*.deb
 USER 1001
 ENTRYPOINT ["/exporter/usr/bin/prometheus-nginx-exporter"]
+
+FROM programs AS pgbouncer-exporter
+RUN apt-get install --yes --no-install-recommends --target-release sid prometheus-pgbouncer-exporter
+USER nobody
+ENTRYPOINT ["prometheus-pgbouncer-exporter"]
+
+# For Grafana and new-api.
+FROM lurus-ci/debian:bookworm AS mock
+RUN apt-get update \
+ && apt-get install --yes --no-install-recommends busybox python3 \
+ && ln -s /bin/busybox /usr/bin/wget
+COPY mock.py /
+ENTRYPOINT ["sh", "-c", "exec python3 /mock.py ${PORT:-$GF_SERVER_HTTP_PORT}"]
+
+# Debian's ClickHouse is older than its endpoint for Prometheus.
+FROM $CLICKHOUSE AS clickhouse
+COPY mock.py /
+ENTRYPOINT ["sh", "-c", "python3 /mock.py 9363 2>/dev/null & exec /entrypoint.sh \"$@\"", "sh"]
 
 FROM lurus-ci/debian:bookworm AS certbot
 ARG RELEASE

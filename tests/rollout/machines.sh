@@ -8,6 +8,7 @@
 #       --data-root FOLDER      the same, with Docker's data in this folder
 #       --rented                for all hosts of a set: as at a provider. ADDRESS is a /32 behind a router, with an MTU of 1450. The laptop reaches
 #                               only a second interface, with 203.0.113.N/32 and 2001:db8::N for the same last number. sshd accepts passwords
+#       --network A.B.C         with the first `up`, and not with `--rented`: a further /24 network and interface. Hosts keep their last number
 #       --ssh-port PORT         sshd listens on this port only
 #       --laptop ADDRESS        with the first `up`: the address of `laptop`, instead of .1
 #   exec NAME COMMAND…          runs a command on a host, as root and without ssh
@@ -217,9 +218,16 @@ make_provider() {
     done
 }
 
+# add_network NUMBER A.B.C: a further switch, for the interfaces with this number.
+add_network() {
+    echo "$2" >"$state/network.$1"
+    ip -netns "$set_name" link add "switch$1" up address "02:00:00:00:0$1:01" type bridge
+    ip -netns "$set_name" address add "$2.1/24" dev "switch$1"
+}
+
 # A new network namespace for each boot, so that no firewall rule survives one.
 plug() {
-    local address peer
+    local address peer network number
     address=$(<"$state/hosts/$1/address")
     ip netns add "$set_name.$1"
     peer=(netns "$set_name.$1" address "$(printf '02:00:00:00:00:%02x' "${address##*.}")")
@@ -229,10 +237,14 @@ plug() {
     else
         ip -netns "$set_name" link add "$1" up master switch type veth peer eth0 "${peer[@]}"
     fi
+    for network in "$state"/network.*; do
+        number=${network##*.}
+        ip -netns "$set_name" link add "$1.$number" up master "switch$number" type veth peer "eth$number" "${peer[@]}"
+    done
 }
 
 make_disk() {
-    local host=$state/hosts/$1 address port
+    local host=$state/hosts/$1 address port network
     local etc=$host/disk/upper/etc
     address=$(<"$host/address") port=$(<"$host/ssh-port")
     mkdir -p "$etc"/{ssh/sshd_config.d,systemd/network} "$host"/disk/{work,root,upper/srv}
@@ -250,6 +262,10 @@ make_disk() {
         printf '%s\n' '[Match]' Name=eth0 '[Network]' "Address=$address/24" "Gateway=${address%.*}.1" LinkLocalAddressing=no >"$etc/systemd/network/eth0.network"
         echo 'PasswordAuthentication no' >"$etc/ssh/sshd_config.d/keys.conf"
     fi
+    for network in "$state"/network.*; do
+        printf '%s\n' '[Match]' "Name=eth${network##*.}" '[Network]' "Address=$(<"$network").${address##*.}/24" LinkLocalAddressing=no \
+            >"$etc/systemd/network/eth${network##*.}.network"
+    done
     # Compressing an image would cost half a minute of CPU time, on a network that is only memory.
     printf '%s\n' "Port $port" 'Compression no' >"$etc/ssh/sshd_config.d/test.conf"
     if [ "$(<"$host/data-root")" != /var/lib/docker ]; then
@@ -357,6 +373,8 @@ install_host() {
 
 # The cable goes first: a host without power closes no connection.
 power_off() {
+    local network
+    for network in "$state"/network.*; do ip -netns "$set_name" link delete "$1.${network##*.}" 2>/dev/null || true; done
     ip -netns "$set_name" link delete "$1" 2>/dev/null || true
     ip -netns "$set_name-private" link delete "$1" 2>/dev/null || true
     clear_group "$1"
@@ -381,12 +399,13 @@ replace() {
 }
 
 up() {
-    local docker="" data_root=/var/lib/docker port=22 laptop="" rented="" router one host
+    local docker="" data_root=/var/lib/docker port=22 laptop="" rented="" networks=() router one host
     while true; do
         case ${1:-} in
             --docker) docker=yes ;;
             --data-root) docker=yes data_root=$2 && shift ;;
             --rented) rented=yes laptop=203.0.113.1 ;;
+            --network) networks+=("$2") && shift ;;
             --ssh-port) port=$2 && shift ;;
             --laptop) laptop=$2 && shift ;;
             [a-z]*=*) break ;;
@@ -399,6 +418,7 @@ up() {
         router=$(cut -d = -f 2 <<<"${1%.*}").1
         make_network "${laptop:-$router}"
         [ -z "$rented" ] || make_provider "$router"
+        for one in "${!networks[@]}"; do add_network $((one + 1)) "${networks[one]}"; done
     fi
     for one; do
         host=$state/hosts/${one%=*}
