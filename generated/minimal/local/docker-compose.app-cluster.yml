@@ -15,6 +15,8 @@ services:
       PORT: "18120"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/billing-1/app/placeholder.sh"
@@ -61,7 +63,7 @@ services:
     labels:
       lurus.component: billing
       lurus.host: node-1
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   billing-2:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -76,6 +78,8 @@ services:
       PORT: "18120"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/billing-2/app/placeholder.sh"
@@ -122,7 +126,7 @@ services:
     labels:
       lurus.component: billing
       lurus.host: node-2
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   billing-3:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -137,6 +141,8 @@ services:
       PORT: "18120"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/billing-3/app/placeholder.sh"
@@ -183,7 +189,7 @@ services:
     labels:
       lurus.component: billing
       lurus.host: node-3
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   gateway-1:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -192,15 +198,23 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18100"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
-        source: "./config/gateway-1/app/placeholder.sh"
+        source: "./config/gateway-1/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
+      - type: bind
+        source: "./config/gateway-1/configs/config.yaml"
+        target: /app/configs/config.yaml
         read_only: true
         bind:
           create_host_path: false
@@ -247,7 +261,7 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: node-1
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "fdef1802044cbe28"
   gateway-2:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -256,15 +270,23 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18101"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
-        source: "./config/gateway-2/app/placeholder.sh"
+        source: "./config/gateway-2/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
+      - type: bind
+        source: "./config/gateway-2/configs/config.yaml"
+        target: /app/configs/config.yaml
         read_only: true
         bind:
           create_host_path: false
@@ -311,7 +333,7 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: node-1
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "fdef1802044cbe28"
   gateway-3:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -320,15 +342,23 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18100"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
-        source: "./config/gateway-3/app/placeholder.sh"
+        source: "./config/gateway-3/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
+      - type: bind
+        source: "./config/gateway-3/configs/config.yaml"
+        target: /app/configs/config.yaml
         read_only: true
         bind:
           create_host_path: false
@@ -375,7 +405,7 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: node-2
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "a3a829fdd644ada2"
   gateway-4:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -384,15 +414,23 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18101"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
-        source: "./config/gateway-4/app/placeholder.sh"
+        source: "./config/gateway-4/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
+      - type: bind
+        source: "./config/gateway-4/configs/config.yaml"
+        target: /app/configs/config.yaml
         read_only: true
         bind:
           create_host_path: false
@@ -439,7 +477,7 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: node-2
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "a3a829fdd644ada2"
   gateway-5:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -448,15 +486,23 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18100"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
-        source: "./config/gateway-5/app/placeholder.sh"
+        source: "./config/gateway-5/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
+      - type: bind
+        source: "./config/gateway-5/configs/config.yaml"
+        target: /app/configs/config.yaml
         read_only: true
         bind:
           create_host_path: false
@@ -503,7 +549,7 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: node-3
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "b575c4cd2c9438a7"
   gateway-6:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -512,15 +558,23 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18101"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
-        source: "./config/gateway-6/app/placeholder.sh"
+        source: "./config/gateway-6/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
+      - type: bind
+        source: "./config/gateway-6/configs/config.yaml"
+        target: /app/configs/config.yaml
         read_only: true
         bind:
           create_host_path: false
@@ -567,7 +621,7 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: node-3
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "b575c4cd2c9438a7"
   log-1:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -576,12 +630,15 @@ services:
       - /app/placeholder.sh
     environment:
       CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@clickhouse-1:9000/logs"
+      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run sh generated/minimal/local/secrets.sh}@clickhouse-1:9000/lurus_logs"
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18130"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/log-1/app/placeholder.sh"
@@ -629,7 +686,7 @@ services:
     labels:
       lurus.component: log
       lurus.host: node-1
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   log-2:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -638,12 +695,15 @@ services:
       - /app/placeholder.sh
     environment:
       CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@clickhouse-1:9000/logs"
+      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run sh generated/minimal/local/secrets.sh}@clickhouse-1:9000/lurus_logs"
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18130"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/log-2/app/placeholder.sh"
@@ -691,7 +751,7 @@ services:
     labels:
       lurus.component: log
       lurus.host: node-2
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   log-3:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -700,12 +760,15 @@ services:
       - /app/placeholder.sh
     environment:
       CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@clickhouse-1:9000/logs"
+      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run sh generated/minimal/local/secrets.sh}@clickhouse-1:9000/lurus_logs"
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18130"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/log-3/app/placeholder.sh"
@@ -753,7 +816,7 @@ services:
     labels:
       lurus.component: log
       lurus.host: node-3
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   new-api-1:
     image: "calciumion/new-api:v1.0.0-rc.51"
     user: "1000:1000"
@@ -765,8 +828,11 @@ services:
       NODE_TYPE: master
       PORT: "3000"
       ROOT_PASSWORD: "${NEW_API_ROOT_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      SESSION_COOKIE_SECURE: "true"
+      SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
       SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run sh generated/minimal/local/secrets.sh}"
-      SQL_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
+      SHUTDOWN_TIMEOUT_SECONDS: "300"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
@@ -825,8 +891,11 @@ services:
       NODE_TYPE: slave
       PORT: "3000"
       ROOT_PASSWORD: "${NEW_API_ROOT_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      SESSION_COOKIE_SECURE: "true"
+      SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
       SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run sh generated/minimal/local/secrets.sh}"
-      SQL_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
+      SHUTDOWN_TIMEOUT_SECONDS: "300"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
@@ -885,8 +954,11 @@ services:
       NODE_TYPE: slave
       PORT: "3000"
       ROOT_PASSWORD: "${NEW_API_ROOT_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      SESSION_COOKIE_SECURE: "true"
+      SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
       SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run sh generated/minimal/local/secrets.sh}"
-      SQL_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
+      SHUTDOWN_TIMEOUT_SECONDS: "300"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
@@ -942,12 +1014,14 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-1:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
+      PG_MIGRATION_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-1:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18110"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/provider-1/app/placeholder.sh"
@@ -994,7 +1068,7 @@ services:
     labels:
       lurus.component: provider
       lurus.host: node-1
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   provider-2:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -1003,12 +1077,14 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-2:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
+      PG_MIGRATION_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-2:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18110"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/provider-2/app/placeholder.sh"
@@ -1055,7 +1131,7 @@ services:
     labels:
       lurus.component: provider
       lurus.host: node-2
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   provider-3:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -1064,12 +1140,14 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-3:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
+      PG_MIGRATION_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-3:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18110"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/provider-3/app/placeholder.sh"
@@ -1116,7 +1194,7 @@ services:
     labels:
       lurus.component: provider
       lurus.host: node-3
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   sync-1:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -1125,11 +1203,13 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-1:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-2:4222,nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-3:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18140"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/sync-1/app/placeholder.sh"
@@ -1176,7 +1256,7 @@ services:
     labels:
       lurus.component: sync
       lurus.host: node-1
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
 networks:
   app:
     ipam:

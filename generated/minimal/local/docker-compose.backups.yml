@@ -56,7 +56,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: node-2
-      lurus.config: "178994a5ac659e87"
+      lurus.config: "d746614000ce65fb"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     pull_policy: never
@@ -69,6 +69,7 @@ services:
     environment:
       LINK_ADDRESS: backups-nats
       LINK_SECRET: "${BACKUPS_LINK:?run sh generated/minimal/local/secrets.sh}"
+      NATS_DESCRIBED: "USAGE:name,subjects,storage,num_replicas,max_bytes EVENTS:name,subjects,storage,num_replicas,max_bytes"
       NATS_PASSWORD: "${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       NATS_SERVERS: "nats-1:4222,nats-2:4222,nats-3:4222"
       NATS_STREAMS: "USAGE,EVENTS"
@@ -113,6 +114,7 @@ services:
     environment:
       LINK_ADDRESS: backups-nats-try
       LINK_SECRET: "${BACKUPS_LINK:?run sh generated/minimal/local/secrets.sh}"
+      NATS_DESCRIBED: "USAGE:name,subjects,storage,num_replicas,max_bytes EVENTS:name,subjects,storage,num_replicas,max_bytes"
       NATS_PASSWORD: "${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       NATS_SERVERS: "nats-1:4222,nats-2:4222,nats-3:4222"
       NATS_STREAMS: "USAGE,EVENTS"

@@ -165,7 +165,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-3
-      lurus.config: "97bd4ea507795d1f"
+      lurus.config: "01e56b6b1996a4ff"
 networks:
   app:
     ipam:

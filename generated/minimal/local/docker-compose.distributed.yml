@@ -15,6 +15,7 @@ services:
     user: "101:101"
     volumes:
       - "./config/nginx-1/nginx:/etc/nginx:ro"
+      - /var/tmp
       - type: bind
         source: "./provided/lurus-cn"
         target: /etc/tls/lurus-cn

@@ -50,7 +50,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: node-1
-      lurus.config: "f16663dd0631b0b0"
+      lurus.config: "0f465d4052796017"
   caddy-2:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -100,7 +100,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: node-2
-      lurus.config: "9da0f43793585239"
+      lurus.config: "35eafa43c092d142"
   caddy-3:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -150,7 +150,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: node-3
-      lurus.config: "ea77849e295560fd"
+      lurus.config: "8da9afea0b53853f"
   nginx-1:
     image: "nginx:1.30.8-alpine"
     user: "101:101"
@@ -160,6 +160,7 @@ services:
       - start
     volumes:
       - "./config/nginx-1/nginx:/etc/nginx:ro"
+      - /var/tmp
       - type: bind
         source: "./provided/lurus-cn"
         target: /etc/tls/lurus-cn
@@ -209,7 +210,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: node-1
-      lurus.config: "0faa60f32dd4a216"
+      lurus.config: "5b36a1614f7dd4f9"
   nginx-2:
     image: "nginx:1.30.8-alpine"
     user: "101:101"
@@ -219,6 +220,7 @@ services:
       - start
     volumes:
       - "./config/nginx-2/nginx:/etc/nginx:ro"
+      - /var/tmp
       - type: bind
         source: "./provided/lurus-cn"
         target: /etc/tls/lurus-cn
@@ -268,7 +270,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: node-2
-      lurus.config: "0faa60f32dd4a216"
+      lurus.config: "5b36a1614f7dd4f9"
   nginx-3:
     image: "nginx:1.30.8-alpine"
     user: "101:101"
@@ -278,6 +280,7 @@ services:
       - start
     volumes:
       - "./config/nginx-3/nginx:/etc/nginx:ro"
+      - /var/tmp
       - type: bind
         source: "./provided/lurus-cn"
         target: /etc/tls/lurus-cn
@@ -327,7 +330,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: node-3
-      lurus.config: "0faa60f32dd4a216"
+      lurus.config: "5b36a1614f7dd4f9"
   nginx-exporter-1:
     image: "nginx/nginx-prometheus-exporter:1.5.3"
     command:

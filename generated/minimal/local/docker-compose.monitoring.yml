@@ -174,6 +174,7 @@ services:
       - /etc/clickhouse/start.sh
     environment:
       CLICKHOUSE_ADMIN_PASSWORD: "${CLICKHOUSE_ADMIN_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD: "${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       CLICKHOUSE_READER_PASSWORD: "${CLICKHOUSE_READER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       CLICKHOUSE_WRITER_PASSWORD: "${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
@@ -219,7 +220,7 @@ services:
     labels:
       lurus.component: clickhouse
       lurus.host: node-3
-      lurus.config: "7c89cca9004814cb"
+      lurus.config: "49f87358478fef69"
   clickhouse-schema:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     user: "101:101"
@@ -258,7 +259,7 @@ services:
     labels:
       lurus.component: clickhouse
       lurus.host: node-3
-      lurus.config: "71ecfc0d44e1dd5f"
+      lurus.config: "dc34203e79313ab3"
   federation-1:
     image: "prom/prometheus:v3.13.5"
     command:
@@ -569,7 +570,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-1
-      lurus.config: "73a2942f0a43b2cf"
+      lurus.config: "1bb7163e60ebb6d5"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     command:
@@ -624,7 +625,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-2
-      lurus.config: "1dfe6248a9380882"
+      lurus.config: "52d7d8eff48a5ec2"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

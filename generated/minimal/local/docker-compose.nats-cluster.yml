@@ -58,7 +58,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-1
-      lurus.config: "6faf81f9eb123d25"
+      lurus.config: "debb651d11950856"
   nats-2:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"
@@ -116,7 +116,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-2
-      lurus.config: "2d2665e76bf768e8"
+      lurus.config: "bab2fbe8279ae55b"
   nats-3:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"
@@ -174,7 +174,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-3
-      lurus.config: "c1c60ab93ed13cd8"
+      lurus.config: "e395941aa56efbb8"
   nats-exporter-1:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"
@@ -314,7 +314,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-1
-      lurus.config: "26f87502d2470db0"
+      lurus.config: "5ad1135c8848169e"
   nats-cluster_wait:
     image: "nats:2.14.10-alpine"
     pull_policy: never

@@ -359,6 +359,7 @@ services:
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      USER_PROVIDER_PASSWORD: "${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pg-1/patroni:/etc/patroni:ro"
       - "./config/pg-1/pgbackrest:/etc/pgbackrest:ro"
@@ -403,7 +404,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "67ab878ad42b2c0e"
+      lurus.config: "9fa20fa9b3a1746e"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -427,6 +428,7 @@ services:
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      USER_PROVIDER_PASSWORD: "${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pg-2/patroni:/etc/patroni:ro"
       - "./config/pg-2/pgbackrest:/etc/pgbackrest:ro"
@@ -471,7 +473,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "465558042d4e189d"
+      lurus.config: "a3192229a2300a15"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -495,6 +497,7 @@ services:
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      USER_PROVIDER_PASSWORD: "${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pg-3/patroni:/etc/patroni:ro"
       - "./config/pg-3/pgbackrest:/etc/pgbackrest:ro"
@@ -539,7 +542,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "4a42dbb5c59baf40"
+      lurus.config: "d0610a1e987016a6"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
@@ -985,6 +988,7 @@ services:
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      USER_PROVIDER_PASSWORD: "${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pg-1/patroni:/etc/patroni:ro"
       - "./config/pg-1/pgbackrest:/etc/pgbackrest:ro"
@@ -1026,9 +1030,9 @@ services:
                 sleep 2
             done
         }
-        serves pg-1 sh -c 'curl -fs -m 4 -o /dev/null $$0/primary || curl -fsS -m 4 $$0/replica | grep -q streaming' http://pg-1:8008
-        serves pg-2 sh -c 'curl -fs -m 4 -o /dev/null $$0/primary || curl -fsS -m 4 $$0/replica | grep -q streaming' http://pg-2:8008
-        serves pg-3 sh -c 'curl -fs -m 4 -o /dev/null $$0/primary || curl -fsS -m 4 $$0/replica | grep -q streaming' http://pg-3:8008
+        serves pg-1 sh -c "curl -fs -m 4 -o /dev/null \$$0/primary || curl -fsS -m 4 \$$0/replica | grep -q 'replication_state[^a-z]*streaming'" http://pg-1:8008
+        serves pg-2 sh -c "curl -fs -m 4 -o /dev/null \$$0/primary || curl -fsS -m 4 \$$0/replica | grep -q 'replication_state[^a-z]*streaming'" http://pg-2:8008
+        serves pg-3 sh -c "curl -fs -m 4 -o /dev/null \$$0/primary || curl -fsS -m 4 \$$0/replica | grep -q 'replication_state[^a-z]*streaming'" http://pg-3:8008
   pg-ha_wait:
     image: "haproxy:2.8.28-alpine"
     pull_policy: never

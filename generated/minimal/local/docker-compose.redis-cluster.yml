@@ -49,7 +49,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "71cd18ba33acfb82"
+      lurus.config: "92ddb0c8200946c1"
   redis-2:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -98,7 +98,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "efc6bee459fa7498"
+      lurus.config: "3a8591749db17295"
   redis-3:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -147,7 +147,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "036b4039bbd4803b"
+      lurus.config: "2f82e936cd21cfa9"
   redis-4:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -196,7 +196,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "f3fb92a5b49ae69e"
+      lurus.config: "f6c5376b84626f85"
   redis-5:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -245,7 +245,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "e13c0744b6a9aaed"
+      lurus.config: "31927a915b1c7978"
   redis-6:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -294,7 +294,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "ce328871b8647ccb"
+      lurus.config: "1e03aa1642c4b00b"
   redis-exporter-1:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

@@ -220,6 +220,7 @@ echo "# Made by \`cargo xtask secrets minimal\` from $store; do not edit." > "$w
 generated BACKUPS_LINK 'backups: authenticates connections between the backup repository and PostgreSQL' alphanumeric 43
 generated BACKUPS_PASS 'backups: the backup passphrase; also store it outside the cluster' alphanumeric 43
 generated CLICKHOUSE_ADMIN_PASSWORD 'clickhouse: the user that creates the table, and operators' alphanumeric 43
+generated CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD 'clickhouse: the owner of the database lurus_logs' alphanumeric 43
 generated CLICKHOUSE_READER_PASSWORD 'clickhouse: the user that reads logs' alphanumeric 43
 generated CLICKHOUSE_WRITER_PASSWORD 'clickhouse: the user that writes logs' alphanumeric 43
 generated CONSUL_GOSSIP_KEY 'consul: gossip encryption between Consul agents' alphanumeric 43
@@ -239,12 +240,14 @@ generated PG_REST_PASSWORD "pg: Patroni's REST API" alphanumeric 43
 generated PG_REWIND_PASSWORD 'pg: pg_rewind, when an old primary rejoins' alphanumeric 43
 generated PG_SUPERUSER_PASSWORD 'pg: the superuser, for Patroni' alphanumeric 43
 generated PG_SWITCHOVER_PASSWORD 'pg: pausing the proxies during a switchover' alphanumeric 43
+generated PG_USER_PROVIDER_PASSWORD 'pg: the user provider' alphanumeric 43
 generated PGBOUNCER_LOOKUP_PASSWORD "pgbouncer: the role that looks up clients' password hashes (auth_user)" alphanumeric 43
 generated PGBOUNCER_STATS_PASSWORD 'pgbouncer: the user that reads statistics' alphanumeric 43
 generated REDIS_PASSWORD 'redis: clients and replication' alphanumeric 43
 variable BACKUPS_LINK BACKUPS_LINK
 variable BACKUPS_PASS BACKUPS_PASS
 variable CLICKHOUSE_ADMIN_PASSWORD CLICKHOUSE_ADMIN_PASSWORD
+variable CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD
 variable CLICKHOUSE_READER_PASSWORD CLICKHOUSE_READER_PASSWORD
 variable CLICKHOUSE_WRITER_PASSWORD CLICKHOUSE_WRITER_PASSWORD
 variable CONSUL_GOSSIP_KEY CONSUL_GOSSIP_KEY
@@ -266,10 +269,12 @@ variable PG_REST_PASSWORD PG_REST_PASSWORD
 variable PG_REWIND_PASSWORD PG_REWIND_PASSWORD
 variable PG_SUPERUSER_PASSWORD PG_SUPERUSER_PASSWORD
 variable PG_SWITCHOVER_PASSWORD PG_SWITCHOVER_PASSWORD
+variable PG_USER_PROVIDER_PASSWORD PG_USER_PROVIDER_PASSWORD
 variable REDIS_PASSWORD REDIS_PASSWORD
 unchanged BACKUPS_LINK
 unchanged BACKUPS_PASS
 unchanged CLICKHOUSE_ADMIN_PASSWORD
+unchanged CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD
 unchanged CLICKHOUSE_READER_PASSWORD
 unchanged CLICKHOUSE_WRITER_PASSWORD
 unchanged CONSUL_GOSSIP_KEY
@@ -285,6 +290,7 @@ unchanged PG_REST_PASSWORD
 unchanged PG_REWIND_PASSWORD
 unchanged PG_SUPERUSER_PASSWORD
 unchanged PG_SWITCHOVER_PASSWORD
+unchanged PG_USER_PROVIDER_PASSWORD
 unchanged PGBOUNCER_LOOKUP_PASSWORD
 unchanged REDIS_PASSWORD
 ports 80 180 280 443 543 643 3001 4222 4322 4422 5000 5001 5100 5101 5200 5201 6432 6532 6632 7001 7002 7003 7004 7005 7006 8123 8404 8500 8504 8600 8604 8700 9090 9091 9093 9190 9193 9293

@@ -904,7 +904,7 @@ services:
     labels:
       lurus.component: consul
       lurus.host: mon-2
-      lurus.config: "3a7f665bb278b4de"
+      lurus.config: "d5d5a4b8e47d903f"
 networks:
   app:
     ipam:

@@ -50,7 +50,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: app-1
-      lurus.config: "e23b7df1a4552d6c"
+      lurus.config: "3bcee5afd5b486da"
   caddy-2:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -100,7 +100,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: app-2
-      lurus.config: "0fe216c32c52640a"
+      lurus.config: "d01e173773b37585"
   caddy-3:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -150,7 +150,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: app-3
-      lurus.config: "bdee3e27f85c48bf"
+      lurus.config: "9c0a3fe4710b99fe"
   nginx-1:
     image: "nginx:1.30.8-alpine"
     user: "101:101"
@@ -160,6 +160,7 @@ services:
       - start
     volumes:
       - "./config/nginx-1/nginx:/etc/nginx:ro"
+      - /var/tmp
       - type: bind
         source: "./provided/lurus-cn"
         target: /etc/tls/lurus-cn
@@ -209,7 +210,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: app-1
-      lurus.config: "74634ee598eac631"
+      lurus.config: "f53b8793a3fa3433"
   nginx-2:
     image: "nginx:1.30.8-alpine"
     user: "101:101"
@@ -219,6 +220,7 @@ services:
       - start
     volumes:
       - "./config/nginx-2/nginx:/etc/nginx:ro"
+      - /var/tmp
       - type: bind
         source: "./provided/lurus-cn"
         target: /etc/tls/lurus-cn
@@ -268,7 +270,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: app-2
-      lurus.config: "74634ee598eac631"
+      lurus.config: "f53b8793a3fa3433"
   nginx-3:
     image: "nginx:1.30.8-alpine"
     user: "101:101"
@@ -278,6 +280,7 @@ services:
       - start
     volumes:
       - "./config/nginx-3/nginx:/etc/nginx:ro"
+      - /var/tmp
       - type: bind
         source: "./provided/lurus-cn"
         target: /etc/tls/lurus-cn
@@ -327,7 +330,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: app-3
-      lurus.config: "74634ee598eac631"
+      lurus.config: "f53b8793a3fa3433"
   nginx-exporter-1:
     image: "nginx/nginx-prometheus-exporter:1.5.3"
     command:

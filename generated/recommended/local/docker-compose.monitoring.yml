@@ -117,6 +117,7 @@ services:
       - /etc/clickhouse/start.sh
     environment:
       CLICKHOUSE_ADMIN_PASSWORD: "${CLICKHOUSE_ADMIN_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
+      CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD: "${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
       CLICKHOUSE_READER_PASSWORD: "${CLICKHOUSE_READER_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
       CLICKHOUSE_WRITER_PASSWORD: "${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     volumes:
@@ -162,7 +163,7 @@ services:
     labels:
       lurus.component: clickhouse
       lurus.host: mon-2
-      lurus.config: "151366fc59443dcd"
+      lurus.config: "4fc9a521cf031eba"
   clickhouse-schema:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     user: "101:101"
@@ -201,7 +202,7 @@ services:
     labels:
       lurus.component: clickhouse
       lurus.host: mon-2
-      lurus.config: "a8f0fc11acc6a537"
+      lurus.config: "9393aff9b30859b6"
   federation-1:
     image: "prom/prometheus:v3.13.5"
     command:
@@ -1156,7 +1157,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-1
-      lurus.config: "462336279e0f2f1c"
+      lurus.config: "1148d1062a11052d"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     command:
@@ -1211,7 +1212,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-2
-      lurus.config: "61bc502ee1406f52"
+      lurus.config: "b16e09f6ca674d48"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

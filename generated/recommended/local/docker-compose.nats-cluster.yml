@@ -58,7 +58,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: nats-1
-      lurus.config: "e67a7754f395dd9d"
+      lurus.config: "bd24584e685b140e"
   nats-2:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"
@@ -116,7 +116,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: nats-2
-      lurus.config: "0e1c8164024da99d"
+      lurus.config: "8a1f0c0c9a6b1bd6"
   nats-3:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"
@@ -174,7 +174,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: nats-3
-      lurus.config: "95aaf1160a490b5d"
+      lurus.config: "4e60151b4b55fb67"
   nats-exporter-1:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"
@@ -314,7 +314,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: nats-1
-      lurus.config: "451acc8dff5710a6"
+      lurus.config: "ff7f01e93ab7985b"
   nats-cluster_wait:
     image: "nats:2.14.10-alpine"
     pull_policy: never

@@ -49,7 +49,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-1
-      lurus.config: "3bdc51cf94c6aace"
+      lurus.config: "93680c2f5a389ea0"
   redis-2:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -98,7 +98,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-2
-      lurus.config: "1a41243679c07a0d"
+      lurus.config: "74144d51256dcb86"
   redis-3:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -147,7 +147,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-3
-      lurus.config: "259845598fdeabb9"
+      lurus.config: "b389ebefef0c49ae"
   redis-4:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -196,7 +196,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-6
-      lurus.config: "38c3b5741a21227c"
+      lurus.config: "43106bb28485b4e3"
   redis-5:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -245,7 +245,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-4
-      lurus.config: "b27fdbe2c505dcab"
+      lurus.config: "cb244d2cabaa2589"
   redis-6:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -294,7 +294,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-5
-      lurus.config: "edba8b619f6c09ac"
+      lurus.config: "c7593f42ad92ffee"
   redis-exporter-1:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

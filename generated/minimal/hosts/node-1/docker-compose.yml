@@ -64,6 +64,8 @@ services:
       PORT: "18120"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/billing-1/app/placeholder.sh"
@@ -107,7 +109,7 @@ services:
     labels:
       lurus.component: billing
       lurus.host: node-1
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   caddy-1:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -263,15 +265,23 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18100"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
-        source: "./config/gateway-1/app/placeholder.sh"
+        source: "./config/gateway-1/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
+      - type: bind
+        source: "./config/gateway-1/configs/config.yaml"
+        target: /app/configs/config.yaml
         read_only: true
         bind:
           create_host_path: false
@@ -315,7 +325,7 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: node-1
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "dc7161fc5727d615"
   gateway-2:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -324,15 +334,23 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18101"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
-        source: "./config/gateway-2/app/placeholder.sh"
+        source: "./config/gateway-2/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
+      - type: bind
+        source: "./config/gateway-2/configs/config.yaml"
+        target: /app/configs/config.yaml
         read_only: true
         bind:
           create_host_path: false
@@ -376,7 +394,7 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: node-1
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "dc7161fc5727d615"
   haproxy-1:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -434,12 +452,15 @@ services:
       - /app/placeholder.sh
     environment:
       CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets minimal}@10.0.2.13:9000/logs"
+      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run cargo xtask secrets minimal}@10.0.2.13:9000/lurus_logs"
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18130"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/log-1/app/placeholder.sh"
@@ -483,7 +504,7 @@ services:
     labels:
       lurus.component: log
       lurus.host: node-1
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   nats-1:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"
@@ -537,7 +558,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-1
-      lurus.config: "ba71b03829a2a9e7"
+      lurus.config: "80682811817d1320"
   nats-exporter-1:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"
@@ -605,7 +626,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-1
-      lurus.config: "26f87502d2470db0"
+      lurus.config: "646ba273738c63a7"
   new-api-1:
     image: "calciumion/new-api:v1.0.0-rc.51"
     user: "1000:1000"
@@ -617,8 +638,11 @@ services:
       NODE_TYPE: master
       PORT: "3000"
       ROOT_PASSWORD: "${NEW_API_ROOT_PASSWORD:?run cargo xtask secrets minimal}"
+      SESSION_COOKIE_SECURE: "true"
+      SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
       SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run cargo xtask secrets minimal}"
-      SQL_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider?sslmode=disable"
+      SHUTDOWN_TIMEOUT_SECONDS: "300"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider?sslmode=disable"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
@@ -671,6 +695,7 @@ services:
       - start
     volumes:
       - "./config/nginx-1/nginx:/etc/nginx:ro"
+      - /var/tmp
       - type: bind
         source: "./provided/lurus-cn"
         target: /etc/tls/lurus-cn
@@ -808,6 +833,7 @@ services:
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run cargo xtask secrets minimal}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run cargo xtask secrets minimal}"
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
+      USER_PROVIDER_PASSWORD: "${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/pg-1/patroni:/etc/patroni:ro"
       - "./config/pg-1/pgbackrest:/etc/pgbackrest:ro"
@@ -1027,12 +1053,14 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider?sslmode=disable"
+      PG_MIGRATION_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18110"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/provider-1/app/placeholder.sh"
@@ -1076,7 +1104,7 @@ services:
     labels:
       lurus.component: provider
       lurus.host: node-1
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   redis-1:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -1238,11 +1266,13 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18140"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/sync-1/app/placeholder.sh"
@@ -1286,7 +1316,7 @@ services:
     labels:
       lurus.component: sync
       lurus.host: node-1
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
 volumes:
   alertmanager-1-data: {}
   consul-1-data: {}

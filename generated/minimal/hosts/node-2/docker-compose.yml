@@ -103,7 +103,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: node-2
-      lurus.config: "edef526dd8f36a9c"
+      lurus.config: "e920de0e7db5fd81"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     pull_policy: never
@@ -116,6 +116,7 @@ services:
     environment:
       LINK_ADDRESS: "10.0.1.12"
       LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets minimal}"
+      NATS_DESCRIBED: "USAGE:name,subjects,storage,num_replicas,max_bytes EVENTS:name,subjects,storage,num_replicas,max_bytes"
       NATS_PASSWORD: "${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}"
       NATS_SERVERS: "10.0.1.11:4222,10.0.1.12:4222,10.0.1.13:4222"
       NATS_STREAMS: "USAGE,EVENTS"
@@ -158,6 +159,7 @@ services:
     environment:
       LINK_ADDRESS: "10.0.1.12"
       LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets minimal}"
+      NATS_DESCRIBED: "USAGE:name,subjects,storage,num_replicas,max_bytes EVENTS:name,subjects,storage,num_replicas,max_bytes"
       NATS_PASSWORD: "${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}"
       NATS_SERVERS: "10.0.1.11:4222,10.0.1.12:4222,10.0.1.13:4222"
       NATS_STREAMS: "USAGE,EVENTS"
@@ -358,6 +360,8 @@ services:
       PORT: "18120"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/billing-2/app/placeholder.sh"
@@ -401,7 +405,7 @@ services:
     labels:
       lurus.component: billing
       lurus.host: node-2
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   caddy-2:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -557,15 +561,23 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18100"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
-        source: "./config/gateway-3/app/placeholder.sh"
+        source: "./config/gateway-3/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
+      - type: bind
+        source: "./config/gateway-3/configs/config.yaml"
+        target: /app/configs/config.yaml
         read_only: true
         bind:
           create_host_path: false
@@ -609,7 +621,7 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: node-2
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "e46f6bac5efd5fb5"
   gateway-4:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -618,15 +630,23 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18101"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
-        source: "./config/gateway-4/app/placeholder.sh"
+        source: "./config/gateway-4/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
+      - type: bind
+        source: "./config/gateway-4/configs/config.yaml"
+        target: /app/configs/config.yaml
         read_only: true
         bind:
           create_host_path: false
@@ -670,7 +690,7 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: node-2
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "e46f6bac5efd5fb5"
   haproxy-2:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -728,12 +748,15 @@ services:
       - /app/placeholder.sh
     environment:
       CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets minimal}@10.0.2.13:9000/logs"
+      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run cargo xtask secrets minimal}@10.0.2.13:9000/lurus_logs"
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18130"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/log-2/app/placeholder.sh"
@@ -777,7 +800,7 @@ services:
     labels:
       lurus.component: log
       lurus.host: node-2
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   nats-2:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"
@@ -831,7 +854,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-2
-      lurus.config: "14edb377c9c19f70"
+      lurus.config: "4915d2b4d89c0a4b"
   nats-exporter-2:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"
@@ -873,8 +896,11 @@ services:
       NODE_TYPE: slave
       PORT: "3000"
       ROOT_PASSWORD: "${NEW_API_ROOT_PASSWORD:?run cargo xtask secrets minimal}"
+      SESSION_COOKIE_SECURE: "true"
+      SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
       SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run cargo xtask secrets minimal}"
-      SQL_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider?sslmode=disable"
+      SHUTDOWN_TIMEOUT_SECONDS: "300"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider?sslmode=disable"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
@@ -927,6 +953,7 @@ services:
       - start
     volumes:
       - "./config/nginx-2/nginx:/etc/nginx:ro"
+      - /var/tmp
       - type: bind
         source: "./provided/lurus-cn"
         target: /etc/tls/lurus-cn
@@ -1064,6 +1091,7 @@ services:
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run cargo xtask secrets minimal}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run cargo xtask secrets minimal}"
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
+      USER_PROVIDER_PASSWORD: "${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/pg-2/patroni:/etc/patroni:ro"
       - "./config/pg-2/pgbackrest:/etc/pgbackrest:ro"
@@ -1283,12 +1311,14 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider?sslmode=disable"
+      PG_MIGRATION_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18110"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/provider-2/app/placeholder.sh"
@@ -1332,7 +1362,7 @@ services:
     labels:
       lurus.component: provider
       lurus.host: node-2
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   redis-2:
     image: "redis:7.2.17-alpine"
     user: "999:999"

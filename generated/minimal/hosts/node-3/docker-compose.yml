@@ -64,6 +64,8 @@ services:
       PORT: "18120"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/billing-3/app/placeholder.sh"
@@ -107,7 +109,7 @@ services:
     labels:
       lurus.component: billing
       lurus.host: node-3
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   caddy-3:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -163,6 +165,7 @@ services:
       - /etc/clickhouse/start.sh
     environment:
       CLICKHOUSE_ADMIN_PASSWORD: "${CLICKHOUSE_ADMIN_PASSWORD:?run cargo xtask secrets minimal}"
+      CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD: "${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run cargo xtask secrets minimal}"
       CLICKHOUSE_READER_PASSWORD: "${CLICKHOUSE_READER_PASSWORD:?run cargo xtask secrets minimal}"
       CLICKHOUSE_WRITER_PASSWORD: "${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
@@ -204,7 +207,7 @@ services:
     labels:
       lurus.component: clickhouse
       lurus.host: node-3
-      lurus.config: "28a22c19823c720c"
+      lurus.config: "dad8f35e9c78fb32"
   clickhouse-schema:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     user: "101:101"
@@ -241,7 +244,7 @@ services:
     labels:
       lurus.component: clickhouse
       lurus.host: node-3
-      lurus.config: "9029cb92f6312017"
+      lurus.config: "8854b13480cd05e2"
   consul-3:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -398,15 +401,23 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18100"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
-        source: "./config/gateway-5/app/placeholder.sh"
+        source: "./config/gateway-5/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
+      - type: bind
+        source: "./config/gateway-5/configs/config.yaml"
+        target: /app/configs/config.yaml
         read_only: true
         bind:
           create_host_path: false
@@ -450,7 +461,7 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: node-3
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "3abd398f0d79018b"
   gateway-6:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -459,15 +470,23 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18101"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
-        source: "./config/gateway-6/app/placeholder.sh"
+        source: "./config/gateway-6/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
+      - type: bind
+        source: "./config/gateway-6/configs/config.yaml"
+        target: /app/configs/config.yaml
         read_only: true
         bind:
           create_host_path: false
@@ -511,7 +530,7 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: node-3
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "3abd398f0d79018b"
   grafana-1:
     image: "grafana/grafana:12.4.15"
     user: "472:0"
@@ -630,12 +649,15 @@ services:
       - /app/placeholder.sh
     environment:
       CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets minimal}@10.0.2.13:9000/logs"
+      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run cargo xtask secrets minimal}@10.0.2.13:9000/lurus_logs"
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18130"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/log-3/app/placeholder.sh"
@@ -679,7 +701,7 @@ services:
     labels:
       lurus.component: log
       lurus.host: node-3
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   nats-3:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"
@@ -733,7 +755,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-3
-      lurus.config: "bd584a76d5bc6778"
+      lurus.config: "bf81cc9871dec9aa"
   nats-exporter-3:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"
@@ -775,8 +797,11 @@ services:
       NODE_TYPE: slave
       PORT: "3000"
       ROOT_PASSWORD: "${NEW_API_ROOT_PASSWORD:?run cargo xtask secrets minimal}"
+      SESSION_COOKIE_SECURE: "true"
+      SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
       SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run cargo xtask secrets minimal}"
-      SQL_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider?sslmode=disable"
+      SHUTDOWN_TIMEOUT_SECONDS: "300"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider?sslmode=disable"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
@@ -829,6 +854,7 @@ services:
       - start
     volumes:
       - "./config/nginx-3/nginx:/etc/nginx:ro"
+      - /var/tmp
       - type: bind
         source: "./provided/lurus-cn"
         target: /etc/tls/lurus-cn
@@ -966,6 +992,7 @@ services:
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run cargo xtask secrets minimal}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run cargo xtask secrets minimal}"
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
+      USER_PROVIDER_PASSWORD: "${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/pg-3/patroni:/etc/patroni:ro"
       - "./config/pg-3/pgbackrest:/etc/pgbackrest:ro"
@@ -1137,12 +1164,14 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider?sslmode=disable"
+      PG_MIGRATION_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18110"
       REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/provider-3/app/placeholder.sh"
@@ -1186,7 +1215,7 @@ services:
     labels:
       lurus.component: provider
       lurus.host: node-3
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   redis-3:
     image: "redis:7.2.17-alpine"
     user: "999:999"

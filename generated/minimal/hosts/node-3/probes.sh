@@ -46,33 +46,81 @@ echo \"\$answer\"
 exit 1
 ;;
 esac" sh &
-probe nats 'a JetStream request' docker exec lurus-minimal-nats-3-1 sh -c "set -u
-expect() {
-answer=\$(sh /etc/nats/ask.sh app \"\\\$JS.API.\$2\" 2>&1)
-case \$answer in
-*'\"error\":{'*)
-answer=\${answer#*'\"description\":\"'}
-echo \"\$1: \${answer%%'\"'*}\"
-;;
-*\"\$3\"*) ;;
-'{'*) echo \"\$1: no leader\" ;;
-*) echo \"\$1: \$answer\" ;;
-esac
+probe nats 'a JetStream request' docker exec lurus-minimal-nats-3-1 sh -c 'json() {
+program=$1
+shift
+awk '\''
+function token(word,    parent, path) {
+if (word == "}" || word == "]") { depth--; return }
+parent = parents[depth]
+if (value[parent] == "{" && pending == "") { pending = word; return }
+size[parent]++
+key[parent, size[parent]] = pending == "" ? size[parent] : unquoted(pending)
+path = child(parent, size[parent])
+value[path] = word
+pending = ""
+if (word == "{" || word == "[") parents[++depth] = path
 }
-failures=\$(
-expect JetStream STREAM.NAMES '\"total\":' &
+function unquoted(word) { return word ~ /^"/ ? substr(word, 2, length(word) - 2) : word }
+function child(path, n) { return path "." key[path, n] }
+function text(path) { return unquoted(value[path]) }
+BEGIN { RS = "\""; depth = 0 }
+in_string && match($0, /\\+$/) && RLENGTH % 2 { string = string $0 "\""; next }
+in_string { token("\"" string $0 "\""); string = ""; in_string = 0; next }
+{
+gsub(/[][{}]/, " & ")
+gsub(/[:,\r]/, " ")
+for (column = 1; column <= NF; column++) token($column)
+in_string = 1
+}
+END { if (depth) exit 1 }
+'\''"$program" "$@" -
+}
+field() {
+printf '\''%s\n'\'' "$2" | json '\''END { print text(".1." wanted) }'\'' "wanted=$1"
+}
+list_streams() {
+offset=0
+while [ "$offset" != end ]; do
+page=$(sh /etc/nats/ask.sh app '\''$JS.API.STREAM.LIST'\'' "{\"offset\":$offset}")
+offset=$(printf '\''%s\n'\'' "$page" | json '\''END {
+if (value[".1.total"] == "" || size[".1.error"]) { print text(".1.error.description"); exit 1 }
+if (size[".1.missing"]) { print text(".1.missing.1") " is offline"; exit 1 }
+seen = value[".1.offset"] + size[".1.streams"]
+print (size[".1.streams"] && seen < value[".1.total"] + 0 ? seen : "end")
+}'\'') || {
+printf '\''some streams are unavailable: %.300s\n'\'' "${offset:-$page}" >&2
+return 1
+}
+printf '\''%s\n'\'' "$page"
+done
+}
+set -u
+expect() {
+if ! answer=$(sh /etc/nats/ask.sh app "\$JS.API.$2" 2>&1); then
+echo "$1: $answer"
+return
+fi
+printf '\''%s\n'\'' "$answer" | json '\''END {
+if (size[".1.error"]) print who ": " text(".1.error.description")
+else if (value[".1." wanted] == "") print who ": the answer has no " wanted
+else if (size[".1.cluster"] && text(".1.cluster.leader") == "") print who ": no leader"
+}'\'' "who=$1" "wanted=$3" || echo "$1: the answer is incomplete"
+}
+failures=$(
+expect JetStream STREAM.NAMES total &
 for stream; do
-expect \"stream \$stream\" \"STREAM.INFO.\$stream\" '\"leader\":\"' &
+expect "stream $stream" "STREAM.INFO.$stream" state &
 done
 wait
 )
-[ -n \"\$failures\" ] || exit 0
-echo \"\$failures\" | sort
-exit 1" sh USAGE EVENTS &
+[ -n "$failures" ] || exit 0
+echo "$failures" | sort
+exit 1' sh USAGE EVENTS &
 probe nginx 'a request to api.lurus.cn' sh -c 'status=$(curl -sSkg -m 6 --noproxy "*" -o /dev/null -w "%{http_code}" "$@"); echo "status $status"; case $status in [1-4]*) ;; *) exit 1 ;; esac' sh --connect-to ::10.0.0.13:443 https://api.lurus.cn/api/status &
 probe nginx 'a request to api.lurus.cn through 10.0.0.100' sh -c 'status=$(curl -sSkg -m 6 --noproxy "*" -o /dev/null -w "%{http_code}" "$@"); echo "status $status"; case $status in [1-4]*) ;; *) exit 1 ;; esac' sh --connect-to ::10.0.0.100:443 https://api.lurus.cn/api/status &
-probe nginx 'a request to ai.lurus.cn' sh -c 'status=$(curl -sSkg -m 6 --noproxy "*" -o /dev/null -w "%{http_code}" "$@"); echo "status $status"; case $status in [1-4]*) ;; *) exit 1 ;; esac' sh --connect-to ::10.0.0.13:443 https://ai.lurus.cn/v1/ &
-probe nginx 'a request to ai.lurus.cn through 10.0.0.100' sh -c 'status=$(curl -sSkg -m 6 --noproxy "*" -o /dev/null -w "%{http_code}" "$@"); echo "status $status"; case $status in [1-4]*) ;; *) exit 1 ;; esac' sh --connect-to ::10.0.0.100:443 https://ai.lurus.cn/v1/ &
+probe nginx 'a request to ai.lurus.cn' sh -c 'status=$(curl -sSkg -m 6 --noproxy "*" -o /dev/null -w "%{http_code}" "$@"); echo "status $status"; case $status in [1-4]*) ;; *) exit 1 ;; esac' sh --connect-to ::10.0.0.13:443 https://ai.lurus.cn/ &
+probe nginx 'a request to ai.lurus.cn through 10.0.0.100' sh -c 'status=$(curl -sSkg -m 6 --noproxy "*" -o /dev/null -w "%{http_code}" "$@"); echo "status $status"; case $status in [1-4]*) ;; *) exit 1 ;; esac' sh --connect-to ::10.0.0.100:443 https://ai.lurus.cn/ &
 probe pg 'a write through haproxy' docker exec lurus-minimal-pg-3-1 sh /etc/patroni/probe.sh 10.0.1.13:5000 lurus lurus_billing ROLE_APP_PASSWORD &
 probe pg 'a write through pgbouncer' docker exec lurus-minimal-pg-3-1 sh /etc/patroni/probe.sh 10.0.1.13:6432 lurus lurus_billing ROLE_APP_PASSWORD &
 probe redis 'a write to each shard' docker exec lurus-minimal-redis-3-1 sh -c 'set -eu

@@ -114,6 +114,8 @@ spec:
                     secretKeyRef:
                       name: variables
                       key: BACKUPS_LINK
+                - name: NATS_DESCRIBED
+                  value: "USAGE:name,subjects,storage,num_replicas,max_bytes EVENTS:name,subjects,storage,num_replicas,max_bytes"
                 - name: NATS_PASSWORD
                   valueFrom:
                     secretKeyRef:

@@ -700,7 +700,7 @@ data:
 
 
     def compare(site, keepers):
-        """A line for each difference. What follows a tab is a command that fixes it."""
+        """A line for each difference. None has a command after a tab, because these backups may be the last copy of their data."""
         owner.claim(site)
         keepers[0].check()
         for name, store in site["stores"].items():
@@ -712,10 +712,10 @@ data:
         for name in left(site, keepers):
             if is_still_needed(site, name):
                 continue
-            print(f"{name} has backups but is no longer backed up\tpython3 {HERE}/backups.py forget {name}")
+            print(f"{name} has backups but is no longer backed up: once nobody needs them, delete them in the repository with `python3 {HERE}/backups.py forget {name}`")
         for folder in sorted(os.listdir(VOLUME)):
             if f"{VOLUME}/{folder}".startswith(ASIDE):
-                print(f"{folder} holds backups that were set aside: delete it once nobody needs them\trm -r {VOLUME}/{folder}")
+                print(f"{folder} holds backups that were set aside: once nobody needs them, delete {VOLUME}/{folder} in the repository")
 
 
     def forget(site, keepers, name):
@@ -1353,7 +1353,8 @@ data:
     messages keeps them, and gets those that it lacks.
 
     Reads NATS_SERVERS (HOST:PORT, joined by commas), NATS_USER, NATS_PASSWORD, and NATS_STREAMS: the streams that a
-    backup must contain, joined by commas. For TLS also NATS_AUTHORITY, a file. The last line is the number of messages
+    backup must contain, joined by commas. NATS_DESCRIBED has a word STREAM:SETTING,… with the settings that the description
+    decides. For TLS also NATS_AUTHORITY, a file. The last line is the number of messages
     that a restore must contain.
     """
 
@@ -1399,7 +1400,7 @@ data:
                 raise ConnectionError(why)
             self.socket.settimeout(PATIENCE)
             self.lines = self.socket.makefile("rb")
-            self.lines.readline()  # what the server says about itself
+            self.greeting = self.lines.readline()
             if authority:
                 self.socket = ssl.create_default_context(cafile=authority).wrap_socket(self.socket, server_hostname=host.strip("[]"))
                 self.lines = self.socket.makefile("rb")
@@ -1671,11 +1672,23 @@ data:
             else:
                 if name in here:
                     nats.ask(f"STREAM.DELETE.{name}")
-                    about["config"] = here[name]["config"]
-                put = nats.load(name, about["config"], about["state"])["messages"]
+                config = restored_config(nats, about["config"], here.get(name))
+                put = nats.load(name, config, about["state"])["messages"]
                 print(f"{name} is restored", file=sys.stderr)
             things += put
         return things
+
+
+    def restored_config(nats, saved, empty):
+        """The settings of a restored stream: today's where somebody has chosen them, and else those of the backup."""
+        described = dict(word.split(":") for word in os.environ.get("NATS_DESCRIBED", "").split())
+        if not empty:
+            is_clustered = json.loads(nats.greeting.removeprefix(b"INFO")).get("cluster")
+            return saved if is_clustered else saved | {"num_replicas": 1, "placement": None}
+        if saved["name"] not in described:
+            return empty["config"]
+        keys = described[saved["name"]].split(",")
+        return saved | {key: value for key, value in empty["config"].items() if key in keys}
 
 
     def check_missing(config):
@@ -3182,7 +3195,7 @@ spec:
         app.kubernetes.io/part-of: backups
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "47eec652a9812505"
+        lurus/config: "88173b2aa7357927"
         lurus/recipe: "ef82d5b8ad16eeff"
     spec:
       serviceAccountName: backups

@@ -49,6 +49,7 @@ data:
       sleep 2
     done
     ask 'CREATE DATABASE IF NOT EXISTS logs'
+    ask 'CREATE DATABASE IF NOT EXISTS "lurus_logs"'
     ask 'CREATE TABLE IF NOT EXISTS logs.events
     (
         time DateTime,
@@ -71,7 +72,7 @@ data:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: clickhouse-schema-d913e539
+  name: clickhouse-schema-7cf7e8db
   namespace: lurus-minimal
   labels:
     app.kubernetes.io/name: clickhouse-schema
@@ -90,7 +91,7 @@ spec:
         app.kubernetes.io/part-of: monitoring
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "a579be48ed6b2e69"
+        lurus/config: "e2a8448c21daa7b5"
     spec:
       serviceAccountName: clickhouse-schema
       automountServiceAccountToken: false

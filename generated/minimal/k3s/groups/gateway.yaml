@@ -24,12 +24,12 @@ metadata:
     app.kubernetes.io/part-of: app-cluster
     app.kubernetes.io/managed-by: lurus
 data:
-  app.placeholder.sh: |
+  app-f53b52ad.placeholder.sh: |
     #!/bin/sh
     # Runs in place of an application that has no image yet. It starts BusyBox's web server, which runs this file again for each request.
     set -eu
     if [ -z "${REQUEST_METHOD:-}" ]; then
-        mkdir -p /tmp/www/cgi-bin /tmp/www/v1 /tmp/www/metrics
+        mkdir -p /tmp/www/cgi-bin /tmp/www/v1/upstreams /tmp/www/v1beta /tmp/www/metrics
         echo ok > /tmp/www/health
         # This program answers for each directory without an index.html.
         cat "$0" > /tmp/www/cgi-bin/index.cgi
@@ -37,8 +37,20 @@ data:
         exec busybox httpd -f -p "$PORT" -h /tmp/www
     fi
 
+    # Calls provider and billing at the addresses in the gateway's configuration file.
+    upstreams() {
+        status='200 OK' lines=
+        for service in provider billing; do
+            url=$(sed -n "/^$service:/,/endpoint:/s/.*endpoint: \"\(.*\)\"/\1/p" /app/configs/config.yaml)
+            answer=$(timeout 5 wget -q -O - "$url/health" 2>&1) || status='502 Bad Gateway'
+            lines="$lines$service: ${answer:-no answer}\n"
+        done
+        printf 'Status: %s\r\nContent-Type: text/plain\r\n\r\n%b' "$status" "$lines"
+    }
+
     case "$REQUEST_METHOD $REQUEST_URI" in
         'GET /metrics/'*) printf 'Content-Type: text/plain; version=0.0.4\r\n\r\nplaceholder_info 1\n' ;;
+        'GET /v1/upstreams/') upstreams ;;
         'GET '*) printf 'Content-Type: text/plain\r\n\r\nIt runs.\n' ;;
         'POST '*)
             # A stream of events, as from a model.
@@ -51,6 +63,31 @@ data:
             ;;
         *) printf 'Status: 405 Method Not Allowed\r\n\r\n' ;;
     esac
+  configs.config.yaml: |
+    # Lurus fills in the addresses of the two services. The gateway itself expands environment variables.
+    server:
+      mode: production
+      http:
+        addr: ":${PORT}"
+        # Longer than its proxies keep an idle connection.
+        idle_timeout: 180s
+    proxy:
+      request_timeout: 300s
+    provider:
+      endpoint: "http://provider-any.lurus-minimal.svc.cluster.local:18110"
+    billing:
+      enabled: true
+      endpoint: "http://billing-any.lurus-minimal.svc.cluster.local:18120"
+    log:
+      enabled: true
+    nats:
+      url: "${NATS_URL}"
+      subjects:
+        billing_usage: billing.usage
+        log_write: log.write
+    features:
+      billing_check: true
+      async_logging: true
 ---
 apiVersion: v1
 kind: Service
@@ -124,7 +161,7 @@ spec:
         app.kubernetes.io/part-of: app-cluster
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "5e4439a2556a625e"
+        lurus/config: "817a788842a3f771"
     spec:
       serviceAccountName: gateway
       automountServiceAccountToken: false
@@ -184,17 +221,17 @@ spec:
                 secretKeyRef:
                   name: variables
                   key: NATS_APP_PASSWORD
-            - name: LURUS_SECRET_PG_APP_PASSWORD
+            - name: LURUS_SECRET_PG_USER_PROVIDER_PASSWORD
               valueFrom:
                 secretKeyRef:
                   name: variables
-                  key: PG_APP_PASSWORD
+                  key: PG_USER_PROVIDER_PASSWORD
             - name: NATS_URL
               value: "nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-1.nats.lurus-minimal.svc.cluster.local:4222,nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-2.nats.lurus-minimal.svc.cluster.local:4222,nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-3.nats.lurus-minimal.svc.cluster.local:4222"
             - name: PG_DSN
-              value: "postgresql://lurus:$(LURUS_SECRET_PG_APP_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider?sslmode=disable"
+              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider?sslmode=disable"
             - name: PG_REPLICA_DSN
-              value: "postgresql://lurus:$(LURUS_SECRET_PG_APP_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider_ro?sslmode=disable"
+              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider_ro?sslmode=disable"
             - name: PORT
               value: "18100"
             - name: REDIS_ADDRS
@@ -204,6 +241,10 @@ spec:
                 secretKeyRef:
                   name: variables
                   key: REDIS_PASSWORD
+            - name: REDIS_TLS
+              value: "false"
+            - name: SSL_CERT_FILE
+              value: ""
           ports:
             - name: http
               containerPort: 18100
@@ -254,13 +295,23 @@ spec:
               readOnly: true
               subPath: placeholder.sh
               mountPath: /app/placeholder.sh
+            - name: config-1
+              readOnly: true
+              subPath: config.yaml
+              mountPath: /app/configs/config.yaml
       volumes:
         - name: config-0
           configMap:
             name: gateway-config
             items:
-              - key: app.placeholder.sh
+              - key: app-f53b52ad.placeholder.sh
                 path: placeholder.sh
+        - name: config-1
+          configMap:
+            name: gateway-config
+            items:
+              - key: configs.config.yaml
+                path: config.yaml
         - name: scratch-0
           emptyDir:
             medium: Memory
@@ -327,6 +378,14 @@ spec:
     - to:
         - podSelector:
             matchLabels:
+              app.kubernetes.io/name: billing
+              app.kubernetes.io/instance: minimal
+      ports:
+        - protocol: TCP
+          port: http
+    - to:
+        - podSelector:
+            matchLabels:
               app.kubernetes.io/name: nats
               app.kubernetes.io/instance: minimal
       ports:
@@ -340,6 +399,14 @@ spec:
       ports:
         - protocol: TCP
           port: sql
+    - to:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: provider
+              app.kubernetes.io/instance: minimal
+      ports:
+        - protocol: TCP
+          port: http
     - to:
         - podSelector:
             matchLabels:

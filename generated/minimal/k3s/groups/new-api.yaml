@@ -138,11 +138,11 @@ spec:
           args:
             - "--log-dir="
           env:
-            - name: LURUS_SECRET_PG_APP_PASSWORD
+            - name: LURUS_SECRET_PG_USER_PROVIDER_PASSWORD
               valueFrom:
                 secretKeyRef:
                   name: variables
-                  key: PG_APP_PASSWORD
+                  key: PG_USER_PROVIDER_PASSWORD
             - name: CRYPTO_SECRET
               valueFrom:
                 secretKeyRef:
@@ -159,13 +159,19 @@ spec:
                 secretKeyRef:
                   name: variables
                   key: NEW_API_ROOT_PASSWORD
+            - name: SESSION_COOKIE_SECURE
+              value: "true"
+            - name: SESSION_COOKIE_TRUSTED_URL
+              value: "https://api.lurus.cn"
             - name: SESSION_SECRET
               valueFrom:
                 secretKeyRef:
                   name: variables
                   key: NEW_API_SESSION_SECRET
+            - name: SHUTDOWN_TIMEOUT_SECONDS
+              value: "300"
             - name: SQL_DSN
-              value: "postgresql://lurus:$(LURUS_SECRET_PG_APP_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider?sslmode=disable"
+              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider?sslmode=disable"
             - name: SQL_MAX_IDLE_CONNS
               value: "10"
             - name: SQL_MAX_OPEN_CONNS
@@ -295,11 +301,11 @@ spec:
           args:
             - "--log-dir="
           env:
-            - name: LURUS_SECRET_PG_APP_PASSWORD
+            - name: LURUS_SECRET_PG_USER_PROVIDER_PASSWORD
               valueFrom:
                 secretKeyRef:
                   name: variables
-                  key: PG_APP_PASSWORD
+                  key: PG_USER_PROVIDER_PASSWORD
             - name: CRYPTO_SECRET
               valueFrom:
                 secretKeyRef:
@@ -316,13 +322,19 @@ spec:
                 secretKeyRef:
                   name: variables
                   key: NEW_API_ROOT_PASSWORD
+            - name: SESSION_COOKIE_SECURE
+              value: "true"
+            - name: SESSION_COOKIE_TRUSTED_URL
+              value: "https://api.lurus.cn"
             - name: SESSION_SECRET
               valueFrom:
                 secretKeyRef:
                   name: variables
                   key: NEW_API_SESSION_SECRET
+            - name: SHUTDOWN_TIMEOUT_SECONDS
+              value: "300"
             - name: SQL_DSN
-              value: "postgresql://lurus:$(LURUS_SECRET_PG_APP_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider?sslmode=disable"
+              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider?sslmode=disable"
             - name: SQL_MAX_IDLE_CONNS
               value: "10"
             - name: SQL_MAX_OPEN_CONNS

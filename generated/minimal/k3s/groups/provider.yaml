@@ -29,7 +29,7 @@ data:
     # Runs in place of an application that has no image yet. It starts BusyBox's web server, which runs this file again for each request.
     set -eu
     if [ -z "${REQUEST_METHOD:-}" ]; then
-        mkdir -p /tmp/www/cgi-bin /tmp/www/v1 /tmp/www/metrics
+        mkdir -p /tmp/www/cgi-bin /tmp/www/v1/upstreams /tmp/www/v1beta /tmp/www/metrics
         echo ok > /tmp/www/health
         # This program answers for each directory without an index.html.
         cat "$0" > /tmp/www/cgi-bin/index.cgi
@@ -37,8 +37,20 @@ data:
         exec busybox httpd -f -p "$PORT" -h /tmp/www
     fi
 
+    # Calls provider and billing at the addresses in the gateway's configuration file.
+    upstreams() {
+        status='200 OK' lines=
+        for service in provider billing; do
+            url=$(sed -n "/^$service:/,/endpoint:/s/.*endpoint: \"\(.*\)\"/\1/p" /app/configs/config.yaml)
+            answer=$(timeout 5 wget -q -O - "$url/health" 2>&1) || status='502 Bad Gateway'
+            lines="$lines$service: ${answer:-no answer}\n"
+        done
+        printf 'Status: %s\r\nContent-Type: text/plain\r\n\r\n%b' "$status" "$lines"
+    }
+
     case "$REQUEST_METHOD $REQUEST_URI" in
         'GET /metrics/'*) printf 'Content-Type: text/plain; version=0.0.4\r\n\r\nplaceholder_info 1\n' ;;
+        'GET /v1/upstreams/') upstreams ;;
         'GET '*) printf 'Content-Type: text/plain\r\n\r\nIt runs.\n' ;;
         'POST '*)
             # A stream of events, as from a model.
@@ -66,6 +78,26 @@ metadata:
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: provider
+    app.kubernetes.io/instance: minimal
+  ports:
+    - name: http
+      port: 18110
+      targetPort: http
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: provider-any
+  namespace: lurus-minimal
+  labels:
+    app.kubernetes.io/name: provider
+    app.kubernetes.io/instance: minimal
+    app.kubernetes.io/component: provider
+    app.kubernetes.io/part-of: app-cluster
+    app.kubernetes.io/managed-by: lurus
+spec:
   selector:
     app.kubernetes.io/name: provider
     app.kubernetes.io/instance: minimal
@@ -104,7 +136,7 @@ spec:
         app.kubernetes.io/part-of: app-cluster
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "5e4439a2556a625e"
+        lurus/config: "b4f1c50b91d77b0d"
     spec:
       serviceAccountName: provider
       automountServiceAccountToken: false
@@ -163,19 +195,19 @@ spec:
                 secretKeyRef:
                   name: variables
                   key: NATS_APP_PASSWORD
-            - name: LURUS_SECRET_PG_APP_PASSWORD
+            - name: LURUS_SECRET_PG_USER_PROVIDER_PASSWORD
               valueFrom:
                 secretKeyRef:
                   name: variables
-                  key: PG_APP_PASSWORD
+                  key: PG_USER_PROVIDER_PASSWORD
             - name: NATS_URL
               value: "nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-1.nats.lurus-minimal.svc.cluster.local:4222,nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-2.nats.lurus-minimal.svc.cluster.local:4222,nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-3.nats.lurus-minimal.svc.cluster.local:4222"
             - name: PG_DSN
-              value: "postgresql://lurus:$(LURUS_SECRET_PG_APP_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider?sslmode=disable"
+              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider?sslmode=disable"
             - name: PG_MIGRATION_DSN
-              value: "postgresql://lurus:$(LURUS_SECRET_PG_APP_PASSWORD)@minimal-pg.lurus-minimal.svc.cluster.local:5432/lurus_provider?sslmode=disable"
+              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@minimal-pg.lurus-minimal.svc.cluster.local:5432/lurus_provider?sslmode=disable"
             - name: PG_REPLICA_DSN
-              value: "postgresql://lurus:$(LURUS_SECRET_PG_APP_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider_ro?sslmode=disable"
+              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider_ro?sslmode=disable"
             - name: PORT
               value: "18110"
             - name: REDIS_ADDRS
@@ -185,6 +217,10 @@ spec:
                 secretKeyRef:
                   name: variables
                   key: REDIS_PASSWORD
+            - name: REDIS_TLS
+              value: "false"
+            - name: SSL_CERT_FILE
+              value: ""
           ports:
             - name: http
               containerPort: 18110
@@ -282,6 +318,10 @@ spec:
     - Egress
   ingress:
     - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: gateway
+              app.kubernetes.io/instance: minimal
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: prometheus

@@ -29,7 +29,7 @@ data:
     # Runs in place of an application that has no image yet. It starts BusyBox's web server, which runs this file again for each request.
     set -eu
     if [ -z "${REQUEST_METHOD:-}" ]; then
-        mkdir -p /tmp/www/cgi-bin /tmp/www/v1 /tmp/www/metrics
+        mkdir -p /tmp/www/cgi-bin /tmp/www/v1/upstreams /tmp/www/v1beta /tmp/www/metrics
         echo ok > /tmp/www/health
         # This program answers for each directory without an index.html.
         cat "$0" > /tmp/www/cgi-bin/index.cgi
@@ -37,8 +37,20 @@ data:
         exec busybox httpd -f -p "$PORT" -h /tmp/www
     fi
 
+    # Calls provider and billing at the addresses in the gateway's configuration file.
+    upstreams() {
+        status='200 OK' lines=
+        for service in provider billing; do
+            url=$(sed -n "/^$service:/,/endpoint:/s/.*endpoint: \"\(.*\)\"/\1/p" /app/configs/config.yaml)
+            answer=$(timeout 5 wget -q -O - "$url/health" 2>&1) || status='502 Bad Gateway'
+            lines="$lines$service: ${answer:-no answer}\n"
+        done
+        printf 'Status: %s\r\nContent-Type: text/plain\r\n\r\n%b' "$status" "$lines"
+    }
+
     case "$REQUEST_METHOD $REQUEST_URI" in
         'GET /metrics/'*) printf 'Content-Type: text/plain; version=0.0.4\r\n\r\nplaceholder_info 1\n' ;;
+        'GET /v1/upstreams/') upstreams ;;
         'GET '*) printf 'Content-Type: text/plain\r\n\r\nIt runs.\n' ;;
         'POST '*)
             # A stream of events, as from a model.
@@ -104,7 +116,7 @@ spec:
         app.kubernetes.io/part-of: app-cluster
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "5e4439a2556a625e"
+        lurus/config: "b4f1c50b91d77b0d"
     spec:
       serviceAccountName: sync
       automountServiceAccountToken: false
@@ -145,17 +157,17 @@ spec:
                 secretKeyRef:
                   name: variables
                   key: NATS_APP_PASSWORD
-            - name: LURUS_SECRET_PG_APP_PASSWORD
+            - name: LURUS_SECRET_PG_USER_PROVIDER_PASSWORD
               valueFrom:
                 secretKeyRef:
                   name: variables
-                  key: PG_APP_PASSWORD
+                  key: PG_USER_PROVIDER_PASSWORD
             - name: NATS_URL
               value: "nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-1.nats.lurus-minimal.svc.cluster.local:4222,nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-2.nats.lurus-minimal.svc.cluster.local:4222,nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-3.nats.lurus-minimal.svc.cluster.local:4222"
             - name: PG_DSN
-              value: "postgresql://lurus:$(LURUS_SECRET_PG_APP_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider?sslmode=disable"
+              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider?sslmode=disable"
             - name: PG_REPLICA_DSN
-              value: "postgresql://lurus:$(LURUS_SECRET_PG_APP_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider_ro?sslmode=disable"
+              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider_ro?sslmode=disable"
             - name: PORT
               value: "18140"
             - name: REDIS_ADDRS
@@ -165,6 +177,10 @@ spec:
                 secretKeyRef:
                   name: variables
                   key: REDIS_PASSWORD
+            - name: REDIS_TLS
+              value: "false"
+            - name: SSL_CERT_FILE
+              value: ""
           ports:
             - name: http
               containerPort: 18140

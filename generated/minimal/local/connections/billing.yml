@@ -4,6 +4,7 @@ database:
   primary_dsn: "postgresql://lurus:${PG_APP_PASSWORD}@pgbouncer-1:6432/lurus_billing?sslmode=disable"
   replica_dsn: "postgresql://lurus:${PG_APP_PASSWORD}@pgbouncer-1:6432/lurus_billing_ro?sslmode=disable"
 nats:
+  authority: ""
   url: "nats://app:${NATS_APP_PASSWORD}@nats-1:4222,nats://app:${NATS_APP_PASSWORD}@nats-2:4222,nats://app:${NATS_APP_PASSWORD}@nats-3:4222"
 redis:
   addresses:
@@ -14,3 +15,4 @@ redis:
     - "redis-5:7005"
     - "redis-6:7006"
   password: "${REDIS_PASSWORD}"
+  tls: "false"

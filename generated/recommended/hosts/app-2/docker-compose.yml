@@ -15,6 +15,8 @@ services:
       PORT: "18120"
       REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/billing-2/app/placeholder.sh"
@@ -58,7 +60,7 @@ services:
     labels:
       lurus.component: billing
       lurus.host: app-2
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   caddy-2:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -162,15 +164,23 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.21:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.22:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.23:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18100"
       REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
-        source: "./config/gateway-3/app/placeholder.sh"
+        source: "./config/gateway-3/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
+      - type: bind
+        source: "./config/gateway-3/configs/config.yaml"
+        target: /app/configs/config.yaml
         read_only: true
         bind:
           create_host_path: false
@@ -214,7 +224,7 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: app-2
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "e46f6bac5efd5fb5"
   gateway-4:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -223,15 +233,23 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.21:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.22:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.23:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18101"
       REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
-        source: "./config/gateway-4/app/placeholder.sh"
+        source: "./config/gateway-4/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
+        read_only: true
+        bind:
+          create_host_path: false
+      - type: bind
+        source: "./config/gateway-4/configs/config.yaml"
+        target: /app/configs/config.yaml
         read_only: true
         bind:
           create_host_path: false
@@ -275,7 +293,7 @@ services:
     labels:
       lurus.component: gateway
       lurus.host: app-2
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "e46f6bac5efd5fb5"
   haproxy-2:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -333,12 +351,15 @@ services:
       - /app/placeholder.sh
     environment:
       CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets recommended}@10.0.2.52:9000/logs"
+      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run cargo xtask secrets recommended}@10.0.2.52:9000/lurus_logs"
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.21:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.22:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.23:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18130"
       REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/log-2/app/placeholder.sh"
@@ -382,7 +403,7 @@ services:
     labels:
       lurus.component: log
       lurus.host: app-2
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
   new-api-2:
     image: "calciumion/new-api:v1.0.0-rc.51"
     user: "1000:1000"
@@ -394,8 +415,11 @@ services:
       NODE_TYPE: slave
       PORT: "3000"
       ROOT_PASSWORD: "${NEW_API_ROOT_PASSWORD:?run cargo xtask secrets recommended}"
+      SESSION_COOKIE_SECURE: "true"
+      SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
       SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run cargo xtask secrets recommended}"
-      SQL_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider?sslmode=disable"
+      SHUTDOWN_TIMEOUT_SECONDS: "300"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider?sslmode=disable"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
@@ -448,6 +472,7 @@ services:
       - start
     volumes:
       - "./config/nginx-2/nginx:/etc/nginx:ro"
+      - /var/tmp
       - type: bind
         source: "./provided/lurus-cn"
         target: /etc/tls/lurus-cn
@@ -643,12 +668,14 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.21:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.22:4222,nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.23:4222"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider?sslmode=disable"
+      PG_MIGRATION_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.42:6432/lurus_provider_ro?sslmode=disable"
       PORT: "18110"
       REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
+      REDIS_TLS: "false"
+      SSL_CERT_FILE: ""
     volumes:
       - type: bind
         source: "./config/provider-2/app/placeholder.sh"
@@ -692,6 +719,6 @@ services:
     labels:
       lurus.component: provider
       lurus.host: app-2
-      lurus.config: "9f5de10f3d130ed8"
+      lurus.config: "df2125d1eb311d62"
 volumes:
   consul-agents-app-2-data: {}

@@ -25,6 +25,6 @@ holds() {
 holds 10.0.0.100
 probe nginx 'a request to api.lurus.cn' sh -c 'status=$(curl -sSkg -m 6 --noproxy "*" -o /dev/null -w "%{http_code}" "$@"); echo "status $status"; case $status in [1-4]*) ;; *) exit 1 ;; esac' sh --connect-to ::10.0.0.13:443 https://api.lurus.cn/api/status &
 probe nginx 'a request to api.lurus.cn through 10.0.0.100' sh -c 'status=$(curl -sSkg -m 6 --noproxy "*" -o /dev/null -w "%{http_code}" "$@"); echo "status $status"; case $status in [1-4]*) ;; *) exit 1 ;; esac' sh --connect-to ::10.0.0.100:443 https://api.lurus.cn/api/status &
-probe nginx 'a request to ai.lurus.cn' sh -c 'status=$(curl -sSkg -m 6 --noproxy "*" -o /dev/null -w "%{http_code}" "$@"); echo "status $status"; case $status in [1-4]*) ;; *) exit 1 ;; esac' sh --connect-to ::10.0.0.13:443 https://ai.lurus.cn/v1/ &
-probe nginx 'a request to ai.lurus.cn through 10.0.0.100' sh -c 'status=$(curl -sSkg -m 6 --noproxy "*" -o /dev/null -w "%{http_code}" "$@"); echo "status $status"; case $status in [1-4]*) ;; *) exit 1 ;; esac' sh --connect-to ::10.0.0.100:443 https://ai.lurus.cn/v1/ &
+probe nginx 'a request to ai.lurus.cn' sh -c 'status=$(curl -sSkg -m 6 --noproxy "*" -o /dev/null -w "%{http_code}" "$@"); echo "status $status"; case $status in [1-4]*) ;; *) exit 1 ;; esac' sh --connect-to ::10.0.0.13:443 https://ai.lurus.cn/ &
+probe nginx 'a request to ai.lurus.cn through 10.0.0.100' sh -c 'status=$(curl -sSkg -m 6 --noproxy "*" -o /dev/null -w "%{http_code}" "$@"); echo "status $status"; case $status in [1-4]*) ;; *) exit 1 ;; esac' sh --connect-to ::10.0.0.100:443 https://ai.lurus.cn/ &
 wait

@@ -102,7 +102,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: mon-1
-      lurus.config: "daa96b96bd507e89"
+      lurus.config: "c567af6e3e254bcf"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     pull_policy: never
@@ -115,6 +115,7 @@ services:
     environment:
       LINK_ADDRESS: "10.0.1.51"
       LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets recommended}"
+      NATS_DESCRIBED: "USAGE:name,subjects,storage,num_replicas,max_bytes EVENTS:name,subjects,storage,num_replicas,max_bytes"
       NATS_PASSWORD: "${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}"
       NATS_SERVERS: "10.0.1.21:4222,10.0.1.22:4222,10.0.1.23:4222"
       NATS_STREAMS: "USAGE,EVENTS"
@@ -157,6 +158,7 @@ services:
     environment:
       LINK_ADDRESS: "10.0.1.51"
       LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets recommended}"
+      NATS_DESCRIBED: "USAGE:name,subjects,storage,num_replicas,max_bytes EVENTS:name,subjects,storage,num_replicas,max_bytes"
       NATS_PASSWORD: "${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}"
       NATS_SERVERS: "10.0.1.21:4222,10.0.1.22:4222,10.0.1.23:4222"
       NATS_STREAMS: "USAGE,EVENTS"

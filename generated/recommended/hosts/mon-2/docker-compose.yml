@@ -57,6 +57,7 @@ services:
       - /etc/clickhouse/start.sh
     environment:
       CLICKHOUSE_ADMIN_PASSWORD: "${CLICKHOUSE_ADMIN_PASSWORD:?run cargo xtask secrets recommended}"
+      CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD: "${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run cargo xtask secrets recommended}"
       CLICKHOUSE_READER_PASSWORD: "${CLICKHOUSE_READER_PASSWORD:?run cargo xtask secrets recommended}"
       CLICKHOUSE_WRITER_PASSWORD: "${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets recommended}"
     volumes:
@@ -98,7 +99,7 @@ services:
     labels:
       lurus.component: clickhouse
       lurus.host: mon-2
-      lurus.config: "7b7180db2b3f9e40"
+      lurus.config: "292be38d6bafdace"
   clickhouse-schema:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     user: "101:101"
@@ -135,7 +136,7 @@ services:
     labels:
       lurus.component: clickhouse
       lurus.host: mon-2
-      lurus.config: "e9d2c60a7d3792c0"
+      lurus.config: "ed7604ebe0bd7590"
   consul-agents-mon-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"

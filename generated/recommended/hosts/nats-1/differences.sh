@@ -89,60 +89,150 @@ find recommended/system -type f | sort | while IFS= read -r file; do
     cmp -s "$file" "$path" || grep -qsxF "$path" /opt/lurus/recommended.state/left-alone || echo "$path differs from the committed one"
 done
 
-said=$(timeout 60 docker compose -p lurus-recommended exec -T nats-1 sh -c "# Compares the streams of a server with those of the description. Prints one line per difference, then a tab and the fix.
-# For each described stream it is given the name, the configuration, each setting as the server prints it, and an empty word.
-set -u
-
-differs() { # WHAT ACTION NAME [CONFIGURATION]
-  printf \"stream %s %s\\tsh /etc/nats/ask.sh app '\\\$JS.API.STREAM.%s.%s'%s\\n\" \"\$3\" \"\$1\" \"\$2\" \"\$3\" \"\${4:+ '\$4'}\" |
-    sed 's/\\\\u003e/>/g'
+said=$(timeout 60 docker compose -p lurus-recommended exec -T nats-1 sh -c 'json() {
+program=$1
+shift
+awk '\''
+function token(word,    parent, path) {
+if (word == "}" || word == "]") { depth--; return }
+parent = parents[depth]
+if (value[parent] == "{" && pending == "") { pending = word; return }
+size[parent]++
+key[parent, size[parent]] = pending == "" ? size[parent] : unquoted(pending)
+path = child(parent, size[parent])
+value[path] = word
+pending = ""
+if (word == "{" || word == "[") parents[++depth] = path
 }
-
-answer=\$(sh /etc/nats/ask.sh app '\$JS.API.STREAM.LIST')
-complete=no
-case \$answer in
-# An error, as without a quorum, comes with an empty list.
-*'\"missing\":['* | *'\"error\":{'*) ;;
-*'\"streams\":['*) complete=yes ;;
-esac
-if [ \$complete = no ]; then
-  printf 'some streams are unavailable: %.300s\\n' \"\$answer\" >&2
-  exit 1
-fi
-# The configuration of each stream, on a line of its own.
-there=\$(printf '%s\\n' \"\$answer\" | sed 's/{\"config\":{/\\n&/g' | sed -n 's/^{\"config\":\\(.*\\),\"created\":.*/\\1/p')
-
-described=' '
-while [ \$# -gt 0 ]; do
-  name=\$1 configuration=\$2
-  shift 2
-  described=\"\$described\$name \"
-  own=\$(printf '%s\\n' \"\$there\" | grep \"^{\\\"name\\\":\\\"\$name\\\",\")
-  [ -n \"\$own\" ] || differs 'is not there' CREATE \"\$name\" \"\$configuration\"
-  while [ -n \"\$1\" ]; do
-    case \$own in
-    '' | *\"\$1\",* | *\"\$1}\"*) ;;
-    *)
-      key=\${1%%:*}
-      now=\$(printf '%s\\n' \"\$own\" | sed -n \"s/.*\$key:\\(\\[[^]]*\\]\\|[^,}]*\\).*/\\1/p\")
-      differs \"has \$key \${now:-unset} instead of \${1#*:}\" UPDATE \"\$name\" \"\$configuration\"
-      ;;
-    esac
-    shift
-  done
-  shift
+function unquoted(word) { return word ~ /^"/ ? substr(word, 2, length(word) - 2) : word }
+function child(path, n) { return path "." key[path, n] }
+function text(path) { return unquoted(value[path]) }
+BEGIN { RS = "\""; depth = 0 }
+in_string && match($0, /\\+$/) && RLENGTH % 2 { string = string $0 "\""; next }
+in_string { token("\"" string $0 "\""); string = ""; in_string = 0; next }
+{
+gsub(/[][{}]/, " & ")
+gsub(/[:,\r]/, " ")
+for (column = 1; column <= NF; column++) token($column)
+in_string = 1
+}
+END { if (depth) exit 1 }
+'\''"$program" "$@" -
+}
+field() {
+printf '\''%s\n'\'' "$2" | json '\''END { print text(".1." wanted) }'\'' "wanted=$1"
+}
+list_streams() {
+offset=0
+while [ "$offset" != end ]; do
+page=$(sh /etc/nats/ask.sh app '\''$JS.API.STREAM.LIST'\'' "{\"offset\":$offset}")
+offset=$(printf '\''%s\n'\'' "$page" | json '\''END {
+if (value[".1.total"] == "" || size[".1.error"]) { print text(".1.error.description"); exit 1 }
+if (size[".1.missing"]) { print text(".1.missing.1") " is offline"; exit 1 }
+seen = value[".1.offset"] + size[".1.streams"]
+print (size[".1.streams"] && seen < value[".1.total"] + 0 ? seen : "end")
+}'\'') || {
+printf '\''some streams are unavailable: %.300s\n'\'' "${offset:-$page}" >&2
+return 1
+}
+printf '\''%s\n'\'' "$page"
 done
-
-printf '%s\\n' \"\$there\" | sed -n 's/^{\"name\":\"\\([A-Za-z0-9_-]*\\)\",.*/\\1/p' | while read -r name; do
-  case \$name in
-  # Programs create these by themselves, for keys, objects and devices.
-  KV_* | OBJ_* | MQTT_*) continue ;;
-  esac
-  case \$described in
-  *\" \$name \"*) ;;
-  *) differs 'is there, but not described' DELETE \"\$name\" ;;
-  esac
-done
-" compare.sh USAGE '{"name": "USAGE","subjects": ["usage.>"],"retention": "limits","storage": "file","num_replicas": 3,"discard": "old","max_bytes": 536870912,"max_age": 0,"max_consumers": -1,"max_msgs": -1,"max_msgs_per_subject": -1,"max_msg_size": -1,"duplicate_window": 120000000000,"allow_direct": true}' '"name":"USAGE"' '"subjects":["usage.\u003e"]' '"retention":"limits"' '"storage":"file"' '"num_replicas":3' '"discard":"old"' '"max_bytes":536870912' '"max_age":0' '"max_consumers":-1' '"max_msgs":-1' '"max_msgs_per_subject":-1' '"max_msg_size":-1' '"duplicate_window":120000000000' '"allow_direct":true' '' EVENTS '{"name": "EVENTS","subjects": ["events.>"],"retention": "limits","storage": "file","num_replicas": 3,"discard": "old","max_bytes": 536870912,"max_age": 0,"max_consumers": -1,"max_msgs": -1,"max_msgs_per_subject": -1,"max_msg_size": -1,"duplicate_window": 120000000000,"allow_direct": true}' '"name":"EVENTS"' '"subjects":["events.\u003e"]' '"retention":"limits"' '"storage":"file"' '"num_replicas":3' '"discard":"old"' '"max_bytes":536870912' '"max_age":0' '"max_consumers":-1' '"max_msgs":-1' '"max_msgs_per_subject":-1' '"max_msg_size":-1' '"duplicate_window":120000000000' '"allow_direct":true' '') ||
+}
+SETTINGS='\''
+function readable(word,    out, code) {
+while (match(word, /\\(u003[ce]|u0026|.)/)) {
+code = substr(word, RSTART, RLENGTH)
+out = out substr(word, 1, RSTART - 1) (code ~ /3c/ ? "<" : code ~ /3e/ ? ">" : code ~ /26/ ? "&" : code)
+word = substr(word, RSTART + RLENGTH)
+}
+return out word
+}
+function encoded(path,    n, out) {
+if (value[path] == "{") return "{" substr(members(path, "none"), 2) "}"
+if (value[path] != "[") return readable(value[path])
+for (n = 1; n <= size[path]; n++) out = out "," encoded(child(path, n))
+return "[" substr(out, 2) "]"
+}
+function members(path, except,    n, out) {
+for (n = 1; n <= size[path]; n++)
+if (value[except "." key[path, n]] == "") out = out ",\"" key[path, n] "\":" encoded(child(path, n))
+return out
+}
+function configuration(want, others) {
+return "{" substr(members(want ".settings", "none"), 2) members(others, want ".settings") "}"
+}
+function contains(list, word,    n) {
+for (n = 1; n <= size[list]; n++) if (encoded(child(list, n)) == word) return 1
+return 0
+}
+function is_subset(part, whole,    n) {
+for (n = 1; n <= size[part]; n++) if (!contains(whole, encoded(child(part, n)))) return 0
+return 1
+}
+function differences(want, info, found,    n, count, name, ours, theirs) {
+for (n = 1; n <= size[want ".settings"]; n++) {
+name = key[want ".settings", n]
+ours = want ".settings." name
+theirs = info ".config." name
+if (value[ours] == "[" ? is_subset(ours, theirs) && is_subset(theirs, ours) : encoded(ours) == encoded(theirs)) continue
+found[++count] = "has \"" name "\" " (value[theirs] == "" ? "unset" : encoded(theirs)) " instead of " encoded(ours)
+}
+return count + 0
+}
+function loses_subjects(want, info) { return !is_subset(info ".config.subjects", want ".settings.subjects") }
+function is_too_small(want, info) { return value[info ".state.bytes"] + 0 > value[want ".settings.max_bytes"] + 0 }
+'\''
+set -u
+needed=$1
+shift
+pages=$(list_streams) || exit 1
+printf '\''%s\n'\'' "$@" "$pages" | json "$SETTINGS"'\''
+function title(name) { return name ~ /^KV_/ ? "bucket " substr(name, 4) : "stream " name }
+function request(action, name, body) {
+gsub(quote, quote "\"" quote "\"" quote, body)
+return "\tsh /etc/nats/ask.sh app " quote "$JS.API.STREAM." action "." name quote " " quote body quote
+}
+function lowers(want, info, limit,    ours, theirs) {
+ours = value[want ".settings." limit] + 0
+theirs = value[info ".config." limit] + 0
+return ours > 0 && (theirs <= 0 || ours < theirs)
+}
+function may_lose(want, info,    retention) {
+retention = text(want ".settings.retention")
+if (retention != "" && retention != text(info ".config.retention")) return 1
+if (lowers(want, info, "max_age") || lowers(want, info, "max_msgs_per_subject")) return 1
+return loses_subjects(want, info) || is_too_small(want, info)
+}
+function compare(want, name,    info, fix, found, count, n) {
+info = running[name]
+if (info == "") {
+print title(name) " is not there" request("CREATE", name, configuration(want, want ".initial"))
+return
+}
+fix = request("UPDATE", name, configuration(want, info ".config"))
+if (may_lose(want, info)) fix = "; applying its description may lose messages, so describe it as it is"
+count = differences(want, info, found)
+for (n = 1; n <= count; n++) print title(name) " " found[n] fix
+}
+END {
+for (page = described + 1; page <= size[""]; page++) {
+for (i = 1; i <= size["." page ".streams"]; i++) {
+stream = "." page ".streams." i
+names[++total] = text(stream ".config.name")
+running[names[total]] = stream
+}
+}
+for (i = 1; i <= described; i++) {
+own = text("." i ".settings.name")
+is_described[own] = 1
+compare("." i, own)
+}
+for (i = 1; i <= total; i++) {
+replicas = value[running[names[i]] ".config.num_replicas"] + 0
+if (is_described[names[i]] || replicas >= needed + 0) continue
+printf "%s has %d of the %d replicas that `.survives(…)` needs: ", title(names[i]), replicas, needed
+print "describe it, or let its application raise the number"
+}
+}'\'' "described=$#" "needed=$needed" "quote='\''"' sh 3 '{"settings": {"name": "USAGE","subjects": ["usage.>","billing.usage"],"storage": "file","num_replicas": 3,"max_bytes": 536870912},"defaults": [],"initial": {"allow_direct": true}}' '{"settings": {"name": "EVENTS","subjects": ["events.>","log.write"],"storage": "file","num_replicas": 3,"max_bytes": 536870912},"defaults": [],"initial": {"allow_direct": true}}') ||
     said='streams cannot be compared'
 printf '%s\n' "$said" | sed -n '/./s/^/nats: /p'

@@ -102,7 +102,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: nats-1
-      lurus.config: "bde297f59e89a1e9"
+      lurus.config: "369eda867bf3d522"
   nats-exporter-1:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"
@@ -170,7 +170,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: nats-1
-      lurus.config: "451acc8dff5710a6"
+      lurus.config: "5ae14cdaee9d63b7"
   node-exporter-nats-1:
     image: "prom/node-exporter:v1.12.1"
     command:

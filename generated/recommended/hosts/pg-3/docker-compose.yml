@@ -171,6 +171,7 @@ services:
       ROLE_MONITOR_PASSWORD: "${PG_MONITOR_PASSWORD:?run cargo xtask secrets recommended}"
       ROLE_POOLER_PASSWORD: "${PGBOUNCER_LOOKUP_PASSWORD:?run cargo xtask secrets recommended}"
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets recommended}"
+      USER_PROVIDER_PASSWORD: "${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}"
     volumes:
       - "./config/pg-3/patroni:/etc/patroni:ro"
       - "./config/pg-3/pgbackrest:/etc/pgbackrest:ro"

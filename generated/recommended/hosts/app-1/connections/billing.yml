@@ -4,6 +4,7 @@ database:
   primary_dsn: "postgresql://lurus:${PG_APP_PASSWORD}@10.0.1.41:6432/lurus_billing?sslmode=disable"
   replica_dsn: "postgresql://lurus:${PG_APP_PASSWORD}@10.0.1.41:6432/lurus_billing_ro?sslmode=disable"
 nats:
+  authority: ""
   url: "nats://app:${NATS_APP_PASSWORD}@10.0.1.21:4222,nats://app:${NATS_APP_PASSWORD}@10.0.1.22:4222,nats://app:${NATS_APP_PASSWORD}@10.0.1.23:4222"
 redis:
   addresses:
@@ -14,3 +15,4 @@ redis:
     - "10.0.1.34:7005"
     - "10.0.1.35:7006"
   password: "${REDIS_PASSWORD}"
+  tls: "false"

@@ -98,5 +98,6 @@ postgresql:
     - "host postgres,lurus_billing,lurus_provider monitor 10.0.1.0/24 scram-sha-256"
     - "host lurus_billing,lurus_provider lurus,lurus_rotating 10.0.1.0/24 scram-sha-256"
     - "host lurus_billing,lurus_provider pgbouncer 10.0.1.0/24 scram-sha-256"
+    - "host lurus_provider provider,provider_rotating 10.0.1.0/24 scram-sha-256"
 watchdog:
   mode: "off"

@@ -68,6 +68,8 @@ def check_tables(database: str, names: str, target: str, then: str) -> None:
             tables.check_logged(table)
             if then:
                 rows.check_writable(table)
+    if then == "merge" and (live := [table for _, table, missing in found if not missing]):
+        rows.warn_of_unrestored_parents(live)
     past.check(target)
     for _, table, missing in found:
         where = f"{table.sql} in {table.database.name}"
@@ -132,6 +134,8 @@ def check_rows(database: str, names: str, then: str) -> None:
     what = "They replace the live rows, which are kept in another table." if then == "swap" else "Those that the live table lacks are added."
     for copy in copies:
         print(f"{copy.comment()}. {what}")
+    if then == "merge" and live:
+        rows.warn_of_unrestored_parents(live)
     print(f"set bytes={sum(it.weight() for it in copies + (live if then == 'swap' else []))}")
     print(f"set state={','.join(table_states(database, names))}")
 

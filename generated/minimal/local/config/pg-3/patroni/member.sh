@@ -12,6 +12,7 @@ rewind PATRONI_REWIND_PASSWORD
 lurus ROLE_APP_PASSWORD
 monitor ROLE_MONITOR_PASSWORD
 pgbouncer ROLE_POOLER_PASSWORD
+provider USER_PROVIDER_PASSWORD
 '
 # The server logs nothing of what the scripts ask and change as the administrator, and waits for no replica: one may need the new
 # password before it can come back. They also write when others may not, because the disk is nearly full.

@@ -14,6 +14,9 @@ SELECT format(CASE WHEN ours.path IS NULL THEN 'setting %s is %s, which is not d
     ELSE 'setting %s is %s, and should be %s' END, array_to_string(path, '.'), store.value, ours.value) || CASE
   -- Whoever reads the slot would miss changes.
   WHEN path[1] = 'slots' AND ours.path IS NULL THEN ''
+  -- Patroni would start, promote or rewind members on which somebody is working.
+  WHEN path = '{pause}' AND store.value = 'true' THEN ': failover is off; when the upgrade or repair has ended, run `patronictl resume`'
+  WHEN path = '{upgrades}' THEN ': a major version upgrade is unfinished'
   ELSE E'\t' || format('%s %s ''%s=%s''', :'described'::jsonb ->> 'edit', CASE WHEN path[2] = 'parameters' THEN '-p' ELSE '-s' END,
     CASE WHEN path[2] = 'parameters' THEN array_to_string(path[3:], '.') ELSE array_to_string(path, '.') END,
     replace(coalesce(ours.value, 'null'), '''', '''\'''''))

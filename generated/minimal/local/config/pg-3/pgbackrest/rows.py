@@ -8,10 +8,11 @@ import itertools
 import json
 import subprocess
 import time
+from typing import Any
 
 from server import Database, identifier, literal, refuse_if
 from stanza import Refusal
-from tables import Table, create, mark, restored
+from tables import Table, create, mark, restored, tables_of
 
 LOCK_TRIES = 6
 
@@ -21,23 +22,27 @@ def relatives(table: Table) -> str:
     return f"SELECT {table.oid} UNION SELECT relid FROM pg_partition_tree({table.oid}) UNION SELECT relid FROM pg_partition_ancestors({table.oid})"
 
 
+def foreign_keys(tables: list[Table]) -> list[dict[str, Any]]:
+    involved = " UNION ".join(map(relatives, tables))
+    return tables[0].database.rows(f"""
+    SELECT conname, conrelid::regclass AS child, confrelid::regclass AS parent, convalidated,
+      (SELECT CASE relkind WHEN 'p' THEN '' ELSE 'ONLY' END FROM pg_class WHERE oid = conrelid) AS only,
+      string_agg(format('child.%I', own.attname), ', ') AS key,
+      string_agg(format('child.%I IS NOT NULL', own.attname), ' AND ') AS refers,
+      string_agg(format('parent.%I OPERATOR(%s.%s) child.%I', other.attname, oprnamespace::regnamespace, oprname, own.attname), ' AND ') AS matches
+    FROM pg_constraint CROSS JOIN unnest(conkey, confkey, conpfeqop) AS pair (own_number, other_number, equals)
+      JOIN pg_attribute AS own ON (own.attrelid, own.attnum) = (conrelid, own_number)
+      JOIN pg_attribute AS other ON (other.attrelid, other.attnum) = (confrelid, other_number)
+      JOIN pg_operator ON pg_operator.oid = equals
+    WHERE contype = 'f' AND conparentid = 0 AND (conrelid IN ({involved}) OR confrelid IN ({involved}))
+    GROUP BY conname, conrelid, confrelid, convalidated ORDER BY 1""")
+
+
 class ForeignKeys:
     """Those from and to some tables. They are checked by queries, because their triggers are off with all others."""
 
     def __init__(self, tables: list[Table], nothing_done: str) -> None:
-        involved = " UNION ".join(map(relatives, tables))
-        keys = tables[0].database.rows(f"""
-        SELECT conname, conrelid::regclass AS child, confrelid::regclass AS parent, convalidated,
-          (SELECT CASE relkind WHEN 'p' THEN '' ELSE 'ONLY' END FROM pg_class WHERE oid = conrelid) AS only,
-          string_agg(format('child.%I', own.attname), ', ') AS key,
-          string_agg(format('child.%I IS NOT NULL', own.attname), ' AND ') AS refers,
-          string_agg(format('parent.%I OPERATOR(%s.%s) child.%I', other.attname, oprnamespace::regnamespace, oprname, own.attname), ' AND ') AS matches
-        FROM pg_constraint CROSS JOIN unnest(conkey, confkey, conpfeqop) AS pair (own_number, other_number, equals)
-          JOIN pg_attribute AS own ON (own.attrelid, own.attnum) = (conrelid, own_number)
-          JOIN pg_attribute AS other ON (other.attrelid, other.attnum) = (confrelid, other_number)
-          JOIN pg_operator ON pg_operator.oid = equals
-        WHERE contype = 'f' AND conparentid = 0 AND (conrelid IN ({involved}) OR confrelid IN ({involved}))
-        GROUP BY conname, conrelid, confrelid, convalidated ORDER BY 1""")
+        keys = foreign_keys(tables)
         self.parents = sorted({key["parent"] for key in keys})
         self.before: list[str] = []
         self.after: list[str] = []
@@ -185,13 +190,77 @@ def skip_conflicts(table: Table) -> tuple[str, str]:
     return " AND ".join(f"NOT EXISTS (SELECT FROM {table.sql} AS live WHERE {it['same']})" for it in constraints if it["contype"] != "x"), ""
 
 
+def names_of_relatives(table: Table) -> list[str]:
+    return table.database.values(f"SELECT id::regclass FROM ({relatives(table)}) AS it (id)")
+
+
+def with_restored_rows(database: Database) -> list[Table]:
+    comments = database.values("SELECT description FROM pg_description WHERE classoid = 'pg_class'::regclass AND objsubid = 0")
+    marked = (table for table in tables_of(database) if any(comment.startswith(mark(table)) for comment in comments))
+    return [table for table in marked if table.beside("_restored").exists()]
+
+
+def warn_of_unrestored_parents(tables: list[Table]) -> None:
+    children = {name for table in tables for name in names_of_relatives(table)}
+    compared = children | {name for table in with_restored_rows(tables[0].database) for name in names_of_relatives(table)}
+    for parent in sorted({key["parent"] for key in foreign_keys(tables) if key["child"] in children} - compared):
+        print(f"warning: the rows refer to {parent}, which is not restored. If its keys were used again, they get other owners: restore it too.")
+
+
+def find_held_back(tables: list[Table]) -> str:
+    """A statement that fills `held_back` with the restored rows that may get another owner, each with the table that causes it.
+
+    Their parent, or a parent of that, has other values than it had. Nothing tells an update from a key that was used again.
+    The parents may be of an earlier command, which has left their restored rows.
+    """
+    candidates = [(table, names_of_relatives(table)) for table in with_restored_rows(tables[0].database)]
+    involved, changed, links = list(tables), [], []
+    # The list grows by their ancestors.
+    for number, child in enumerate(involved):
+        own_names = names_of_relatives(child)
+        for key, (parent, names) in itertools.product(foreign_keys([child]), candidates):
+            if key["child"] not in own_names or key["parent"] not in names:
+                continue
+            if parent not in involved:
+                involved.append(parent)
+            child_copy, parent_copy = restored(child), restored(parent)
+            past, live = (f"FROM {child_copy.sql} AS child JOIN {it.sql} AS parent ON {key['matches']}" for it in (parent_copy, parent))
+            columns = sorted(set(stored_columns(parent)) & set(stored_columns(parent_copy)))
+            parents = f"SELECT child.ctid AS place, md5(ROW({', '.join(f'parent.{name}' for name in columns)})::text) AS digest"
+            changed.append(f"""SELECT {number}, place, {literal(parent.sql)}::text
+            FROM ({parents} {past}) AS past JOIN ({parents} {live}) AS live USING (place) WHERE past.digest <> live.digest""")
+            links.append(f"SELECT {involved.index(parent)}, parent.ctid, {number}, child.ctid {past}")
+    if not links:
+        return "CREATE TEMPORARY TABLE held_back (number int, place tid, cause text)"
+    return f"""CREATE TEMPORARY TABLE held_back AS
+    WITH RECURSIVE link (number, place, child_number, child_place) AS MATERIALIZED ({" UNION ALL ".join(links)}),
+      held (number, place, cause) AS (({" UNION ALL ".join(changed)}) UNION SELECT child_number, child_place, cause FROM held JOIN link USING (number, place))
+    TABLE held"""
+
+
+def report_merge(table: Table, copy: Table, counts: dict[str, Any]) -> None:
+    conflicting = counts["missing"] - counts["added"] - counts["held"]
+    held = f", {counts['held']} held back" if counts["held"] else ""
+    print(f"{table.sql}: {counts['added']} rows added, {counts['past'] - counts['missing']} identical, {conflicting} conflicting{held}.")
+    if conflicting:
+        print("  Live rows have the keys of the conflicting ones and other values, and stay.")
+    if held:
+        print(f"  Those held back belong to rows of {counts['causes']} that have other values now, and may be somebody else's.")
+        print("  Where such a parent was only updated, delete it from its `_restored` table, or --discard that table; then merge this one again.")
+    if conflicting or counts["causes"]:
+        print(f"  The past rows are in {copy.sql} until you --discard it.")
+    else:
+        table.database.run(f"DROP TABLE {copy.sql}")
+
+
 def merge(tables: list[Table]) -> None:
     copies = [check_restored(table) for table in tables]
-    changes = ["CREATE TEMPORARY TABLE counts (number int, past int8, missing int8, added int8)"]
+    changes = [find_held_back(tables), "CREATE TEMPORARY TABLE counts (number int, past int8, missing int8, added int8, held int8, causes text)"]
     for number, (table, copy) in enumerate(zip(tables, copies, strict=True)):
         # As text, because not every type can be compared. Without a key, equal rows are told apart by their count.
         digest = f"md5(ROW({', '.join(f'it.{name}' for name in stored_columns(table))})::text)::uuid"
         condition, ending = skip_conflicts(table)
+        missing, held = f"TABLE pg_temp.missing_{number}", f"SELECT place FROM pg_temp.held_back WHERE number = {number}"
         changes += [
             f"""CREATE TEMPORARY TABLE missing_{number} AS SELECT place
             FROM (SELECT it.ctid AS place, {digest} AS digest, row_number() OVER (PARTITION BY {digest}) AS turn FROM {copy.sql} AS it) AS past
@@ -199,16 +268,14 @@ def merge(tables: list[Table]) -> None:
             WHERE turn > coalesce(count, 0)""",
             *as_application(
                 table.database,
-                f"""WITH added AS ({insert(table, copy)} WHERE past.ctid IN (TABLE pg_temp.missing_{number}) AND {condition} {ending} RETURNING 1)
+                f"""WITH added AS ({insert(table, copy)} WHERE past.ctid IN ({missing} EXCEPT {held}) AND {condition} {ending} RETURNING 1)
                 INSERT INTO pg_temp.counts
-                SELECT {number}, (SELECT count(*) FROM {copy.sql}), (SELECT count(*) FROM pg_temp.missing_{number}), count(*) FROM added""",
+                SELECT {number}, (SELECT count(*) FROM {copy.sql}), (SELECT count(*) FROM pg_temp.missing_{number}), count(*),
+                  (SELECT count(*) FROM ({missing} INTERSECT {held}) AS it),
+                  (SELECT string_agg(DISTINCT cause, ', ') FROM pg_temp.held_back WHERE number = {number})
+                FROM added""",
             ),
         ]
     said = transaction(tables, changes, ["SELECT jsonb_agg(counts ORDER BY number) FROM pg_temp.counts"], "Nothing was merged.")
     for table, copy, counts in zip(tables, copies, json.loads(said.splitlines()[-1]), strict=True):
-        conflicting = counts["missing"] - counts["added"]
-        print(f"{table.sql}: {counts['added']} rows added, {counts['past'] - counts['missing']} identical, {conflicting} conflicting.")
-        if conflicting:
-            print(f"  Live rows have their keys and other values, and stay. The past rows are in {copy.sql} until you --discard it.")
-        else:
-            table.database.run(f"DROP TABLE {copy.sql}")
+        report_merge(table, copy, counts)

@@ -32,7 +32,7 @@ def is_still_needed(site, name):
 
 
 def compare(site, keepers):
-    """A line for each difference. What follows a tab is a command that fixes it."""
+    """A line for each difference. None has a command after a tab, because these backups may be the last copy of their data."""
     owner.claim(site)
     keepers[0].check()
     for name, store in site["stores"].items():
@@ -44,10 +44,10 @@ def compare(site, keepers):
     for name in left(site, keepers):
         if is_still_needed(site, name):
             continue
-        print(f"{name} has backups but is no longer backed up\tpython3 {HERE}/backups.py forget {name}")
+        print(f"{name} has backups but is no longer backed up: once nobody needs them, delete them in the repository with `python3 {HERE}/backups.py forget {name}`")
     for folder in sorted(os.listdir(VOLUME)):
         if f"{VOLUME}/{folder}".startswith(ASIDE):
-            print(f"{folder} holds backups that were set aside: delete it once nobody needs them\trm -r {VOLUME}/{folder}")
+            print(f"{folder} holds backups that were set aside: once nobody needs them, delete {VOLUME}/{folder} in the repository")
 
 
 def forget(site, keepers, name):

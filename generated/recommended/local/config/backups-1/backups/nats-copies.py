@@ -7,7 +7,8 @@ With a pattern, such as `ORDERS` or `KV_*`, only the streams of that name are re
 messages keeps them, and gets those that it lacks.
 
 Reads NATS_SERVERS (HOST:PORT, joined by commas), NATS_USER, NATS_PASSWORD, and NATS_STREAMS: the streams that a
-backup must contain, joined by commas. For TLS also NATS_AUTHORITY, a file. The last line is the number of messages
+backup must contain, joined by commas. NATS_DESCRIBED has a word STREAM:SETTING,… with the settings that the description
+decides. For TLS also NATS_AUTHORITY, a file. The last line is the number of messages
 that a restore must contain.
 """
 
@@ -53,7 +54,7 @@ class Nats:
             raise ConnectionError(why)
         self.socket.settimeout(PATIENCE)
         self.lines = self.socket.makefile("rb")
-        self.lines.readline()  # what the server says about itself
+        self.greeting = self.lines.readline()
         if authority:
             self.socket = ssl.create_default_context(cafile=authority).wrap_socket(self.socket, server_hostname=host.strip("[]"))
             self.lines = self.socket.makefile("rb")
@@ -325,11 +326,23 @@ def restore(pattern=None):
         else:
             if name in here:
                 nats.ask(f"STREAM.DELETE.{name}")
-                about["config"] = here[name]["config"]
-            put = nats.load(name, about["config"], about["state"])["messages"]
+            config = restored_config(nats, about["config"], here.get(name))
+            put = nats.load(name, config, about["state"])["messages"]
             print(f"{name} is restored", file=sys.stderr)
         things += put
     return things
+
+
+def restored_config(nats, saved, empty):
+    """The settings of a restored stream: today's where somebody has chosen them, and else those of the backup."""
+    described = dict(word.split(":") for word in os.environ.get("NATS_DESCRIBED", "").split())
+    if not empty:
+        is_clustered = json.loads(nats.greeting.removeprefix(b"INFO")).get("cluster")
+        return saved if is_clustered else saved | {"num_replicas": 1, "placement": None}
+    if saved["name"] not in described:
+        return empty["config"]
+    keys = described[saved["name"]].split(",")
+    return saved | {key: value for key, value in empty["config"].items() if key in keys}
 
 
 def check_missing(config):

@@ -52,5 +52,19 @@
                 <query>GRANT SELECT ON logs.*</query>
             </grants>
         </reader>
+        <lurus_logs>
+            <password_sha256_hex from_env="CLICKHOUSE_OWNER_LURUS_LOGS_DIGEST"/>
+            <networks>
+                <ip>10.0.2.0/24</ip>
+            </networks>
+            <profile>default</profile>
+            <quota>default</quota>
+            <grants>
+                <query>GRANT ALL ON `lurus_logs`.*</query>
+                <query>GRANT CREATE TEMPORARY TABLE ON *.*</query>
+                <query>GRANT SELECT ON system.mutations</query>
+                <query>GRANT SELECT ON system.parts</query>
+            </grants>
+        </lurus_logs>
     </users>
 </clickhouse>

@@ -7,30 +7,35 @@
 # Where the leader has not heard this server once within 60 s, or there is no leader although enough servers are in
 # reach, it begins again. A server that reaches too few others is left alone: it still serves what needs no JetStream.
 set -u
+. /etc/nats/answers.sh
 
-ask() { # PATH: the answer of this server's monitoring port
-  printf 'GET %s HTTP/1.0\r\n\r\n' "$1" | nc -w 3 nats-1 8222 2>/dev/null
+# What the leader says of this server: `current`, `heard` within 10 s, or `unheard`. Nothing if no leader answers.
+standing() {
+  sh /etc/nats/ask.sh sys '$SYS.REQ.SERVER.PING.JSZ' '{"leader_only":true}' | json 'END {
+    if (text(".1.server.name") == "") exit
+    result = text(".1.server.name") == own ? "current" : "unheard"
+    for (i = 1; i <= size[".1.data.meta_cluster.replicas"]; i++) {
+      peer = ".1.data.meta_cluster.replicas." i
+      if (text(peer ".name") != own) continue
+      # In nanoseconds, where 0 is never. The leader may have heard the server that ran here before.
+      silence = value[peer ".active"] / 1000000000
+      if (value[peer ".current"] == "true") result = "current"
+      else if (silence > 0 && silence < 10) result = "heard"
+    }
+    print result
+  }' "own=nats-1"
 }
 
 watch() { # PID
   unheard=0
   while [ "$unheard" -lt 60 ]; do
     sleep 5
-    # Only the leader answers this: of each other server it says whether that is current, and how long ago it was heard.
-    answer=$(sh "${0%/*}/ask.sh" sys '$SYS.REQ.SERVER.PING.JSZ' '{"leader_only":true}')
-    case $answer in
-    '{"server":{"name":"nats-1",'* | *'{"name":"nats-1","current":true,'*) return ;;
-    '{'*)
-      # In nanoseconds, where 0 is never. The leader may have heard the server that ran here before; one that it does not list
-      # it has never heard of.
-      silence=$(echo "$answer" | sed -n 's/.*{"name":"nats-1",[^}]*"active":\([0-9]*\).*/\1/p')
-      case ${silence:-0} in
-      0 | ???????????*) unheard=$((unheard + 7)) ;; # 10 s and more
-      *) unheard=0 ;;
-      esac
-      ;;
+    case $(standing) in
+    current) return ;;
+    heard) unheard=0 ;;
+    unheard) unheard=$((unheard + 7)) ;;
     *)
-      routes=$(ask /routez | sed -n 's/.*"num_routes": *\([0-9]*\).*/\1/p')
+      routes=$(field num_routes "$(wget -q -T 3 -O - "http://nats-1:8222/routez" 2>/dev/null)")
       if [ "${routes:-0}" -ge 1 ]; then unheard=$((unheard + 7)); else unheard=0; fi
       ;;
     esac
@@ -43,4 +48,13 @@ watch() { # PID
 cat "${0%/*}/nats.conf" >/tmp/nats.conf
 sleep $(((1 - 1) * 2))
 watch $$ &
+mode=cluster other=standalone
+
+# A cluster deletes the streams of a standalone server, and a standalone server never gets healthy with replicated ones.
+if [ "$(cat /var/tmp/mode 2>/dev/null)" = $other ] && [ -d /var/tmp/jetstream ]; then
+  aside=/var/tmp/jetstream-$other-$(date +%s)
+  mv /var/tmp/jetstream "$aside" || exit
+  echo "this server starts empty in $mode mode, so restore a backup; its earlier store is in $aside" >&2
+fi
+echo $mode >/var/tmp/mode
 exec nats-server --config /tmp/nats.conf

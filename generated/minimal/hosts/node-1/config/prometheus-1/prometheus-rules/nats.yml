@@ -21,7 +21,7 @@ groups:
           severity: critical
         annotations:
           summary: "NATS {{ $labels.instance }} is down"
-          description: "Clients have moved to the other servers. Streams work while a majority of their replicas is online. Check its log{{ with $labels.host }} on {{ . }}{{ end }}."
+          description: "Clients have moved to the other servers, if there are any. Streams work while a majority of their replicas is online. Check its log{{ with $labels.host }} on {{ . }}{{ end }}."
           runbook_url: "book/hosts/README.md#natsservergone"
       - alert: NatsUnhealthy
         expr: "max by (job, instance) (gnatsd_healthz_status{job=\"nats\"}) == 1"
@@ -49,6 +49,22 @@ groups:
           summary: "NATS {{ $labels.instance }} has disabled JetStream"
           description: "Its store is corrupt or its disk is full; check its log. If you empty its store, the server resynchronizes its replicas from the others."
           runbook_url: "book/hosts/README.md#jetstreamdisabled"
+      - alert: JetStreamStorageFull
+        expr: "gnatsd_varz_jetstream_stats_storage{job=\"nats\"} / (gnatsd_varz_jetstream_config_max_storage{job=\"nats\"} > 0) > 0.85"
+        for: "5m"
+        labels:
+          severity: warning
+        annotations:
+          summary: "NATS {{ $labels.instance }} uses more than 85% of its JetStream storage"
+          description: "When it is full, publishing fails. Raise `.max_file_store(…)`. Lowering `.max_bytes(…)` of a stream deletes messages."
+      - alert: JetStreamConsumerBacklog
+        expr: "max by (job, stream_name, consumer_name) (jetstream_consumer_num_pending{job=\"nats\",is_consumer_leader=\"true\"}) > 10000"
+        for: "10m"
+        labels:
+          severity: warning
+        annotations:
+          summary: "consumer {{ $labels.consumer_name }} of stream {{ $labels.stream_name }} has a large backlog"
+          description: "It reads more slowly than messages are published, or not at all. Check that its application is running."
       - alert: JetStreamNoMetaLeader
         expr: "count by (job, cluster) (jetstream_server_total_streams{job=\"nats\"}) unless on (job, cluster) count by (job, cluster) (jetstream_server_total_streams{job=\"nats\",is_meta_leader=\"true\"})"
         for: "2m"
@@ -58,22 +74,6 @@ groups:
           summary: "NATS cluster {{ $labels.cluster }} has no JetStream meta leader"
           description: "Streams cannot be created or moved, and a stream that loses its leader gets no new one. A majority of the servers is down, or the servers cannot reach each other."
           runbook_url: "book/hosts/README.md#jetstreamnometaleader"
-      - alert: JetStreamStorageFull
-        expr: "gnatsd_varz_jetstream_stats_storage{job=\"nats\"} / (gnatsd_varz_jetstream_config_max_storage{job=\"nats\"} > 0) > 0.85"
-        for: "5m"
-        labels:
-          severity: warning
-        annotations:
-          summary: "NATS {{ $labels.instance }} uses more than 85% of its JetStream storage"
-          description: "When it is full, publishing fails. Lower `.max_bytes(…)` of a stream, or raise `.max_file_store(…)`."
-      - alert: JetStreamConsumerBacklog
-        expr: "max by (job, stream_name, consumer_name) (jetstream_consumer_num_pending{job=\"nats\",is_consumer_leader=\"true\"}) > 10000"
-        for: "10m"
-        labels:
-          severity: warning
-        annotations:
-          summary: "consumer {{ $labels.consumer_name }} of stream {{ $labels.stream_name }} has a large backlog"
-          description: "It reads more slowly than messages are published, or not at all. Check that its application is running."
       - alert: NATSClusterSizeChanged
         expr: "min by (job, instance) (gnatsd_varz_remotes{job=\"nats\"}) < 2"
         for: "2m"
@@ -83,6 +83,22 @@ groups:
           summary: "NATS {{ $labels.instance }} is not connected to all other servers"
           description: "A server is down, or there is a network partition. Streams work while a majority is connected. Check which server is missing from the routes of the others."
           runbook_url: "book/hosts/README.md#natsclustersizechanged"
+      - alert: JetStreamStreamAlmostFull
+        expr: "max by (job, stream_name) (jetstream_stream_total_bytes{job=\"nats\",stream_name=~\"KV_.+|OBJ_.+\"} / (jetstream_stream_limit_bytes{job=\"nats\"} > 0) > 0.8 or jetstream_stream_total_messages{job=\"nats\",stream_name=~\"KV_.+|OBJ_.+\"} / (jetstream_stream_limit_messages{job=\"nats\"} > 0) > 0.8)"
+        for: "1m"
+        labels:
+          severity: warning
+        annotations:
+          summary: "stream {{ $labels.stream_name }} is more than 80% full"
+          description: "When it is full, it rejects writes. Check that its consumers are running, or raise its `.max_bytes(…)`."
+      - alert: JetStreamUnreadMessagesAtRisk
+        expr: "max by (job, stream_name) (jetstream_stream_total_bytes{job=\"nats\",stream_name!~\"KV_.+|OBJ_.+\"} / (jetstream_stream_limit_bytes{job=\"nats\"} > 0) > 0.8 or jetstream_stream_total_messages{job=\"nats\",stream_name!~\"KV_.+|OBJ_.+\"} / (jetstream_stream_limit_messages{job=\"nats\"} > 0) > 0.8) and max by (job, stream_name) (jetstream_consumer_num_pending{job=\"nats\"} + jetstream_consumer_num_ack_pending{job=\"nats\"}) / max by (job, stream_name) (jetstream_stream_total_messages{job=\"nats\"}) > 0.8"
+        for: "1m"
+        labels:
+          severity: warning
+        annotations:
+          summary: "stream {{ $labels.stream_name }} is almost full of unread messages"
+          description: "When it is full, it deletes its oldest messages or rejects new ones. Check that its consumers are running, or raise its limit."
       - alert: JetStreamRequestsFail
         expr: "max by (component, probe) (client_probe_success{component=\"nats\"}) == 0"
         for: "150s"

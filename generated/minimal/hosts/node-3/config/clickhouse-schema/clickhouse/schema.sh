@@ -22,6 +22,7 @@ until ask 'SELECT 1' >/dev/null 2>/tmp/why; do
   sleep 2
 done
 ask 'CREATE DATABASE IF NOT EXISTS logs'
+ask 'CREATE DATABASE IF NOT EXISTS "lurus_logs"'
 ask 'CREATE TABLE IF NOT EXISTS logs.events
 (
     time DateTime,

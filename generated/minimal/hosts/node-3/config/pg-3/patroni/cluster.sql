@@ -8,7 +8,7 @@ WITH role AS (
   LEFT JOIN pg_roles AS found ON rolname = name
 ), base AS (
   SELECT it.*, found.*, pg_encoding_to_char(found.encoding) AS has
-  FROM jsonb_to_recordset(:'described'::jsonb -> 'databases') AS it (name text, owner text, encoded text, elsewhere boolean)
+  FROM jsonb_to_recordset(:'described'::jsonb -> 'databases') AS it (name text, owner text, owner_members text[], encoded text, elsewhere boolean)
   LEFT JOIN pg_database AS found ON datname = name
 ), creator AS (
   -- Databases of these roles are not described.
@@ -65,11 +65,13 @@ FROM base WHERE datname IS NULL AND elsewhere IS NOT TRUE
 UNION ALL
 SELECT 3, true, format('database %s belongs to %s, and should belong to %s', name, datdba::regrole, owner), format('ALTER DATABASE %I OWNER TO %I', name, owner)
 FROM base WHERE datdba::regrole::text <> quote_ident(owner) AND elsewhere IS NOT TRUE
+  -- database.sql reassigns those together with their tables.
+  AND pg_get_userbyid(datdba) <> ALL (coalesce(owner_members, '{}'))
 UNION ALL
 SELECT 3, false, format('database %s has the encoding %s, and should have %s, which only a new one can get', name, has, encoded), NULL
 FROM base WHERE has <> encoded
 UNION ALL
-SELECT 4, false, format('database %s is not described', datname), format('DROP DATABASE %I', datname)
+SELECT 4, false, format('database %s is not described: describe it, or drop it once nobody needs its data', datname), NULL
 FROM pg_database WHERE NOT datistemplate AND datname <> 'postgres' AND datname NOT IN (SELECT name FROM base)
   AND datdba NOT IN (SELECT oid FROM creator WHERE oid IS NOT NULL)
   -- The next `copy` drops this one.

@@ -3,9 +3,9 @@
 -- passwords.
 WITH own AS (
   SELECT name, owner, coalesce(extensions, '{}') AS extensions, coalesce(reads, '{}') AS reads, coalesce(writes, '{}') AS writes,
-    coalesce(schemas, '[]') AS schemas, publications, pooler
+    coalesce(schemas, '[]') AS schemas, publications, pooler, owner_members
   FROM jsonb_to_recordset(:'described'::jsonb -> 'databases')
-    AS it (name text, owner text, extensions text[], reads text[], writes text[], schemas jsonb, publications jsonb, pooler text)
+    AS it (name text, owner text, extensions text[], reads text[], writes text[], schemas jsonb, publications jsonb, pooler text, owner_members text[])
   WHERE name = current_database()
 ), may (kind, word, does, writing) AS (
   VALUES ('n', 'SCHEMAS', 'USAGE', false), ('r', 'TABLES', 'SELECT', false), ('r', 'TABLES', 'INSERT', true), ('r', 'TABLES', 'UPDATE', true),
@@ -47,7 +47,12 @@ SELECT 1, false, format('database %s has extension %s %s, and the image has %s',
 FROM own, pg_available_extensions AS known WHERE installed_version <> default_version
 UNION ALL
 -- Applications may have extensions of their own. One that belongs to the administrator was made by hand.
-SELECT 1, false, format('database %s has extension %s, which is not described', own.name, extname), format('DROP EXTENSION %I', extname)
+SELECT 1, false, format('database %s has extension %s, which is not described', own.name, extname),
+  -- Its tables, such as the jobs of pg_cron, would be dropped with it.
+  CASE WHEN NOT EXISTS (
+    SELECT FROM pg_depend JOIN pg_class ON classid = 'pg_class'::regclass AND objid = pg_class.oid
+    WHERE refobjid = made.oid AND deptype = 'e' AND relkind IN ('r', 'p')
+  ) THEN format('DROP EXTENSION %I', extname) END
 FROM own, pg_extension AS made
 WHERE extowner = 10 AND extname NOT IN ('plpgsql', 'citus', 'citus_columnar') AND extname <> ALL (extensions)
   AND NOT EXISTS (SELECT FROM pg_depend WHERE refclassid = 'pg_extension'::regclass AND refobjid = made.oid AND classid = 'pg_extension'::regclass)
@@ -83,6 +88,15 @@ WHERE NOT pg_has_role(wanted.id, maker.id, 'USAGE') AND (within IS NULL OR kind 
   AND NOT EXISTS (SELECT FROM later WHERE later.maker = maker.id AND grantee = wanted.id AND later.kind = wanted.kind AND later.does = wanted.does
     AND later.within IS NOT DISTINCT FROM wanted.within)
 GROUP BY own.name, role, word, maker, within
+UNION ALL
+-- A member of the new owner keeps its access, so nobody has to choose a time. `REASSIGN OWNED` also takes the role's other databases and
+-- its tablespaces, which it gets back in the same transaction. A table that is locked postpones all of it to the next run.
+SELECT 3, pg_has_role(here.datdba, heir.oid, 'USAGE'), format('database %s belongs to %s, and should belong to %s', own.name, former, own.owner),
+  concat(format('SET LOCAL lock_timeout = 500; REASSIGN OWNED BY %I TO %I', former, own.owner),
+    (SELECT string_agg(format('; ALTER DATABASE %I OWNER TO %I', datname, former), '') FROM pg_database WHERE datdba = here.datdba AND oid <> here.oid),
+    (SELECT string_agg(format('; ALTER TABLESPACE %I OWNER TO %I', spcname, former), '') FROM pg_tablespace WHERE spcowner = here.datdba))
+FROM own JOIN pg_database AS here ON datname = own.name JOIN pg_roles AS heir ON rolname = own.owner, pg_get_userbyid(here.datdba) AS former
+WHERE former = ANY (owner_members)
 UNION ALL
 -- `DROP OWNED` deletes what the role has, so all of that gets another owner first. The workers of Citus 12 do only the second, and
 -- would delete the tables: no command is safe there.

@@ -23,6 +23,10 @@
   function quoted(text) { gsub(/\047/, "\047\\\\\047\047", text); return "\047" text "\047" }
   function at(m, command) { return "redis-cli -h " host[m] " -p " port[m] " " command }
   function differs(text, command) { print text (command == "" ? "" : "\t" command) }
+  function loses_keys(key, from, to) {
+    if (key == "maxmemory") return from == 0 || from + 0 > to + 0
+    return key == "maxmemory-policy" && to != "noeviction" || key == "appendonly" && to == "no"
+  }
   function size(list, parts, ends, i, all) {
     for (i = split(list, parts, " "); i > 0; i--) all += split(parts[i], ends, "-") == 2 ? ends[2] - ends[1] + 1 : 1
     return all + 0
@@ -44,29 +48,25 @@
     if (setting in wanted) {
       # Redis prints the limits of all kinds of clients, and calls a replica by its old name.
       value = wanted[setting]; sub(/^replica /, "slave ", value)
-      if (setting ~ /^client-output/ ? !index($0, value) : $0 != value)
-        differs(name[n] " has " setting " " ($0 == "" ? "\"\"" : $0) " instead of " (wanted[setting] == "" ? "\"\"" : wanted[setting]), \
-          at(n, "config set " setting " " quoted(wanted[setting])))
+      if (setting ~ /^client-output/ ? !index($0, value) : $0 != value) {
+        text = name[n] " has " setting " " ($0 == "" ? "\"\"" : $0) " instead of " (wanted[setting] == "" ? "\"\"" : wanted[setting])
+        if (loses_keys(setting, $0, value)) differs(text "; the described value may lose keys, and returns at the next restart")
+        else differs(text, at(n, "config set " setting " " quoted(wanted[setting])))
+      }
     }
     setting = ""
     next
   }
-  /^cluster_state:/ { if ($0 != "cluster_state:ok") differs(name[n] " rejects commands: " $0); next }
+  /^cluster_state:/ { if ($0 != "cluster_state:ok") down[n] = $0; next }
   /^[0-9a-f]+$/ && length($0) == 40 { id[n] = $0; number[$0] = n; next }
-  length($1) == 40 && $2 ~ /@/ {
-    # All members see the same, sooner or later.
-    if (viewed == "") viewed = n
-    if (viewed != n) next
-    address[$1] = $2; sub(/@.*/, "", address[$1]); leader[$1] = $3 ~ /master/ ? $1 : $4
-    failed[$1] = $3 ~ /fail|noaddr/
-    for (f = 9; f <= NF; f++) if ($f !~ /^\[/) slots[$1] = slots[$1] " " $f
-    next
-  }
+  length($1) == 40 && $2 ~ /@/ { nodes[n, ++known[n]] = $0; next }
   $1 == "user" {
     if ($2 in described) next
     if ($2 != "default") { differs("user " $2 " of " name[n] " is not described", at(n, "acl deluser " quoted($2))); next }
     passwords = gsub(/ #[0-9a-f]+/, "")
     if (passwords > 1) differs(name[n] " accepts " passwords " passwords: a password rotation is unfinished")
+    # `start.sh` forbids replication from a member that started empty. Allowing it would erase the replica that has the data.
+    if (/ -p?sync( |$)/ && known[n]) { blank[n] = 1; next }
     if (!/ on / || !/ ~\* &\* \+@all( \+[a-z|]+)*$/) differs("user default of " name[n] " has different permissions: " $0, at(n, "acl setuser default on allkeys allchannels allcommands"))
     next
   }
@@ -78,7 +78,25 @@
     mark = "--quoted-input function load " quoted("\"#!lua name=unfilled\\nredis.register_function(\\\"unfilled\\\", function() end)\"")
     if (!answered) { print "no server answers: " said[n]; exit 1 }
     for (m = 1; m <= n; m++) if (said[m] != "" || !(m in said)) differs(name[m] " does not answer: " said[m])
+    # All members see the same, sooner or later, except one that has not joined.
+    for (m = 1; m <= n; m++) if (known[m] > known[viewed] + 0) viewed = m
     if (viewed == "") exit
+    for (i = 1; i <= known[viewed]; i++) {
+      $0 = nodes[viewed, i]
+      address[$1] = $2; sub(/@.*/, "", address[$1]); leader[$1] = $3 ~ /master/ ? $1 : $4
+      failed[$1] = $3 ~ /fail|noaddr/
+      for (f = 9; f <= NF; f++) if ($f !~ /^\[/) slots[$1] = slots[$1] " " $f
+    }
+    component = name[1]; sub(/-[0-9]+$/, "", component)
+    form = "procedure form " component
+    for (m = 1; m <= n; m++) {
+      if (blank[m] || id[m] != "" && !(id[m] in address)) {
+        differs(name[m] (blank[m] ? " started empty, and has not joined its shard yet" : " does not belong to the cluster"), form)
+        unformed = 1
+      } else if (m in down) differs(name[m] " rejects commands: " down[m])
+    }
+    # Roles and slots follow from that, and only the task knows a safe order for their repair.
+    if (unformed) exit
     for (m = 1; m <= n; m++) everybody = everybody " " host[m] ":" port[m]
     for (one in address) {
       if (!failed[one]) served += size(slots[one])
@@ -90,7 +108,6 @@
     }
     if (served < 16384) differs(16384 - served " slots are not served")
     for (m = 1; m <= n; m++) if (id[m] != "") {
-      if (!(id[m] in address)) { differs(name[m] " does not belong to the cluster"); continue }
       lead = leader[id[m]]
       # The first member of a shard is its intended master.
       if (shard[m] != shard[m - 1] && lead != id[m] && shard[number[lead]] == shard[m])

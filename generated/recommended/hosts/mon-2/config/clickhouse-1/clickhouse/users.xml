@@ -25,9 +25,19 @@
         <admin>
             <password_sha256_hex from_env="CLICKHOUSE_ADMIN_DIGEST"/>
             <networks>
+                <ip>10.0.2.10/32</ip>
+                <ip>10.0.2.11/32</ip>
+                <ip>10.0.2.12/32</ip>
+                <ip>10.0.2.31/32</ip>
+                <ip>10.0.2.32/32</ip>
+                <ip>10.0.2.33/32</ip>
+                <ip>10.0.2.34/32</ip>
+                <ip>10.0.2.35/32</ip>
+                <ip>10.0.2.36/32</ip>
                 <ip>10.0.2.41/32</ip>
                 <ip>10.0.2.42/32</ip>
                 <ip>10.0.2.43/32</ip>
+                <ip>10.0.2.51/32</ip>
                 <ip>10.0.2.52/32</ip>
             </networks>
             <profile>default</profile>
@@ -36,9 +46,19 @@
         <writer>
             <password_sha256_hex from_env="CLICKHOUSE_WRITER_DIGEST"/>
             <networks>
+                <ip>10.0.2.10/32</ip>
+                <ip>10.0.2.11/32</ip>
+                <ip>10.0.2.12/32</ip>
+                <ip>10.0.2.31/32</ip>
+                <ip>10.0.2.32/32</ip>
+                <ip>10.0.2.33/32</ip>
+                <ip>10.0.2.34/32</ip>
+                <ip>10.0.2.35/32</ip>
+                <ip>10.0.2.36/32</ip>
                 <ip>10.0.2.41/32</ip>
                 <ip>10.0.2.42/32</ip>
                 <ip>10.0.2.43/32</ip>
+                <ip>10.0.2.51/32</ip>
                 <ip>10.0.2.52/32</ip>
             </networks>
             <profile>writer</profile>
@@ -50,9 +70,19 @@
         <reader>
             <password_sha256_hex from_env="CLICKHOUSE_READER_DIGEST"/>
             <networks>
+                <ip>10.0.2.10/32</ip>
+                <ip>10.0.2.11/32</ip>
+                <ip>10.0.2.12/32</ip>
+                <ip>10.0.2.31/32</ip>
+                <ip>10.0.2.32/32</ip>
+                <ip>10.0.2.33/32</ip>
+                <ip>10.0.2.34/32</ip>
+                <ip>10.0.2.35/32</ip>
+                <ip>10.0.2.36/32</ip>
                 <ip>10.0.2.41/32</ip>
                 <ip>10.0.2.42/32</ip>
                 <ip>10.0.2.43/32</ip>
+                <ip>10.0.2.51/32</ip>
                 <ip>10.0.2.52/32</ip>
             </networks>
             <profile>reader</profile>
@@ -61,5 +91,32 @@
                 <query>GRANT SELECT ON logs.*</query>
             </grants>
         </reader>
+        <lurus_logs>
+            <password_sha256_hex from_env="CLICKHOUSE_OWNER_LURUS_LOGS_DIGEST"/>
+            <networks>
+                <ip>10.0.2.10/32</ip>
+                <ip>10.0.2.11/32</ip>
+                <ip>10.0.2.12/32</ip>
+                <ip>10.0.2.31/32</ip>
+                <ip>10.0.2.32/32</ip>
+                <ip>10.0.2.33/32</ip>
+                <ip>10.0.2.34/32</ip>
+                <ip>10.0.2.35/32</ip>
+                <ip>10.0.2.36/32</ip>
+                <ip>10.0.2.41/32</ip>
+                <ip>10.0.2.42/32</ip>
+                <ip>10.0.2.43/32</ip>
+                <ip>10.0.2.51/32</ip>
+                <ip>10.0.2.52/32</ip>
+            </networks>
+            <profile>default</profile>
+            <quota>default</quota>
+            <grants>
+                <query>GRANT ALL ON `lurus_logs`.*</query>
+                <query>GRANT CREATE TEMPORARY TABLE ON *.*</query>
+                <query>GRANT SELECT ON system.mutations</query>
+                <query>GRANT SELECT ON system.parts</query>
+            </grants>
+        </lurus_logs>
     </users>
 </clickhouse>

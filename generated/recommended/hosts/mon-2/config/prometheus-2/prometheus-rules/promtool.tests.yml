@@ -1861,7 +1861,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "NATS a is down"
-              description: "Clients have moved to the other servers. Streams work while a majority of their replicas is online. Check its log on h."
+              description: "Clients have moved to the other servers, if there are any. Streams work while a majority of their replicas is online. Check its log on h."
               runbook_url: "book/hosts/README.md#natsservergone"
   - name: "nats: NatsServerGone is silent"
     interval: "1m"
@@ -1954,32 +1954,6 @@ tests:
       - eval_time: "3m"
         alertname: JetStreamDisabled
         exp_alerts: []
-  - name: "nats: JetStreamNoMetaLeader fires"
-    interval: "1m"
-    input_series:
-      - series: "jetstream_server_total_streams{job=\"nats\",instance=\"a\",cluster=\"c\",is_meta_leader=\"false\"}"
-        values: "3x60"
-    alert_rule_test:
-      - eval_time: "4m"
-        alertname: JetStreamNoMetaLeader
-        exp_alerts:
-          - exp_labels:
-              job: nats
-              cluster: c
-              severity: critical
-            exp_annotations:
-              summary: "NATS cluster c has no JetStream meta leader"
-              description: "Streams cannot be created or moved, and a stream that loses its leader gets no new one. A majority of the servers is down, or the servers cannot reach each other."
-              runbook_url: "book/hosts/README.md#jetstreamnometaleader"
-  - name: "nats: JetStreamNoMetaLeader is silent"
-    interval: "1m"
-    input_series:
-      - series: "jetstream_server_total_streams{job=\"nats\",instance=\"a\",cluster=\"c\",is_meta_leader=\"true\"}"
-        values: "3x60"
-    alert_rule_test:
-      - eval_time: "4m"
-        alertname: JetStreamNoMetaLeader
-        exp_alerts: []
   - name: "nats: JetStreamStorageFull fires"
     interval: "1m"
     input_series:
@@ -1998,7 +1972,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "NATS a uses more than 85% of its JetStream storage"
-              description: "When it is full, publishing fails. Lower `.max_bytes(…)` of a stream, or raise `.max_file_store(…)`."
+              description: "When it is full, publishing fails. Raise `.max_file_store(…)`. Lowering `.max_bytes(…)` of a stream deletes messages."
   - name: "nats: JetStreamStorageFull is silent"
     interval: "1m"
     input_series:
@@ -2036,6 +2010,32 @@ tests:
       - eval_time: "12m"
         alertname: JetStreamConsumerBacklog
         exp_alerts: []
+  - name: "nats: JetStreamNoMetaLeader fires"
+    interval: "1m"
+    input_series:
+      - series: "jetstream_server_total_streams{job=\"nats\",instance=\"a\",cluster=\"c\",is_meta_leader=\"false\"}"
+        values: "3x60"
+    alert_rule_test:
+      - eval_time: "4m"
+        alertname: JetStreamNoMetaLeader
+        exp_alerts:
+          - exp_labels:
+              job: nats
+              cluster: c
+              severity: critical
+            exp_annotations:
+              summary: "NATS cluster c has no JetStream meta leader"
+              description: "Streams cannot be created or moved, and a stream that loses its leader gets no new one. A majority of the servers is down, or the servers cannot reach each other."
+              runbook_url: "book/hosts/README.md#jetstreamnometaleader"
+  - name: "nats: JetStreamNoMetaLeader is silent"
+    interval: "1m"
+    input_series:
+      - series: "jetstream_server_total_streams{job=\"nats\",instance=\"a\",cluster=\"c\",is_meta_leader=\"true\"}"
+        values: "3x60"
+    alert_rule_test:
+      - eval_time: "4m"
+        alertname: JetStreamNoMetaLeader
+        exp_alerts: []
   - name: "nats: NATSClusterSizeChanged fires"
     interval: "1m"
     input_series:
@@ -2061,6 +2061,76 @@ tests:
     alert_rule_test:
       - eval_time: "4m"
         alertname: NATSClusterSizeChanged
+        exp_alerts: []
+  - name: "nats: JetStreamStreamAlmostFull fires"
+    interval: "1m"
+    input_series:
+      - series: "jetstream_stream_total_bytes{job=\"nats\",instance=\"a\",stream_name=\"KV_a\"}"
+        values: "90x60"
+      - series: "jetstream_stream_limit_bytes{job=\"nats\",instance=\"a\",stream_name=\"KV_a\"}"
+        values: "100x60"
+    alert_rule_test:
+      - eval_time: "3m"
+        alertname: JetStreamStreamAlmostFull
+        exp_alerts:
+          - exp_labels:
+              job: nats
+              stream_name: KV_a
+              severity: warning
+            exp_annotations:
+              summary: "stream KV_a is more than 80% full"
+              description: "When it is full, it rejects writes. Check that its consumers are running, or raise its `.max_bytes(…)`."
+  - name: "nats: JetStreamStreamAlmostFull is silent"
+    interval: "1m"
+    input_series:
+      - series: "jetstream_stream_total_bytes{job=\"nats\",instance=\"a\",stream_name=\"KV_a\"}"
+        values: "50x60"
+      - series: "jetstream_stream_limit_bytes{job=\"nats\",instance=\"a\",stream_name=\"KV_a\"}"
+        values: "100x60"
+    alert_rule_test:
+      - eval_time: "3m"
+        alertname: JetStreamStreamAlmostFull
+        exp_alerts: []
+  - name: "nats: JetStreamUnreadMessagesAtRisk fires"
+    interval: "1m"
+    input_series:
+      - series: "jetstream_stream_total_bytes{job=\"nats\",instance=\"a\",stream_name=\"app:log\"}"
+        values: "90x60"
+      - series: "jetstream_stream_limit_bytes{job=\"nats\",instance=\"a\",stream_name=\"app:log\"}"
+        values: "100x60"
+      - series: "jetstream_stream_total_messages{job=\"nats\",instance=\"a\",stream_name=\"app:log\"}"
+        values: "10x60"
+      - series: "jetstream_consumer_num_ack_pending{job=\"nats\",instance=\"a\",stream_name=\"app:log\"}"
+        values: "1x60"
+      - series: "jetstream_consumer_num_pending{job=\"nats\",instance=\"a\",stream_name=\"app:log\"}"
+        values: "8x60"
+    alert_rule_test:
+      - eval_time: "3m"
+        alertname: JetStreamUnreadMessagesAtRisk
+        exp_alerts:
+          - exp_labels:
+              job: nats
+              stream_name: "app:log"
+              severity: warning
+            exp_annotations:
+              summary: "stream app:log is almost full of unread messages"
+              description: "When it is full, it deletes its oldest messages or rejects new ones. Check that its consumers are running, or raise its limit."
+  - name: "nats: JetStreamUnreadMessagesAtRisk is silent"
+    interval: "1m"
+    input_series:
+      - series: "jetstream_stream_total_bytes{job=\"nats\",instance=\"a\",stream_name=\"app:log\"}"
+        values: "90x60"
+      - series: "jetstream_stream_limit_bytes{job=\"nats\",instance=\"a\",stream_name=\"app:log\"}"
+        values: "100x60"
+      - series: "jetstream_stream_total_messages{job=\"nats\",instance=\"a\",stream_name=\"app:log\"}"
+        values: "10x60"
+      - series: "jetstream_consumer_num_ack_pending{job=\"nats\",instance=\"a\",stream_name=\"app:log\"}"
+        values: "1x60"
+      - series: "jetstream_consumer_num_pending{job=\"nats\",instance=\"a\",stream_name=\"app:log\"}"
+        values: "1x60"
+    alert_rule_test:
+      - eval_time: "3m"
+        alertname: JetStreamUnreadMessagesAtRisk
         exp_alerts: []
   - name: "nats: JetStreamRequestsFail fires"
     interval: "1m"

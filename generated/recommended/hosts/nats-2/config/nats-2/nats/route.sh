@@ -4,9 +4,10 @@
 # using its own password, so do this on every server before the first of them starts with the new one.
 # Reads the new password from the first line of its input. Exit 0: the server has it.
 set -eu
+. /etc/nats/answers.sh
 
 loaded() { # when the server last read its configuration
-  wget -q -T 3 -O - "http://10.0.1.22:8222/varz" | grep '"config_load_time"'
+  field config_load_time "$(wget -q -T 3 -O - "http://10.0.1.22:8222/varz")" | grep .
 }
 
 IFS= read -r new

@@ -19,14 +19,18 @@ inbox=_INBOX.$(od -An -N8 -tx1 /dev/urandom | tr -d ' ')
 answer=$(
   {
     printf 'CONNECT {"verbose":false,"pedantic":false,"lang":"sh","version":"0","protocol":1,"headers":true,"no_responders":true,"user":"%s","pass":%s}\r\n' "$1" "$password"
-    printf 'SUB %s 1\r\nPUB %s %s %s\r\n%s\r\n' "$inbox" "$2" "$inbox" "${#body}" "$body"
+    printf 'SUB %s 1\r\nPUB %s %s %s\r\n%s\r\n' "$inbox" "$2" "$inbox" "$(($(printf %s "$body" | wc -c)))" "$body"
     # The server answers at once; it would not, were it told that nobody reads.
     sleep 2
-  } | nc -w 5 10.0.1.23 4222 | tr -d '\r' |
-    sed -n -e '/^MSG /{n;p;}' -e 's/^HMSG .*/nobody answers to this subject/p' -e '/^-ERR/p'
+  } | nc -w 5 10.0.1.23 4222 | awk '
+    { ends = sub(/\r$/, "") }
+    in_message { print; in_message = !ends; next }
+    /^MSG / { in_message = 1 }
+    /^HMSG / { print "nobody answers to this subject" }
+    /^-ERR/ { print }'
 )
 [ -n "$answer" ] || answer='no answer'
-echo "$answer"
+printf '%s\n' "$answer"
 case $answer in
 '{'*) ;;
 *) exit 1 ;;

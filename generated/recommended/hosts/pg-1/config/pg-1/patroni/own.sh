@@ -20,8 +20,12 @@ sql --file=- <<'SQL'
 \set member `echo "$member"`
 SELECT format('%s has read corrupt pages in %s: follow "A member has corrupt pages" in the runbook', :'member', coalesce(datname, 'the shared catalogs'))
 FROM pg_stat_database WHERE checksum_failures > 0 ORDER BY datname;
-SELECT format(E'%s has %s = %s by `ALTER SYSTEM`, whatever is described\tpsql -d postgres -c ''ALTER SYSTEM RESET %I'' -c ''SELECT pg_reload_conf()''',
-  :'member', name, setting, name)
+SELECT format('%s has %s = %s by `ALTER SYSTEM`, whatever is described', :'member', name, setting) || CASE name
+  WHEN 'default_transaction_read_only' THEN '; reset it only if this member may take writes again'
+  WHEN 'max_slot_wal_keep_size' THEN '; reset it only after all replication slots have caught up'
+  WHEN 'recovery_min_apply_delay' THEN '; reset it only if nobody needs the older data of this member'
+  ELSE format(E'\tpsql -d postgres -c ''ALTER SYSTEM RESET %I'' -c ''SELECT pg_reload_conf()''', name)
+END
 FROM pg_file_settings WHERE sourcefile LIKE '%/postgresql.auto.conf' AND (name <> 'default_transaction_read_only' OR pg_stat_file('full', true) IS NULL)
 ORDER BY name;
 -- Patroni gives the server some settings as words of its command, and only Patroni knows that they have changed.
