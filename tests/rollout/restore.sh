@@ -284,14 +284,17 @@ site_lost() {
     lurus exec shop pg -- pgbackrest check </dev/null
     echo "$(marks) $(others)" >"$work/before"
     secret BACKUPS_PASS >"$work/passphrase"
+    secret GALLERY_KEY >"$work/gallery-key"
     "$machines" replace "${hosts[@]}"
 }
 
-# All secrets are lost too, except for the bucket's key and the passphrase, which is first mistyped.
+# All secrets are lost too, except for the bucket's key, the application's key and the passphrase, which is first mistyped.
 site_restored() {
     find "$work/generated/shop" -name '.env*' -delete
     refuses "BACKUPS_PASS=" restore --site
-    enter_secrets BACKUPS_PASS=AnotherPassphraseThanBefore12345
+    enter_secrets "BACKUPS_PASS=$(<"$work/passphrase")"
+    refuses GALLERY_KEY restore --site
+    enter_secrets BACKUPS_PASS=AnotherPassphraseThanBefore12345 "GALLERY_KEY=$(<"$work/gallery-key")"
     refuses passphrase lurus restore shop --site --confirm shop
     refuses "is unfinished" lurus rollout shop --yes
     sed -i "s/^BACKUPS_PASS=.*/BACKUPS_PASS=$(<"$work/passphrase")/" "$work/generated/shop/.env"
