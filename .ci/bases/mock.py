@@ -22,7 +22,6 @@ class Handler(BaseHTTPRequestHandler):
         self.send_response(200 if body else 404)
         self.send_header("Content-Type", "text/plain; version=0.0.4")
         self.send_header("Content-Length", str(len(body)))
-        self.send_header("X-Instance", self.connection.getsockname()[0])
         self.end_headers()
         self.wfile.write(body)
 

@@ -61,7 +61,12 @@ edge() {
 
 pages() {
     says 'data: [DONE]' edge ai.lurus.cn /v1/ --data '{}'
+    says 'billing: ok' edge ai.lurus.cn /v1/upstreams/
     says '"success":true' edge api.lurus.cn /api/status
+    # E-mail codes are valid only at the instance that sent them.
+    for _ in {1..8}; do edge api.lurus.cn /api/status >/dev/null; done
+    lurus logs minimal nginx --since 5m | grep -E '10\.0\.0\.1 "GET /api/status' | grep -oE 'upstream=\S+' | sort | uniq -c | tee "$work/said"
+    [ "$(wc -l <"$work/said")" = 1 ] || fail "a client does not stay with one instance of new-api"
 }
 
 # Together they are larger than the memory in which Nginx would buffer them.

@@ -11,6 +11,7 @@ import logging
 import os
 import signal
 import sys
+import time
 
 import nats
 from aiohttp import web
@@ -53,7 +54,8 @@ async def consume(redis, bus):
 async def stream(request, seconds):
     response = web.StreamResponse(headers={"Content-Type": "text/event-stream"})
     await response.prepare(request)
-    for _ in range(seconds):
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
         await asyncio.sleep(1)
         await response.write(b"data: tick\n\n")
     return response

@@ -30,27 +30,25 @@ static STOPPED: AtomicBool = AtomicBool::new(false);
 
 /// Prints a line of JSON for each request, until the standard input ends.
 #[tokio::main(flavor = "current_thread")]
-pub(crate) async fn run(
-    certificate: &Path,
-    mut edges: Vec<String>,
-    long_streams: bool,
-) -> Result<()> {
+pub(crate) async fn run(certificate: &Path, mut edges: Vec<String>, is_light: bool) -> Result<()> {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(certificate)?)?;
     let config = ClientConfig::builder().with_root_certificates(roots);
     let tls = TlsConnector::from(Arc::new(config.with_no_client_auth()));
     let mut users = JoinSet::new();
-    let kinds: &[Kind] = if long_streams {
-        &Kind::ALL
-    } else {
-        &Kind::SHORT
-    };
+    let kinds: &[Kind] = if is_light { &Kind::ALL } else { &Kind::SHORT };
     for number in 0..edges.len() {
         edges.rotate_left(1);
         for &kind in kinds {
             let user = User {
                 kind,
                 number,
+                // A login to PostgreSQL costs as much CPU time as dozens of writes, and a new client of Redis Cluster far more.
+                pause: Duration::from_millis(match (kind == Kind::New, is_light) {
+                    (true, true) => 5000,
+                    (true, false) => 1500,
+                    (false, _) => 300,
+                }),
                 edges: edges.clone(),
                 not_in_dns: certificate.with_file_name(NOT_IN_DNS),
                 tls: tls.clone(),
@@ -74,6 +72,7 @@ async fn in_time<T>(answer: impl Future<Output = T>) -> Result<T> {
 struct User {
     kind: Kind,
     number: usize,
+    pause: Duration,
     edges: Vec<String>,
     not_in_dns: PathBuf,
     tls: TlsConnector,
@@ -98,9 +97,7 @@ impl User {
                 error: error.map(|error| format!("{error:#}")),
             };
             println!("{}", serde_json::json!(request));
-            // A login to PostgreSQL costs as much CPU time as dozens of writes.
-            let pause = if kind == Kind::New { 1500 } else { 300 };
-            sleep(Duration::from_millis(pause)).await;
+            sleep(self.pause).await;
         }
     }
 

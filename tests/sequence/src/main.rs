@@ -56,7 +56,7 @@ enum Sequence {
         certificate: PathBuf,
         edges: Vec<String>,
         #[arg(long)]
-        long_streams: bool,
+        is_light: bool,
     },
 }
 
@@ -100,8 +100,8 @@ fn execute(command: Sequence) -> Result<()> {
         Sequence::Clients {
             certificate,
             edges,
-            long_streams,
-        } => clients::run(&certificate, edges, long_streams),
+            is_light,
+        } => clients::run(&certificate, edges, is_light),
     }
 }
 

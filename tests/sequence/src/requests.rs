@@ -83,7 +83,7 @@ impl Clients {
             .arg("clients")
             .arg(machines.path("tls.crt"))
             .args(edges)
-            .args(description.is_light.then_some("--long-streams"))
+            .args(description.is_light.then_some("--is-light"))
             .stdin(Stdio::piped())
             .stdout(File::create(&log)?)
             .spawn()?;
