@@ -1,4 +1,4 @@
-"""The application of the light cluster. Its drivers have their default settings, and it repeats no write.
+"""The application of the light cluster. Its drivers have their default settings.
 
 POST /kept/ID sets a key and publishes a message on connections that stay open, and POST /new/ID on new ones.
 A durable consumer notes each message in Redis. GET /stream takes three seconds, and GET /long two minutes.
@@ -12,9 +12,11 @@ import os
 import signal
 import sys
 import time
+from functools import partial
 
 import nats
 from aiohttp import web
+from nats.js.errors import NoStreamResponseError
 from redis.asyncio.cluster import ClusterNode, RedisCluster
 
 RELEASE = os.environ["RELEASE"]
@@ -32,8 +34,15 @@ async def connect_nats():
 
 
 async def write(redis, bus, key):
+    """Repeats a publish once, as docs/nats.md advises: one fails if it meets a change of the stream's leader."""
     await redis.set(f"key:{key}", RELEASE)
-    await bus.jetstream().publish(SUBJECT, key.encode())
+    publish = partial(bus.jetstream().publish, SUBJECT, key.encode(), headers={"Nats-Msg-Id": key})
+    try:
+        await publish()
+    except (NoStreamResponseError, TimeoutError):
+        logging.exception("a publish is repeated")
+        await asyncio.sleep(1)
+        await publish()
 
 
 async def consume(redis, bus):

@@ -108,7 +108,7 @@ impl User {
 
     async fn request(&mut self, id: &str) -> Result<()> {
         let mut connection = match self.connection.take() {
-            Some(open) if open.is_ready() && self.kind != Kind::New => open,
+            Some(open) if open.is_ready() && matches!(self.kind, Kind::Kept | Kind::Stream) => open,
             _ => in_time(self.connect()).await??,
         };
         let request = match self.kind {
