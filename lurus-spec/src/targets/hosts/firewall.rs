@@ -108,6 +108,8 @@ impl<'a> Firewall<'a> {
             sections.push(("the time".to_owned(), vec![accept(from, None, time)]));
         }
         let services = self.plan.host_services.iter();
+        // nft refuses an empty set.
+        let services = services.filter(|service| !service.peers.is_empty());
         for service in services.filter(|service| service.member.host == host.name) {
             let peers = Sources::from(&Callers::hosts(service.peers.iter().copied()));
             let spoken = Packets::Protocol(service.protocol);
