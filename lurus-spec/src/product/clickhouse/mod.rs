@@ -45,7 +45,7 @@ pub struct ClickHouse {
     )]
     memory_share: Option<Setting<HostShare>>,
     /// A database for an application that creates its own tables. A user of the same name owns it, and can use no other database.
-    /// Backups include it, and `retention` does not apply to it.
+    /// Give the application `logs.owner("analytics").dsn()`. Backups include it, and `retention` does not apply to it.
     #[option(
         each = "database",
         cost = "recreate",

@@ -35,8 +35,8 @@ fn application(nats: &Nats, servers: &[Name]) -> Rotation {
             "只有一台服务器：它以新口令启动后，各客户端在重建之前会被拒绝。",
         ),
         _ => Words::new(
-            "No client is locked out: one server gets the new password before the clients do, and the others keep the old one until then. Clients reconnect within a second when their server stops.",
-            "不会有客户端被拒绝：先有一台服务器接受新口令，其他服务器在客户端更换之前仍接受旧口令。服务器停止时，其客户端会在一秒内重新连接。",
+            "No client is locked out: one server gets the new password before the clients do, and the others keep the old one until then. Clients reconnect within a second when their server stops; a publish at that moment fails, and has to be repeated.",
+            "不会有客户端被拒绝：先有一台服务器接受新口令，其他服务器在客户端更换之前仍接受旧口令。服务器停止时，其客户端会在一秒内重新连接；此刻的发布会失败，需要重试。",
         ),
     };
     let mut turns = vec![

@@ -109,6 +109,13 @@ impl ClientSettings<'_> {
         typed: &FreeText,
     ) -> Option<Diagnostic> {
         self.endpoints.server(to)?.login.as_ref()?;
+        // Redis has a default user.
+        let help = match self.endpoints.protocol(to).starts_with("redis") {
+            true => "pass its `.password()` in the variable that the program reads",
+            false => {
+                "pass its `.user_name()` and `.password()` in the variables that the program reads"
+            }
+        };
         (!self.has_password(to)).then(|| {
             URLS.warning(format!(
                 "the address in {} comes without a password",
@@ -118,7 +125,7 @@ impl ClientSettings<'_> {
                 typed.origin.clone(),
                 format!("`{}` asks for one", to.component),
             )
-            .help("pass its `.password()` in the variable that the program reads")
+            .help(help)
         })
     }
 

@@ -65,9 +65,10 @@ pub(crate) fn collation_danger(old: Pin<'_>, new: Pin<'_>) -> Option<String> {
             .to_owned(),
     };
     Some(format!(
-        "{cause}, so existing indexes may miss rows and accept duplicates: \
+        "{cause}, so existing indexes may miss rows and accept duplicates, \
+         and a backup does not prevent that: \
          follow \"Change the operating system release of the image\" in the PostgreSQL runbook, \
-         which rebuilds them"
+         in book/TARGET/components/, which rebuilds them"
     ))
 }
 
