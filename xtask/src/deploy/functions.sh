@@ -41,7 +41,7 @@ awaits() {
 }
 
 # as_in_runbook TEXT: turns the patterns of `expected.rs` in a text back into words.
-as_in_runbook() { printf '%s\n' "$1" | sed 's/\[0-9A-Za-z\.-]+/NAME/g; s/(\.\* )?/… /g; s/\.\*/…/g; s/\\\(.\)/\1/g'; }
+as_in_runbook() { printf '%s\n' "$1" | sed 's/\[0-9A-Za-z\.-]+/NAME/g; s/(\.\*)?/… /g; s/\.\*/…/g; s/\\\(.\)/\1/g'; }
 
 # abridged: the first and the last lines of its input, since a program may give its verdict at either end.
 abridged() { awk 'NF { line[++n] = $0 } END { for (i = 1; i <= n; i++) if (i <= 4 || i > n - 8) print line[i]; else if (i == 5) print "…" }'; }
