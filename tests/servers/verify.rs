@@ -95,7 +95,7 @@ fn each_judge_refuses_what_its_program_would_refuse() {
         assert_ne!(old, new, "{artifact} is not broken");
         fs::write(file, new).unwrap();
     }
-    let (code, out, _) = verify(&dir, None, &[]);
+    let (code, out, _) = verify(&dir, None, &["--fetch"]);
     let mut refused = 0;
     for (artifact, judge, _) in &BROKEN {
         match result(&out, artifact, judge) {
