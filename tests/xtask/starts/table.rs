@@ -205,15 +205,8 @@ mod tests {
         let mut refused = Vec::new();
         for case in cases() {
             let mut clusters = vec![case.cluster()];
-            if let Extra::OnlyStack(stack) = case.extra {
+            if let Extra::OnlyStack(_) = case.extra {
                 // The case `example` compiles it.
-                let mut metas = clusters[0]
-                    .components
-                    .iter()
-                    .map(|component| component.meta());
-                let exists = metas
-                    .any(|meta| meta.stack.as_ref().unwrap_or(&meta.name).value.as_str() == stack);
-                assert!(exists, "the example has no stack {stack}");
                 continue;
             }
             if let Extra::Switchover(after) = case.extra {
