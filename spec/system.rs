@@ -191,7 +191,7 @@ fn postgres(cluster: &mut Cluster, layout: &Layout<'_>) -> (PatroniRef, PgBounce
             .role("lurus")
             .database("lurus_billing")
             .database(SqlDatabase::new("lurus_provider").owner("provider"))
-            // Tables that `lurus` creates there, or that a restore brings back as its own, stay writable.
+            // Tables that `lurus` creates there, or that are restored as its own, stay writable.
             .user(SqlUser::new("provider").writes("lurus_provider"))
             // Where `lurus` still owns that database, this lets its tables move to `provider` while both keep working.
             .user(SqlUser::new("lurus").member_of("provider")),

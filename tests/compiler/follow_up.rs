@@ -79,6 +79,8 @@ const CASES: &[Case] = &[
         cluster
     }),
     ("subjects", |end| {
+        // The server takes `!` in a subject, but no space.
+        let end = end.replace('!', " !");
         let mut cluster = empty();
         let nats = Nats::new("nats")
             .on(NODES)

@@ -9,7 +9,7 @@ use walkdir::WalkDir;
 const BY_HAND: [(&str, &str, &str); 3] = [
     (
         "table-dropped",
-        "xtask/scheme/backups.rs",
+        "xtask/starts/backups.rs",
         "table-dropped-{component}",
     ),
     (

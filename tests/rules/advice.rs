@@ -157,7 +157,7 @@ fn more_hosts_are_proposed_to_who_can_use_them() {
     clickhouse: accept the downtime, with `.except(&it)` in the claim: nothing replaces `it-1` automatically
     consul: put `it` on 3 hosts: add node-2 and node-3, as in `.on(on().take(3))`
     etcd: put `it` on 3 hosts: add node-2 and node-3, as in `.on(on().take(3))`
-    grafana: put `it` on 2 hosts: add node-2, as in `.on(on().take(2))`
+    grafana: add an instance elsewhere, which has its own users and needs `.sticky()` routes
     haproxy: put `it` on 2 hosts: add node-2, as in `.on(on().take(2))`
     nats: put `it` on 3 hosts: add node-2 and node-3, as in `.on(on().take(3))`
     nginx: put `it` on 2 hosts: add node-2, as in `.on(on().take(2))`

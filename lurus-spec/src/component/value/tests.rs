@@ -103,7 +103,8 @@ fn every_value_that_leads_there_has_to_be_optional() {
     let none: [&str; 0] = [];
     assert_eq!(told(|_, url, _| vec![url]), ["error L0204"]);
     assert_eq!(told(|_, url, _| vec![url.optional()]), none);
-    assert_eq!(told(|at, _, _| vec![at.optional()]), none);
+    // It lacks the password, but keeps the claim.
+    assert_eq!(told(|at, _, _| vec![at.optional()]), ["warning L1223"]);
     assert_eq!(
         told(|at, url, _| vec![url.optional(), at.into()]),
         ["error L0204"]

@@ -68,7 +68,7 @@ pub(super) struct Schema {
     /// The file that verifies the server; empty without TLS.
     authority: &'static str,
     database: &'static str,
-    owned: Vec<String>,
+    pub(super) owned: Vec<String>,
     days: u64,
 }
 

@@ -30,10 +30,9 @@ fn the_templates_read_what_they_are_given() {
     );
     let mut mistakes = check_against(include_str!("config.xml.hbs"), &config);
     mistakes.extend(check_against(include_str!("users.xml.hbs"), &users));
-    mistakes.extend(check_against(
-        include_str!("schema.sh.hbs"),
-        &Schema::default(),
-    ));
+    let mut schema = Schema::default();
+    schema.owned.push("analytics".to_owned());
+    mistakes.extend(check_against(include_str!("schema.sh.hbs"), &schema));
     assert!(mistakes.is_empty(), "{mistakes:?}");
 }
 

@@ -216,9 +216,9 @@ fn the_book_speaks_of_other_servers_where_there_are_some() {
 }
 
 #[test]
-fn what_prints_nothing_is_said_to() {
+fn no_target_down_is_an_empty_list_and_not_silence() {
     let book = book(&watched(|prometheus| prometheus));
-    assert!(book.contains("Expect no output:"));
+    assert!(book.contains("Expect `[]`:"));
     assert!(!book.contains("```text\n\n```"));
 }
 
