@@ -47,8 +47,7 @@ ENTRYPOINT ["prometheus-pgbouncer-exporter"]
 # For Grafana and new-api.
 FROM lurus-ci/debian:bookworm AS mock
 RUN apt-get update \
- && apt-get install --yes --no-install-recommends busybox python3 \
- && ln -s /bin/busybox /usr/bin/wget
+ && apt-get install --yes --no-install-recommends python3 wget
 COPY mock.py /
 ENTRYPOINT ["sh", "-c", "exec python3 /mock.py ${PORT:-$GF_SERVER_HTTP_PORT}"]
 
