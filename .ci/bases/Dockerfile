@@ -53,8 +53,8 @@ ENTRYPOINT ["sh", "-c", "exec python3 /mock.py ${PORT:-$GF_SERVER_HTTP_PORT}"]
 
 # Debian's ClickHouse is older than its endpoint for Prometheus.
 FROM $CLICKHOUSE AS clickhouse
-COPY mock.py /
-ENTRYPOINT ["sh", "-c", "python3 /mock.py 9363 2>/dev/null & exec /entrypoint.sh \"$@\"", "sh"]
+RUN mkdir -p /mock/metrics && echo 'mock_info 1' >/mock/metrics/index.html && echo '.html:text/plain' >/mock/httpd.conf
+ENTRYPOINT ["sh", "-c", "busybox httpd -f -p 9363 -h /mock -c /mock/httpd.conf 2>/dev/null & exec /entrypoint.sh \"$@\"", "sh"]
 
 FROM lurus-ci/debian:bookworm AS certbot
 ARG RELEASE

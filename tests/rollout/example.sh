@@ -8,7 +8,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/hosts.sh
 . tests/rollout/hosts.sh
 
-scenarios=(new_hosts first_rollout no_alerts pages large_requests billing_is_private)
+scenarios=(new_hosts first_rollout restore_tests no_alerts pages large_requests billing_is_private)
 program=xtask package=.
 certificate=$work/generated/minimal/provided/lurus-cn
 programs() { copy_programs lurus-example xtask; }
@@ -28,6 +28,12 @@ first_rollout() {
     says "nothing to do" lurus rollout minimal --plan
 }
 
+# As the tutorial asks. Without one, RestoreUnproven fires after an hour.
+restore_tests() {
+    eventually lurus status minimal --on hosts
+    lurus backup minimal --test
+}
+
 # series NUMBER QUERY: what this Prometheus finds, without the envelope.
 series() {
     on "node-$1" curl --silent --show-error --fail --data-urlencode "query=$2" "http://10.0.2.1$1:9090/api/v1/query" |
@@ -42,7 +48,6 @@ no_alerts() {
     local number found rightly=
     has_synchronised_clock || rightly=HostClockUnsynchronised
     local others="alertname!='$rightly'"
-    eventually lurus status minimal --on hosts
     sleep 600
     for number in 1 2; do
         [ -n "$(series "$number" 'sum(increase(prometheus_rule_evaluations_total[10m])) > 0')" ] || fail "prometheus-$number evaluates no rules"
@@ -76,7 +81,7 @@ large_requests() {
 }
 large_request() { [[ $(edge ai.lurus.cn /v1/ --limit-rate 2M --data-binary "@$work/body") == *'[DONE]'* ]] || fail "request $1 has failed"; }
 
-variable() { on node-1 docker exec "lurus-minimal-$1-1" printenv "$2"; }
+variable() { on node-1 docker exec "lurus-minimal-$1-1" sh -c "echo \"\$$2\""; }
 sql() { on node-1 docker exec lurus-minimal-pg-1-1 psql "$1" --set ON_ERROR_STOP=1 --command "$2"; }
 
 billing_is_private() {
