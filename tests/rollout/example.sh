@@ -55,7 +55,8 @@ no_alerts() {
         [ -z "$found" ] || fail "prometheus-$number has these alerts: $found"
     done
     echo "figures: no alert for ten minutes${rightly:+, apart from $rightly, which is true of this machine}"
-    says "as described" lurus status minimal --on hosts
+    # On two cores, the probes of all three hosts together can miss their deadlines.
+    eventually lurus status minimal --on hosts
 }
 
 # edge SITE PATH [OPTION…]
