@@ -398,7 +398,8 @@ fn only_a_new_repository_locks_out_a_leaked_passphrase() {
     repository.check("two", &["copy", "shelf"], "shelf is backed up");
     assert!(!leak_opens());
     assert_eq!(repository.moments("two").len(), 1);
-    repository.check("two", &["compare"], "\trm -r ");
+    let advice = "set aside: once nobody needs them, delete ";
+    repository.check("two", &["compare"], advice);
 }
 
 /// Otherwise, all moments until then would be lost for those who do not keep the old pass.
