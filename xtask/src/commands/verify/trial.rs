@@ -136,6 +136,8 @@ fn in_image(service: &Service, image: &str, words: &[String], container: &str) -
     let mut command = Command::new("docker");
     command.args(["run", "--rm", "--pull", "never", "--name", container]);
     command.args(["--network", "none", "--read-only", "--tmpfs", "/tmp"]);
+    // In place of the volume that members have there. `nginx -t` creates its buffer folders in it.
+    command.args(["--tmpfs", "/var/tmp:mode=1777"]);
     command.args(["--cap-drop", "ALL", "--security-opt", "no-new-privileges"]);
     // The kernel refuses to start a program that has this file capability, such as Caddy, if the container lacks it.
     command.args(["--cap-add", "NET_BIND_SERVICE"]);
