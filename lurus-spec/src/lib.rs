@@ -105,6 +105,7 @@ pub mod __private {
     pub use crate::plan::past_server::PastServer;
     pub use crate::plan::removal_guard::RemovalGuard;
     pub use crate::plan::temporary_login::TemporaryLogin;
+    pub use crate::record::complete::{LURUS_VERSION, leaf_changes};
     pub use crate::record::resized::recorded;
     pub use crate::targets::hosts::differences::NEEDS_REBOOT;
     pub use crate::targets::hosts::journal::journal_tag;

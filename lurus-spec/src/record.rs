@@ -6,6 +6,7 @@
 
 mod back;
 mod collation;
+pub(crate) mod complete;
 mod leftover;
 mod moved;
 mod renamed;
