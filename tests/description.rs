@@ -1,5 +1,8 @@
 //! Runs the tests for every description on the one of this repository, and those of the example.
 
+#[path = "example/merging.rs"]
+mod merging;
+
 use std::collections::BTreeMap;
 
 use lurus::plan::Tls;
