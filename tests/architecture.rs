@@ -43,6 +43,7 @@ const ROOMS: &[&str] = &[
     "template",
     "promql",
     "versions",
+    "guarantees",
     "model",
     "plan",
     "file_tree",

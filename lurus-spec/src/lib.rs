@@ -46,6 +46,7 @@ pub mod component;
 pub mod file_tree;
 #[doc(hidden)]
 pub mod former;
+pub mod guarantees;
 pub mod markdown;
 pub mod model;
 pub mod plan;

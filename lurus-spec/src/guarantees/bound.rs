@@ -1,0 +1,60 @@
+//! The value at the end of a fact, and its order.
+
+use crate::literal::{Cidr, Duration, Size};
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Bound<'t> {
+    AtLeast(u64),
+    AtMost(u64),
+    FromAnyone,
+    From(Cidr),
+    Under(&'t str),
+    /// A value without an order; empty if the fact has none.
+    Exactly(&'t str),
+}
+
+impl<'t> Bound<'t> {
+    /// The topic of a text, and its value.
+    pub(super) fn split(text: &'t str) -> (&'t str, Self) {
+        match text.split_once(" = ") {
+            Some((topic, value)) => (topic, Self::Exactly(value)),
+            None => Self::ordered(text).unwrap_or((text, Self::Exactly(""))),
+        }
+    }
+
+    fn ordered(text: &'t str) -> Option<(&'t str, Self)> {
+        let (rest, value) = text.rsplit_once(' ')?;
+        let (topic, relation) = rest.rsplit_once(' ')?;
+        let bound = match relation {
+            ">=" => Self::AtLeast(quantity(value)?),
+            "<=" => Self::AtMost(quantity(value)?),
+            "from" if value == "anyone" => Self::FromAnyone,
+            "from" => Self::From(value.parse().ok()?),
+            "under" if value.starts_with('/') => Self::Under(value),
+            _ => return None,
+        };
+        Some((topic, bound))
+    }
+
+    pub(super) fn implies(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::AtLeast(own), Self::AtLeast(other)) => own >= other,
+            (Self::AtMost(own), Self::AtMost(other)) => own <= other,
+            (Self::FromAnyone, Self::From(_)) => true,
+            (Self::From(own), Self::From(other)) => {
+                own.prefix() <= other.prefix() && own.overlaps(other)
+            }
+            (Self::Under(own), Self::Under(other)) => other.starts_with(own),
+            _ => self == other,
+        }
+    }
+}
+
+fn quantity(text: &str) -> Option<u64> {
+    if text == "unlimited" {
+        return Some(u64::MAX);
+    }
+    let duration = || text.parse::<Duration>().ok().map(Duration::as_millis);
+    let size = || text.parse::<Size>().ok().map(Size::bytes);
+    text.parse().ok().or_else(duration).or_else(size)
+}

@@ -1,0 +1,71 @@
+//! `guarantees.txt`: what a cluster protects and exposes, and which changes of that weaken it.
+//!
+//! Each line says by its [`Verb`] which direction is the weaker one, so two texts can be compared without their descriptions. This
+//! module must not know any product.
+
+mod bound;
+mod compare;
+mod fact;
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+pub use compare::Change;
+pub use fact::{Fact, Kind, Verb};
+
+/// The name of the file in a cluster's folder.
+pub const NAME: &str = "guarantees.txt";
+
+/// What the subject of a host begins with.
+pub(crate) const HOST: &str = "host:";
+
+/// The facts of one cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Guarantees {
+    facts: BTreeSet<Fact>,
+}
+
+impl Guarantees {
+    /// Reads the text of a file. It skips lines that are not facts.
+    pub fn parse(text: &str) -> Self {
+        text.lines().filter_map(Fact::parse).collect()
+    }
+
+    /// The facts, in the order of the file.
+    pub fn facts(&self) -> impl Iterator<Item = &Fact> {
+        self.facts.iter()
+    }
+
+    /// Whether this line, or one that says more, is among the facts: an RPO of one minute implies
+    /// `pg recovery: ensures RPO <= 5m`. False for a line that is not a fact.
+    pub fn implies(&self, line: &str) -> bool {
+        Fact::parse(line).is_some_and(|wanted| self.facts().any(|fact| fact.implies(&wanted)))
+    }
+
+    /// Every fact that differs from `before`, by subject. Empty if `before` has no facts, as in a commit without the file.
+    pub fn changes_since(&self, before: &Self) -> Vec<Change> {
+        compare::changes(before, self)
+    }
+}
+
+impl FromIterator<Fact> for Guarantees {
+    fn from_iter<T: IntoIterator<Item = Fact>>(facts: T) -> Self {
+        Self {
+            facts: facts.into_iter().collect(),
+        }
+    }
+}
+
+/// Each subject has a heading, so that git merges changes of neighbouring subjects.
+impl fmt::Display for Guarantees {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut last = None;
+        for fact in &self.facts {
+            if last.replace(fact.subject()) != Some(fact.subject()) {
+                writeln!(f, "\n# {}", fact.subject())?;
+            }
+            writeln!(f, "{fact}")?;
+        }
+        Ok(())
+    }
+}
