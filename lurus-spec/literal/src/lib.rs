@@ -22,6 +22,7 @@
 
 extern crate alloc;
 
+mod bare_number;
 mod domain;
 mod duration;
 mod env_name;
@@ -83,6 +84,7 @@ pub mod __private {
     pub use serde_core::{Serialize, Serializer};
 
     use crate::Literal;
+    pub use crate::bare_number::{DurationWithoutUnit, SizeWithoutUnit};
 
     /// Parses a text that a literal macro already checked with the same parser at compile time.
     #[must_use]
