@@ -231,14 +231,12 @@ fn every_command_has_a_help_with_an_example() {
     let place = Place::empty();
     let help = place.run("--help", 0).out;
     let commands: Vec<&str> = help
-        .lines()
-        .skip_while(|line| !line.starts_with("Commands:"))
-        .skip(1)
-        .take_while(|line| !line.is_empty())
+        .split("\n\n")
+        .filter(|group| group.starts_with("Commands to "))
+        .flat_map(|group| group.lines().skip(1))
         .filter_map(|line| line.split_whitespace().next())
-        .filter(|command| *command != "help")
         .collect();
-    assert!(commands.len() >= 11, "{commands:?}");
+    assert!(commands.len() >= 33, "{commands:?}");
     for command in commands {
         let text = format!("  cargo xtask {command}");
         place

@@ -183,14 +183,16 @@ fn the_help_has_no_retired_words() {
     while let Some(command) = commands.pop() {
         let arguments: Vec<&str> = command.split_whitespace().chain(["--help"]).collect();
         let help = printed_by(&arguments);
-        let listed = help.lines().skip_while(|line| *line != "Commands:").skip(1);
-        let names = listed
-            .take_while(|line| !line.is_empty())
+        let names = help
+            .split("\n\n")
+            .filter(|group| group.starts_with("Commands"))
+            .flat_map(str::lines)
             .filter_map(|line| line.strip_prefix("  ")?.split(' ').next())
             .filter(|name| !["", "help"].contains(name));
         commands.extend(names.map(|name| format!("{command} {name}")));
         texts.push((format!("cargo xtask{command} --help"), help));
     }
+    assert!(texts.len() > 33, "only {} commands were found", texts.len());
     assert_no_retired_words(texts);
 }
 

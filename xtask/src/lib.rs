@@ -16,6 +16,7 @@ mod environment;
 mod expected;
 #[cfg(test)]
 mod fixture;
+mod help;
 mod images;
 mod interrupt;
 mod maintenance;
@@ -160,7 +161,7 @@ pub mod __private {
 }
 
 fn parse(spec: Spec, arguments: impl Iterator<Item = OsString>) -> CommandLine {
-    let mut command = CommandLine::command();
+    let mut command = help::grouped(CommandLine::command());
     // `--help` works without a repository. Every command reports that failure later.
     if let Ok(workspace) = Workspace::new(spec, None)
         && let Some(target) = workspace.default_target
