@@ -5,7 +5,7 @@ use std::process::Command;
 use crate::{RUSTC, TEMPLATE};
 
 /// Replaces the first occurrence of a text. In the replacement, `@` is that text, and `«…»` is code that the help has to offer.
-type Edit = (&'static str, &'static str);
+pub(crate) type Edit = (&'static str, &'static str);
 
 const WEB_HOSTS: &str = "images::WEB)\n            .on(on())";
 const EDGE_HOSTS: &str = "Nginx::new(\"edge\")\n            .on(on().take(3))";
@@ -19,6 +19,14 @@ const API: Edit = (
     "let haproxy =",
     r#"let api = cluster.add(Service::new("api", images::WEB).on(on().take(2)).port("http", 7100)); @"#,
 );
+const LOG: Edit = (
+    BEFORE_WEB,
+    r#"let log = cluster.add(Service::new("log", images::WEB).on([hosts[0]]).port("http", 7100).readiness(Check::http("/"))); @"#,
+);
+const ROUTE_TO_LOG: Edit = (
+    "VirtualHost::new(domain)",
+    r#"@.route("/logs/", log.http())"#,
+);
 const PASSWORD: &str = r#".env("SMTP_PASS", "hunter2")"#;
 
 /// The code of a finding, the mistake, and its fix.
@@ -28,6 +36,7 @@ const CASES: &[(&str, &[Edit], &[Edit])] = &[
     ("L0204", &[(WEB_HOSTS, "images::WEB).on([hosts[0]])")], &[(".on([hosts[0]])", "«.on(on().take(2))»")]),
     ("L0204", &[(EDGE_HOSTS, r#"Nginx::new("edge").on([hosts[0]])"#)], &[(CLAIM, "@«.except(&edge)»")]),
     ("L0204", &[("on().take(2))", "on().take(1))")], &[(CLAIM, "@«.except(&prometheus)»")]),
+    ("L0204", &[LOG, ROUTE_TO_LOG, (CLAIM, "@.except(&log)")], &[(".on([hosts[0]])", "«.on(on().take(2))»")]),
     ("L0301", &[(PORT, r#".port("http", 80)"#), (TOLD_PORT, "")], &[(r#".port("http", 80)"#, r#"«.port("http", 8000).fixed_port("http", 80)»"#)]),
     ("L0406", &[(PORT, r#"@.env("A", secret!("mail"))"#)], &[(BEFORE_WEB, r#"«cluster.secret("mail")»; @"#)]),
     ("L0408", &[(".etcd(&etcd)", "")], &[(".database(app)", "@«.etcd(&etcd)»")]),
@@ -119,7 +128,7 @@ fn the_help_of_common_findings_works_in_the_template() {
     }
 }
 
-fn edited(text: &str, edits: &[Edit]) -> String {
+pub(crate) fn edited(text: &str, edits: &[Edit]) -> String {
     edits.iter().fold(text.to_owned(), |text, (old, new)| {
         assert!(text.contains(old), "the template has no {old}");
         text.replacen(old, &new.replace('@', old).replace(['«', '»'], ""), 1)

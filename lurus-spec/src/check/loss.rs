@@ -38,7 +38,8 @@ The finding names the smallest failure that breaks the claim, the members that a
 components that stop. To fix it, spread the members so that no host (or zone) runs more of them than may be lost, add
 members, or accept the component as a single point of failure: `Loss::of(1).hosts().except(&component)`. The runbook
 lists the components that a claim leaves out. Components that need such a component have to be left out too, because
-they stop with it.
+they stop with it. This includes a proxy with a route to it. Leaving out the proxy gives up the claim for all its routes,
+so prefer a second host for the component, or `cargo xtask tunnel` in place of the route.
 
 A quorum of three survives one failure, and a quorum of five survives two. Two members survive none, because one of two
 is not a majority.

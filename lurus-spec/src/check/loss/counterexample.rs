@@ -6,7 +6,9 @@ use std::fmt::Display;
 
 use super::topology::{Condition, Domain, Share, Topology};
 use super::{SHOWN, SURVIVES, left};
-use crate::component::{Declaration, Group, More, Value, View, at_each, name_of, ticked};
+use crate::component::{
+    Declaration, Group, HttpRoute, More, Value, View, at_each, name_of, ticked,
+};
 use crate::literal::Name;
 use crate::model::{FailureDomain, Host, Loss, Setting};
 use crate::report::{Diagnostic, Origin};
@@ -53,10 +55,19 @@ pub(super) fn stopped<'a>(
         format!("losing {} stops {stops}", domains(kind, lost))
     };
     let mut finding = at_each(SURVIVES.error(title), placements(condition, kind, lost));
+    let routes = routes_to_excepted(view, topology, &claim.value, component, &dependents);
+    for (proxy, route) in &routes {
+        let text = format!(
+            "`{proxy}` routes `{}` to `{}`, which is excepted",
+            route.path, route.to.component
+        );
+        finding = finding.secondary(route.origin.clone(), text);
+    }
     if left_out {
         for (dependent, _) in &view.declared {
             let name = &dependent.meta().name;
-            if dependents.contains(&&name.value) {
+            let has_route = routes.iter().any(|(proxy, _)| **proxy == name.value);
+            if dependents.contains(&&name.value) && !has_route {
                 let text = format!("`{}` needs `{component}` but is not excepted", name.value);
                 finding = finding.secondary(name.origin.clone(), text);
             }
@@ -93,21 +104,70 @@ pub(super) fn stopped<'a>(
             ticked(dependents.iter())
         ));
     }
-    Some(finding.help(if left_out {
-        let calls: Vec<String> = dependents.iter().map(|name| except_call(name)).collect();
-        let goes_on = match needs_by_value(view, component, &dependents) {
-            Some(reader) => format!(
-                "; or, if `{reader}` can work without it, add `.optional()` to the value"
-            ),
-            None => String::new(),
-        };
-        format!(
-            "except the components that need `{component}` too: add `{}`; or include `{component}` in the claim again{goes_on}",
-            calls.concat()
-        )
-    } else {
-        help(view, topology, &claim.value, component, condition)
-    }))
+    let remedy = remedy(view, topology, &claim.value, component, condition);
+    if !left_out {
+        let accept = format!(
+            "accept the downtime, with `{}` in the claim",
+            except_call(component)
+        );
+        return Some(finding.help(match remedy {
+            Ok(remedy) => format!("{remedy}; or {accept}"),
+            Err(why) => format!("{accept}: {why}"),
+        }));
+    }
+    let calls: String = dependents.iter().map(|name| except_call(name)).collect();
+    let optional = |among: &[&Name]| match needs_by_value(view, component, among) {
+        Some(reader) => {
+            format!("; or, if `{reader}` can work without it, add `.optional()` to the value")
+        }
+        None => String::new(),
+    };
+    let Some((proxy, route)) = routes.first() else {
+        return Some(finding.help(format!(
+            "except the components that need `{component}` too: add `{calls}`; \
+             or include `{component}` in the claim again{}",
+            optional(&dependents)
+        )));
+    };
+    let service = &route.to.component;
+    let remedy = remedy.map_or(String::new(), |remedy| format!("{remedy}; or "));
+    let finding = finding.note(format!(
+        "a proxy counts as stopped when one of its routes is; \
+         `{calls}` would give up the claim for all routes of `{proxy}`"
+    ));
+    Some(finding.help(format!(
+        "{remedy}remove the route, and reach `{service}` with `cargo xtask tunnel {} {service}`{}",
+        view.cluster.name.value,
+        optional(&topology.relies_on(service))
+    )))
+}
+
+/// The routes of `dependents` to excepted components that stop with this excepted one, each with its proxy.
+fn routes_to_excepted<'v>(
+    view: &'v View<'_>,
+    topology: &Topology<'_>,
+    claim: &Loss,
+    component: &Name,
+    dependents: &[&Name],
+) -> Vec<(&'v Name, HttpRoute)> {
+    let mut found = Vec::new();
+    if !claim.except.contains(component) {
+        return found;
+    }
+    for (proxy, _) in &view.declared {
+        let name = name_of(*proxy);
+        let sites = proxy.http_role().sites;
+        for route in sites.into_iter().flat_map(|site| site.routes) {
+            let to = &route.to.component;
+            if dependents.contains(&name)
+                && claim.except.contains(to)
+                && topology.relies_on(to).contains(&component)
+            {
+                found.push((name, route));
+            }
+        }
+    }
+    found
 }
 
 /// The first of `dependents` that needs the component because of a value.
@@ -204,33 +264,29 @@ fn survived<'a>(
     }
 }
 
-/// The help text that says how to make a condition hold.
-fn help<'a>(
+/// How to make a condition hold, or why nothing can.
+fn remedy<'a>(
     view: &View<'_>,
     topology: &Topology<'a>,
     claim: &Loss,
     component: &Name,
     condition: &Condition<'a>,
-) -> String {
+) -> Result<String, String> {
     let (count, kind) = (claim.count, claim.domain);
-    let accept = format!(
-        "accept the downtime, with `{}` in the claim",
-        except_call(component)
-    );
     let mut declared = view.declared.iter();
     let declared = declared.find(|(other, _)| &other.meta().name.value == component);
     let remedy =
         declared.and_then(|(_, own)| own.remedies.get(condition.what.of(Language::English)));
     if let Some(remedy) = remedy {
-        return format!("{remedy}; or {accept}");
+        return Ok(remedy.clone());
     }
     if let ([only], Some((_, declaration))) = (condition.members.as_slice(), declared) {
         match more(&only.name, declaration) {
             More::WithHosts => {}
-            More::With(how) => return format!("{how}; or {accept}"),
+            More::With(how) => return Ok(how.to_owned()),
             More::Never => {
                 let only = &only.name;
-                return format!("{accept}: nothing replaces `{only}` automatically");
+                return Err(format!("nothing replaces `{only}` automatically"));
             }
         }
     }
@@ -250,7 +306,7 @@ fn help<'a>(
                 ticked(members.iter().map(|member| &member.name))
             ),
         };
-        return format!("place at least {those} outside zone `{named}`; or {accept}");
+        return Ok(format!("place at least {those} outside zone `{named}`"));
     }
     let all = topology.domains(kind);
     let members = condition.members.len();
@@ -273,10 +329,10 @@ fn help<'a>(
     let majority = conditions.any(|condition| condition.majority);
     let needed = if majority { 2 * count + 1 } else { count + 1 };
     let Some(enough) = (members..=most).find(holds) else {
-        return format!(
-            "add {kind}s ({} are not enough, at least {needed} are needed), or claim less; or {accept}",
+        return Ok(format!(
+            "add {kind}s ({} are not enough, at least {needed} are needed), or claim less",
             all.len()
-        );
+        ));
     };
     let placed = declared.map_or(&[][..], |(component, _)| component.meta().hosts());
     let mut hosts: Vec<&str> = Vec::new();
@@ -307,9 +363,9 @@ fn help<'a>(
                 true => format!(", as in `.on(on().take({wanted}))`"),
                 false => " at the end of its `.on(…)`".to_owned(),
             };
-            return format!(
-                "put `{component}` on {wanted} hosts: add {added}{example}; or {accept}"
-            );
+            return Ok(format!(
+                "put `{component}` on {wanted} hosts: add {added}{example}"
+            ));
         }
     }
     if enough == members {
@@ -336,17 +392,19 @@ fn help<'a>(
                 0 => "none".to_owned(),
                 some => some.to_string(),
             };
-            return format!(
-                "spread {}: move `{}` to {place}, which has {carries} of them; or {accept}",
+            return Ok(format!(
+                "spread {}: move `{}` to {place}, which has {carries} of them",
                 condition.what, member.name
-            );
+            ));
         }
     }
     let more = match enough.saturating_sub(members) {
         1 => "1 member".to_owned(),
         more => format!("{more} members"),
     };
-    format!("add {more} to the {members} of `{component}`, spread over the {kind}s; or {accept}")
+    Ok(format!(
+        "add {more} to the {members} of `{component}`, spread over the {kind}s"
+    ))
 }
 
 /// Hosts that can carry members of a condition, because they have an address on the network where these listen.
@@ -421,7 +479,28 @@ mod tests {
     use crate::check::check;
     use crate::fixture::{NODES, cluster};
     use crate::model::ImageRef;
-    use crate::prelude::{Loss, Redis, Service};
+    use crate::prelude::{Loss, Nginx, Redis, Service, VirtualHost};
+
+    #[test]
+    fn a_route_to_an_excepted_service_does_not_cost_the_edge_its_claim() {
+        let mut cluster = cluster();
+        let cache = cluster.add(Redis::new("cache").on([NODES[0]]));
+        let log = Service::new("log", ImageRef::new("app")).on(NODES);
+        let log = cluster.add(log.port("http", 8000).env("CACHE", cache.url()));
+        let site = VirtualHost::new("example.com").route("/logs/", log.http());
+        cluster.add(Nginx::new("edge").on(NODES).serves(site));
+        let cluster = cluster.survives(Loss::of(1).hosts().except(&cache).except(&log));
+
+        let report = check(&cluster).err().unwrap();
+        let finding = report.iter().find(|it| it.title.ends_with("stops `edge`"));
+        let (finding, help) = finding
+            .map(|it| (format!("{it:?}"), it.help.clone().unwrap()))
+            .unwrap();
+        assert!(finding.contains("routes `/logs/` to `log`"), "{finding}");
+        assert!(help.contains("remove the route"), "{help}");
+        assert!(help.contains("if `log` can work without it"), "{help}");
+        assert!(!help.contains(".except("), "{help}");
+    }
 
     #[test]
     fn optional_is_proposed_to_the_service_that_breaks_the_claim() {
