@@ -1,8 +1,8 @@
-//! Literal macros that are checked at compile time, and `#[derive(Component)]`.
+//! Literal macros that are checked at compile time, `#[derive(Component)]` and `#[description]`.
 //!
 //! In: the tokens of a description or of a component's struct. Out: an expression that builds a value of
-//! `lurus_literal`, or the code of a component; or errors, each at the tokens that caused it. It knows no products, no
-//! targets and no compiler, and depends only on the leaf crate.
+//! `lurus_literal`, or the code of a component; or errors, each at the tokens that caused it. It knows no targets, no
+//! compiler and no products except for the arguments of `Service::new`, and depends only on the leaf crate.
 //!
 //! `lurus-spec` re-exports every macro, and the expansions name `::lurus_spec`. They need neither `alloc` nor the
 //! prelude in scope. This file contains only the entry points; the functions that they call work on `proc_macro2`
@@ -11,6 +11,7 @@
 //! `ip!`, `cidr!`, `port!`, `size!` and `duration!` can be used in a `const`.
 
 mod component;
+mod description;
 mod literal;
 mod manual;
 
@@ -157,6 +158,21 @@ pub fn derive_component(input: TokenStream) -> TokenStream {
 #[proc_macro_attribute]
 pub fn manual(_: TokenStream, item: TokenStream) -> TokenStream {
     expand(manual::write(&item.into()))
+}
+
+/// Reports common slips, each with its fix: `#[lurus::description]` above a function that adds components to a variable `cluster`.
+///
+/// It changes nothing in what the function does. The variable of an added component may stay unused.
+///
+/// # Errors
+///
+/// - A component is never added, changed after `cluster.add`, or used before it.
+/// - A host, a network or an image is written as text.
+/// - One chain of calls sets `on`, `network`, `stack`, `image` or `memory` twice.
+/// - The cluster that a setter returns is discarded.
+#[proc_macro_attribute]
+pub fn description(arguments: TokenStream, item: TokenStream) -> TokenStream {
+    description::check(&arguments.into(), item.into()).into()
 }
 
 /// A value that is written as one text.

@@ -62,8 +62,8 @@ pub mod words;
 
 pub use lurus_literal as literal;
 pub use lurus_macros::{
-    Component, cidr, domain, duration, env_name, host_name, image, ip, name, path, port, secret,
-    size,
+    Component, cidr, description, domain, duration, env_name, host_name, image, ip, name, path,
+    port, secret, size,
 };
 pub use lurus_yaml as yaml;
 
@@ -95,6 +95,7 @@ pub mod __private {
 
     pub use crate::check::production::undeclared_risk;
     pub use crate::check::version::first_good_image;
+    pub use crate::component::discarded::{Added, Assigned, Discarded, Harmless};
     pub use crate::model::public::{
         PublicAddress, bracketed, is_public, public_addresses, with_public,
     };

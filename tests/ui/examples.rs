@@ -111,6 +111,8 @@ fn compiles(code: &str) {
         .rfind("\n    cluster\n")
         .expect("`system` ends with its cluster");
     let (before, after) = TEMPLATE.split_at(result);
+    // Examples show a component without adding it.
+    let before = before.replace("#[lurus::description]", "");
     let source = format!("{before}\n{{{code}}}{after}");
     RUSTC.compile_template(
         folder.path(),

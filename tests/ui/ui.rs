@@ -6,6 +6,7 @@
 mod advice;
 mod examples;
 mod providers;
+mod slips;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -112,17 +113,22 @@ impl Rustc {
         command
     }
 
-    /// Compiles an edited template as the crate `shop`, in this folder.
-    fn compile_template(&self, folder: &Path, source: &str, flags: &[&str]) {
+    /// The command that compiles an edited template as the crate `shop`, in this folder.
+    fn template_command(&self, folder: &Path, source: &str) -> Command {
         let file = folder.join("shop.rs");
         fs::write(&file, source).expect("it can be written");
         let mut command = self.command(&file, folder, &["lurus"]);
+        command.arg("--diagnostic-width=400");
+        command.env("OUT_DIR", &self.template_out);
         command
+    }
+
+    /// Fails unless an edited template compiles.
+    fn compile_template(&self, folder: &Path, source: &str, flags: &[&str]) {
+        let output = self
+            .template_command(folder, source)
             .args(["--allow", "unused", "--deny", "deprecated"])
-            .arg("--diagnostic-width=400")
-            .args(flags);
-        let output = command
-            .env("OUT_DIR", &self.template_out)
+            .args(flags)
             .output()
             .expect("rustc runs");
         assert!(

@@ -14,6 +14,7 @@
 mod cluster;
 mod data;
 mod declare;
+pub(crate) mod discarded;
 mod edge;
 mod endpoint;
 mod http;

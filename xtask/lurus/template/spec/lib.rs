@@ -24,7 +24,7 @@ pub fn clusters() -> Vec<Cluster> {
 }
 
 /// Adds the programs to a cluster, on the given hosts. `cargo xtask options` lists all components.
-#[allow(unused_variables)] // Every component has a variable, so that you can refer to it.
+#[lurus::description] // Reports slips with their fix, such as a component without `cluster.add`.
 pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Cluster {
     // Fewer files to review: no Chinese runbook, and no copies of the services' variables for outside programs.
     let cluster = cluster.book(Language::English).without_connection_files();

@@ -1,0 +1,81 @@
+//! Slips within one chain of calls: text in place of a handle of the inventory, and an option that is set twice.
+
+use syn::{Expr, ExprMethodCall, Lit};
+
+use super::syntax::{chain, constructed_type, error, root};
+
+/// The options of every component for which a second call replaces the first.
+const SINGLE_VALUED: [&str; 5] = ["on", "network", "stack", "image", "memory"];
+
+const HOST: &str = "a host is not text: write `.on([hosts[1]])` for the second host of each cluster, \
+                    or `.on([production::hosts::NODE_2])` for `node-2` of spec/production.toml";
+const NETWORK: &str = "a network is not text: \
+                       write `production::networks::LAN` for `lan` of spec/production.toml";
+
+pub(super) fn check_setter(call: &mut ExprMethodCall) {
+    if call.args.len() != 1 {
+        return;
+    }
+    let option = call.method.to_string();
+    let argument = &mut call.args[0];
+    // `inventory.image("web")` is a lookup.
+    let is_new = constructed_type(root(&call.receiver)).is_some();
+    let is_repeated = chain(&call.receiver).any(|earlier| earlier.method == option);
+    *argument = match (option.as_str(), text(argument)) {
+        ("on", Some(_)) => error(argument, HOST),
+        ("network", Some(_)) => error(argument, NETWORK),
+        ("image", Some(image)) if is_new => error(argument, &pin_advice(&image)),
+        (option, _) if is_repeated && SINGLE_VALUED.contains(&option) => {
+            let message = format!(
+                "`.{option}(…)` is set twice, and only this call would count: remove one of them"
+            );
+            error(&call.method, &message)
+        }
+        _ => return,
+    };
+}
+
+pub(super) fn check_constructor(expression: &mut Expr) {
+    if constructed_type(expression).is_some_and(|name| name == "Service")
+        && let Expr::Call(call) = expression
+        && let Some(argument) = call.args.get_mut(1)
+        && let Some(image) = text(argument)
+    {
+        *argument = error(argument, &pin_advice(&image));
+    }
+}
+
+/// A string literal, or the first one of a list.
+fn text(expression: &Expr) -> Option<String> {
+    if let Expr::Lit(literal) = expression
+        && let Lit::Str(string) = &literal.lit
+    {
+        Some(string.value())
+    } else if let Expr::Array(list) = expression {
+        list.elems.iter().find_map(text)
+    } else if let Expr::Reference(reference) = expression {
+        text(&reference.expr)
+    } else if let Expr::Macro(call) = expression
+        && call.mac.path.is_ident("vec")
+    {
+        let elements = &call.mac.tokens;
+        text(&syn::parse2::<Expr>(quote::quote!([#elements])).ok()?)
+    } else {
+        None
+    }
+}
+
+fn pin_advice(image: &str) -> String {
+    let last = image.rsplit('/').next().unwrap_or(image);
+    let name = last.split([':', '@']).next().unwrap_or(last);
+    let key = match name.starts_with(|c: char| c.is_ascii_alphabetic()) {
+        true => name.to_lowercase().replace(['_', '.'], "-"),
+        false => "app".to_owned(),
+    };
+    let constant = key.to_uppercase().replace('-', "_");
+    let entry = match last.contains(':') {
+        true => format!("`{key} = {image:?}`"),
+        false => format!("the key `{key}`"),
+    };
+    format!("an image is not text: write `images::{constant}`, with {entry} in spec/images.toml")
+}
