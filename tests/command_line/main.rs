@@ -175,6 +175,8 @@ fn the_picture_has_every_workload() {
     ] {
         assert!(picture.contains(line), "{picture}");
     }
+    let image = Place::empty().run("graph minimal --svg", 0).out;
+    assert!(image.contains(">nats-1<") && image.ends_with("</svg>\n"));
 }
 
 #[test]

@@ -485,32 +485,13 @@ fn refusals(cluster: &Cluster) -> usize {
     findings.filter(|finding| finding.code == code).count()
 }
 
-/// The content of a generated file as another program reads it: YAML or JSON, and otherwise lines. Diagrams are read without the
-/// colours of components, which depend on their names so that a new one does not change the others.
+/// The content of a generated file as another program reads it: YAML or JSON, and otherwise lines.
 fn parsed(path: &TreePath, text: &str) -> Value {
     match path.as_str().rsplit('.').next() {
-        Some("svg") => text
-            .lines()
-            .filter(|line| !line.starts_with("rect.c"))
-            .map(colourless)
-            .collect(),
         Some("yml") => yaml(text),
         Some("json") => serde_json::from_str(text).expect("it is JSON"),
         _ => text.lines().collect(),
     }
-}
-
-/// A line of a diagram without the numbers of its colour classes: `c8` becomes `c`.
-fn colourless(line: &str) -> String {
-    let mut out = String::new();
-    for part in line.split_inclusive([' ', '"']) {
-        let class = part
-            .strip_suffix('"')
-            .and_then(|word| word.strip_prefix('c'))
-            .is_some_and(|number| number.parse::<usize>().is_ok());
-        out += if class { "c\"" } else { part };
-    }
-    out
 }
 
 /// The label with the digest of a member's files, which changes with every name.

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use lurus_spec::check::check;
-use lurus_spec::file_tree::TreePath;
 use lurus_spec::plan::{Plan, ProcedureKind};
 use lurus_spec::words::Words;
 
@@ -169,10 +168,17 @@ fn the_front_page_fits_on_two_screens() {
 
 #[test]
 fn the_picture_counts_serving_members_and_begins_at_the_edge() {
-    let path = TreePath::new("minimal/topology.svg").unwrap();
-    let mut clusters = RELEASED.iter();
-    let picture = clusters.find_map(|compiled| compiled.tree.get(&path));
-    let picture = &picture.expect("each book has a picture").text;
+    let minimal = released::clusters().remove(0);
+    let checked = check(&minimal).unwrap();
+    let picture = lurus_spec::__private::topology_svg(&checked, &RELEASED[0].plans["hosts"]);
+    let diagram = read(&RELEASED[0], "minimal/README.md");
+    for line in [
+        "  c_pg[\"pg<br/>patroni × 3\"]\n",
+        "  c_new_api --> c_pgbouncer\n",
+        "([\"0.0.0.0/0\"]) -->|443| c_nginx\n",
+    ] {
+        assert!(diagram.contains(line), "{line}");
+    }
     // The exporters of both count as members too, but a program on the host itself does not run in a container.
     for counted in ["patroni × 3", "nats × 3", "vip × 3"] {
         assert!(picture.contains(&format!(">{counted}<")), "{counted}");

@@ -56,13 +56,14 @@ fn the_output_that_it_shows_is_generated() {
 }
 
 #[test]
-fn the_picture_that_it_shows_is_that_of_the_runbook() {
+fn the_picture_that_it_shows_is_that_of_the_template() {
     const PICTURE: &str = "../docs/shop.svg";
-    let shop = compiled(&shop::clusters()[0]);
-    let drawn = compiled::read(&shop, "shop/topology.svg");
+    let shop = shop::clusters().remove(0);
+    let checked = lurus_spec::check::check(&shop).unwrap();
+    let drawn = lurus_spec::__private::topology_svg(&checked, &compiled(&shop).plans["hosts"]);
     // As for the snapshots of other tests.
     if std::env::var("INSTA_UPDATE").as_deref() == Ok("always") {
-        fs::write(PICTURE, drawn).unwrap();
+        fs::write(PICTURE, &drawn).unwrap();
     }
     assert!(
         read(PICTURE) == drawn,

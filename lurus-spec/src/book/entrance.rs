@@ -6,8 +6,10 @@
 use std::collections::BTreeSet;
 
 use crate::book::blocks::{head, heading, names, sentence};
+use crate::book::diagram::diagram;
 use crate::book::place::{CHANGE_SECRET, ORDER, Page, START, Sheet, anchor, chapter_page};
-use crate::book::{PICTURE, SEPARATOR, front};
+use crate::book::topology::topology;
+use crate::book::{SEPARATOR, front};
 use crate::file_tree::header;
 use crate::literal::Name;
 use crate::markdown::{Block, Markdown};
@@ -39,11 +41,10 @@ pub(super) fn page(sheet: &Sheet<'_>) -> Vec<Block> {
     blocks.push(sentence(phrases.parts));
     blocks.push(chapters(sheet));
     blocks.push(sentence((phrases.layout_link)(&sheet.to(Page::Layout))));
-    blocks.push(Block::Picture {
-        says: Markdown::text((phrases.picture)(plan.folder.as_str())),
-        file: PICTURE,
-    });
-    blocks.push(sentence(phrases.picture_says));
+    if let Some(diagram) = diagram(&topology(facts.checked, plan)) {
+        blocks.extend([sentence(phrases.diagram_says), diagram]);
+    }
+    blocks.push(sentence((phrases.picture)(plan.folder.as_str())));
     blocks.push(heading(2, phrases.components));
     blocks.push(components_table(sheet));
     blocks

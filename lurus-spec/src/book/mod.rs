@@ -1,17 +1,21 @@
 //! The runbook of a cluster, in English and in Chinese. The description can limit it to one
 //! language.
 //!
-//! In: a checked cluster and its plans. Out: Markdown files and one SVG. An operator runs one
+//! In: a checked cluster and its plans. Out: Markdown files. An operator runs one
 //! target, at night, with one thing broken. So each target has its own pages: a front page that
 //! leads from an alert or a symptom to what to do, a page for each component, and one for planned
 //! maintenance. The README of the cluster's folder leads there, also from links that are older than
 //! the pages.
+//!
+//! Git merges the pages line by line. So no line counts or lists all components, and the page of a component does not
+//! list those that depend on it.
 //!
 //! It knows no product, and knows a target only through [`Target`]. Texts about a product come from its component. Both
 //! languages share one [`Facts`] and one list of pages; only the [`Phrases`] differ.
 
 mod blocks;
 mod component;
+mod diagram;
 mod encryption;
 mod entrance;
 mod front;
@@ -23,7 +27,7 @@ mod place;
 mod planned;
 mod recovery;
 mod secrets;
-mod topology;
+pub(crate) mod topology;
 mod unsupported;
 
 use std::panic::resume_unwind;
@@ -51,7 +55,6 @@ pub struct Book<'a> {
     survival: Vec<SurvivalRow>,
     recovery: RecoveryTable,
     parts: Vec<Part<'a>>,
-    picture: Option<String>,
 }
 
 /// What a target has of its own.
@@ -70,14 +73,11 @@ impl<'a> Book<'a> {
             survival: survival_table(checked),
             recovery: recovery_table(checked),
             parts: Vec::new(),
-            picture: None,
         }
     }
 
     /// Takes the plan of a target, in the order of [`TARGETS`](crate::targets::TARGETS).
     pub fn add(&mut self, target: &'static dyn Target, plan: &'a Plan) {
-        let draw = || picture::draw(&topology::topology(self.checked, plan));
-        self.picture.get_or_insert_with(draw);
         self.parts.push(Part {
             target,
             plan,
@@ -117,8 +117,7 @@ impl<'a> Book<'a> {
             });
             pages.collect()
         });
-        let picture = self.picture.map(|picture| (PICTURE.to_owned(), picture));
-        for (name, text) in pages.into_iter().chain(picture) {
+        for (name, text) in pages {
             tree.put(&name, File::text(text));
         }
         tree
@@ -133,9 +132,6 @@ impl<'a> Book<'a> {
         }
     }
 }
-
-/// The picture, beside the entrance of the runbook.
-const PICTURE: &str = "topology.svg";
 
 /// The facts for the runbook, in any language.
 struct Facts<'a> {

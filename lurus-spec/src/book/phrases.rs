@@ -39,9 +39,9 @@ pub(super) struct Phrases {
     pub(super) target: &'static str,
     /// The link to the page about the layout.
     pub(super) layout_link: fn(&str) -> String,
-    /// The alternative text of the picture.
+    /// How to draw the picture of a cluster.
     pub(super) picture: fn(&str) -> String,
-    pub(super) picture_says: &'static str,
+    pub(super) diagram_says: &'static str,
     /// For a renamed cluster: the former name, which its hosts still use.
     pub(super) known_as: fn(&str) -> String,
 

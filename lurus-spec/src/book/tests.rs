@@ -374,19 +374,17 @@ fn the_front_page_leads_to_recovery_if_there_are_backups() {
 fn an_empty_cluster_has_a_front_page_only() {
     let pages = pages_of(&cluster());
     for page in ["test/README.md", "test/README.zh.md"] {
-        assert!(pages[page].contains("](topology.svg)"), "{page}");
+        assert!(!pages[page].contains("mermaid"), "{page}");
     }
     assert!(!pages.keys().any(|path| path.contains("/components/")));
 }
 
-/// The pages of a cluster by path, and the picture.
+/// The pages of a cluster by path.
 fn pages_of(cluster: &Cluster) -> BTreeMap<String, String> {
     let compiled = compile(cluster).unwrap();
     let files = compiled.tree.iter();
     let files = files.map(|(path, file)| (path.to_string(), file.text.clone()));
-    files
-        .filter(|(path, _)| path.ends_with(".md") || path.ends_with(".svg"))
-        .collect()
+    files.filter(|(path, _)| path.ends_with(".md")).collect()
 }
 
 #[test]
@@ -399,8 +397,7 @@ fn the_book_is_in_every_language_that_was_asked_for() {
     let (translated, others): (Vec<_>, Vec<_>) =
         both.into_iter().partition(|path| path.ends_with(".zh.md"));
     assert_eq!(others, one);
-    // The picture has no words.
-    assert_eq!(translated.len(), one.len() - 1);
+    assert_eq!(translated.len(), one.len());
 }
 
 #[test]

@@ -5,12 +5,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::book::picture::{Component, Host, Topology};
+use crate::book::picture::{Component, Host, Topology, draw};
 use crate::component::observe::Observed;
 use crate::component::{Checked, Declaration, Declarations};
-use crate::file_tree::header;
 use crate::literal::{HostName, Name};
 use crate::plan::{Kind, Outside, Plan, Workload};
+
+/// The components of a cluster, their connections and the members on each host, as an SVG image.
+pub fn topology_svg(checked: &Checked<'_>, plan: &Plan) -> String {
+    draw(&topology(checked, plan))
+}
 
 pub(super) fn topology(checked: &Checked<'_>, plan: &Plan) -> Topology {
     let declarations = &checked.declarations;
@@ -78,7 +82,7 @@ pub(super) fn topology(checked: &Checked<'_>, plan: &Plan) -> Topology {
     }
     Topology {
         cluster: plan.folder.to_string(),
-        note: header(&plan.folder),
+        note: format!("Drawn by `cargo xtask graph {}`.", plan.folder),
         components: drawn.into_values().collect(),
         flows,
         hosts: hosts(plan, &places),

@@ -1,8 +1,10 @@
-//! `graph`: draws the connections of a cluster as Mermaid text.
+//! `graph`: draws the connections of a cluster as Mermaid text or SVG.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Args;
+use lurus_spec::__private::topology_svg;
+use lurus_spec::check::check;
 use lurus_spec::component::Cluster;
 use lurus_spec::ir::Plan;
 use lurus_spec::literal::Name;
@@ -16,13 +18,17 @@ use crate::workspace::Workspace;
 /// Draw which components connect to each other, as Mermaid text
 #[derive(Args)]
 #[command(after_help = "\
-Example:
+Examples:
   cargo xtask graph shop > shop.mmd
+  cargo xtask graph shop --svg > shop.svg
 
 GitHub, GitLab and many editors draw the text if it is in a code block of the language `mermaid`.")]
 pub(crate) struct Arguments {
     /// The cluster's name
     cluster: String,
+    /// Print an SVG image instead, which also shows the members on each host
+    #[arg(long)]
+    svg: bool,
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
@@ -31,7 +37,12 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     for (cluster, compiled) in clusters.iter().zip(&description.compiled) {
         // Flows are the same in every target.
         if let Some(plan) = compiled.plans.values().next() {
-            print(&mermaid(cluster, plan))?;
+            if arguments.svg {
+                let checked = check(cluster).expect("it has compiled");
+                print(&topology_svg(&checked, plan))?;
+            } else {
+                print(&mermaid(cluster, plan))?;
+            }
         }
     }
     Ok(Verdict::Fine)

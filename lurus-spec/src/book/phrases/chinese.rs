@@ -24,8 +24,8 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
     layout_link: |layout| {
         format!("各目标共有的内容：[主机、连接、容灾能力以及可从备份恢复的数据]({layout})。")
     },
-    picture: |cluster| format!("{cluster} 的拓扑"),
-    picture_says: "上半部分：组件之间的连接。每种颜色代表一个组件，`→ n` 表示该组件监控另外 n 个组件。下半部分：各主机上的成员。",
+    picture: |cluster| format!("`cargo xtask graph {cluster} --svg` 可绘制各组件及其所在的主机。"),
+    diagram_says: "组件之间的连接（不含监控连接）：",
     known_as: |name| {
         format!(
             "该集群已改名，但在各主机上仍沿用原名 `{name}`：容器、卷、命名空间和指标均以原名命名。"

@@ -28,8 +28,10 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
             "[Hosts, connections, fault tolerance and backup coverage]({layout}) are the same on each target."
         )
     },
-    picture: |cluster| format!("The topology of {cluster}"),
-    picture_says: "Top: connections between components. Each colour is one component; `→ n` marks a component that monitors n others. Bottom: the members on each host.",
+    picture: |cluster| {
+        format!("`cargo xtask graph {cluster} --svg` draws the components and their hosts.")
+    },
+    diagram_says: "Connections between components, without those of monitoring:",
     known_as: |name| {
         format!(
             "This cluster was renamed, but its hosts still use the former name `{name}` in the names of containers, volumes, namespaces and metrics."

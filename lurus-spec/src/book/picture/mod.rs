@@ -64,7 +64,7 @@ const PART_GAP: usize = 36;
 /// More nodes than this in a row make a picture that is wider than a page.
 const ROW: usize = 8;
 /// Above this number of components, the graph is unreadable: they are drawn as a legend without lines.
-const MOST_COMPONENTS: usize = 40;
+pub(super) const MOST_COMPONENTS: usize = 40;
 
 pub(super) fn draw(topology: &Topology) -> String {
     let graph = Graph::of(topology);
