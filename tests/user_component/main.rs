@@ -288,7 +288,7 @@ fn the_book_lists_it_with_its_hosts_and_clients() {
         ),
         (
             "book/layout.md",
-            "| objects | nats (client 4222); its peers (client 9000) |",
+            "| objects | nats (client 4222) |\n| objects | its peers (client 9000) |",
         ),
         (
             "book/layout.md",

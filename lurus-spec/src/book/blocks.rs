@@ -10,6 +10,12 @@ pub(super) fn names<T: Display>(phrases: &Phrases, names: &[T]) -> Markdown {
     Markdown::joined(names.iter().map(Markdown::text), phrases.comma)
 }
 
+/// A list item with names after its title. Each name has a line of the source, without a comma that the last one would lack.
+pub(super) fn item_with_names<T: Display>(title: &str, names: &[T]) -> Markdown {
+    let title = [Markdown::written(title.trim_end())].into_iter();
+    Markdown::joined(title.chain(names.iter().map(Markdown::code)), "\n  ")
+}
+
 pub(super) fn head<const N: usize>(texts: [&str; N]) -> Vec<Markdown> {
     texts.iter().map(Markdown::text).collect()
 }

@@ -4,9 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::book::blocks::names;
 use crate::book::phrases::Phrases;
-use crate::book::place::{Page, Sheet, anchor};
+use crate::book::place::{Page, Sheet, anchor, dependents_of};
 use crate::book::{Part, SEPARATOR};
 use crate::literal::Name;
 use crate::markdown::{Block, Markdown};
@@ -23,6 +22,10 @@ pub(super) type Commands<'a> = BTreeMap<(&'a Name, usize, usize), Vec<String>>;
 /// What to type on a target for each step.
 pub(super) fn commands<'a>(target: &dyn Target, plan: &'a Plan) -> Commands<'a> {
     let index = Index::of(plan);
+    let owners: BTreeMap<&Name, &Name> = plan
+        .members()
+        .map(|(workload, member)| (&member.name, &workload.component))
+        .collect();
     let mut commands = Commands::new();
     for (component, procedures) in &plan.operations {
         let procedures = procedures.iter().enumerate();
@@ -40,7 +43,12 @@ pub(super) fn commands<'a>(target: &dyn Target, plan: &'a Plan) -> Commands<'a> 
                     )
                 });
                 let acts: Vec<_> = acts.collect();
-                let mut typed = target.commands(plan, &acts);
+                // Each client of a store is stopped and started on lines of its own.
+                let runs = acts.chunk_by(|(one, _), (other, act)| {
+                    !matches!(act, Act::Stop | Act::Start | Act::Pause | Act::Resume)
+                        || owners.get(&one.name) == owners.get(&other.name)
+                });
+                let mut typed = Vec::from_iter(runs.flat_map(|run| target.commands(plan, run)));
                 if !typed.is_empty() && acts.iter().all(|(_, act)| **act == Act::Logs) {
                     typed = vec![logs(target, plan, &acts)];
                 }
@@ -160,13 +168,9 @@ fn about(sheet: &Sheet<'_>, part: &Part<'_>, component: &Name) -> Vec<Markdown> 
     }
     let mut rows = sheet.facts.survival.iter();
     let row = rows.find(|row| row.component == *component);
-    let with_it = row.into_iter().flat_map(|row| &row.needed_by);
-    let with_it: Vec<&Name> = with_it
-        .filter(|name| part.components().any(|known| known == *name))
-        .collect();
-    if !with_it.is_empty() {
-        let with_it = names(phrases, &with_it).to_string();
-        about.push(Markdown::written((phrases.stops_too)(&with_it)));
+    if row.is_some_and(|row| !row.needed_by.is_empty()) {
+        let list = sheet.place(Page::Layout, &dependents_of(component));
+        about.push(Markdown::written((phrases.stops_too)(&list)));
     }
     about
 }

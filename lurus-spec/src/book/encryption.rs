@@ -2,13 +2,12 @@
 //!
 //! In: facts and phrases. Out: blocks; none for a cluster without encryption.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use crate::book::Facts;
-use crate::book::blocks::{head, heading, names, sentence};
+use crate::book::blocks::{head, heading, sentence};
 use crate::book::phrases::Phrases;
 use crate::check::plain::{Kind, plain};
-use crate::literal::Name;
 use crate::markdown::{Block, Markdown};
 
 pub(super) fn encryption(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
@@ -30,15 +29,13 @@ pub(super) fn encryption(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     ];
     let declared = facts.checked.declarations.iter();
     let declared = declared.map(|(name, own)| (name, &**own)).collect();
-    let mut rows: BTreeMap<_, Vec<&Name>> = BTreeMap::new();
+    let mut rows = BTreeSet::new();
     for (network, connections) in plain(&declared, &facts.checked.site) {
         for said in connections {
-            let servers = rows.entry((network, said.kind, said.from)).or_default();
-            servers.push(said.to);
-            servers.dedup();
+            rows.insert((network, said.kind, said.from, said.to));
         }
     }
-    let rows = rows.iter().map(|((network, kind, from), to)| {
+    let rows = rows.iter().map(|(network, kind, from, to)| {
         let [passwords, requests, peers, metrics] = phrases.plain_kinds;
         let what = match kind {
             Kind::LogsIn => passwords,
@@ -49,7 +46,7 @@ pub(super) fn encryption(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
         vec![
             Markdown::text(network.name()),
             Markdown::text(from),
-            names(phrases, to),
+            Markdown::text(to),
             Markdown::text(what),
         ]
     });

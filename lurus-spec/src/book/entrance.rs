@@ -18,23 +18,12 @@ use crate::plan::{Kind, ProcedureKind};
 pub(super) fn page(sheet: &Sheet<'_>) -> Vec<Block> {
     let (facts, phrases) = (sheet.facts, sheet.phrases);
     let plan = facts.plan();
-    let members = plan.members();
-    let serving = members.filter(|(workload, _)| workload.kind == Kind::Service);
-    let hosts: BTreeSet<&str> = plan
-        .members()
-        .map(|(_, member)| member.host.as_str())
-        .collect();
-    let components = facts.checked.cluster.components.len();
     let mut blocks = vec![
         Block::Comment(header(&plan.folder)),
         heading(1, plan.folder.as_str()),
     ];
     blocks.extend(sheet.other_language().map(Block::Paragraph));
-    blocks.push(sentence((phrases.size)(
-        components,
-        serving.count(),
-        hosts.len(),
-    )));
+    blocks.push(sentence(phrases.generated));
     if plan.cluster != plan.folder {
         blocks.push(sentence((phrases.known_as)(plan.cluster.as_str())));
     }
@@ -102,7 +91,6 @@ fn components_table(sheet: &Sheet<'_>) -> Block {
         components.push((&component.meta().name.value, component.kind()));
     }
     components.sort_unstable();
-    let mut places = BTreeSet::new();
     let rows = components.into_iter().map(|(name, kind)| {
         let own = || {
             let workloads = facts.plan().workloads.iter();
@@ -129,6 +117,7 @@ fn components_table(sheet: &Sheet<'_>) -> Block {
             }
         }
         anchors.extend(front::alerts(facts, name).map(|(alert, _)| alert.to_lowercase()));
+        let mut places = BTreeSet::new();
         anchors.retain(|anchor| places.insert(anchor.clone()));
         let parts = facts.parts.iter();
         let parts = parts.filter(|part| part.components().any(|known| known == name));

@@ -47,11 +47,12 @@ pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>) -> Vec<Block> {
     blocks.push(sentence(format!("{} {daily}", phrases.find)));
     let mut components: Vec<&Name> = part.components().collect();
     components.sort_unstable();
-    let mut places = BTreeSet::new();
     let rows = components.iter().map(|component| {
         let page = Page::Component(target, component);
         let name = Markdown::text(component).link(sheet.to(page));
         let symptoms = links(sheet, part, component, ProcedureKind::Failure);
+        // Components that share an alert repeat its anchor, so that no row depends on another. A link leads to the first.
+        let mut places = BTreeSet::new();
         let alerts = alerts(facts, component).map(|(alert, helps)| {
             let place = alert.to_lowercase();
             let mut kinds = ProcedureKind::ALL.into_iter();

@@ -2,13 +2,10 @@
 //!
 //! In: facts and phrases. Out: blocks.
 
-use std::collections::BTreeMap;
-
-use crate::book::blocks::{head, names, sentence};
+use crate::book::blocks::{head, sentence};
 use crate::book::place::{Page, Sheet};
 use crate::book::{Part, SEPARATOR};
 use crate::check::loss::outages;
-use crate::literal::Name;
 use crate::markdown::{Block, Markdown};
 
 pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>) -> Vec<Block> {
@@ -32,18 +29,16 @@ pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>) -> Vec<Block> {
             Block::Commands(typed),
         ]));
     }
-    let mut hosts: BTreeMap<Vec<&Name>, Vec<&str>> = BTreeMap::new();
-    for (host, mut stopped) in outages(sheet.facts.checked) {
-        stopped.retain(|name| part.components().any(|known| known == *name));
-        if !stopped.is_empty() {
-            hosts.entry(stopped).or_default().push(host);
+    let mut rows = Vec::new();
+    for (host, stopped) in outages(sheet.facts.checked) {
+        for name in stopped {
+            if part.components().any(|known| known == name) {
+                rows.push(vec![Markdown::text(host), Markdown::text(name)]);
+            }
         }
     }
-    if !hosts.is_empty() {
-        let rows = hosts.iter();
-        let rows =
-            rows.map(|(stopped, hosts)| vec![names(phrases, hosts), names(phrases, stopped)]);
-        blocks.push(Block::Table(head(texts.columns), rows.collect()));
+    if !rows.is_empty() {
+        blocks.push(Block::Table(head(texts.columns), rows));
     }
     blocks
 }

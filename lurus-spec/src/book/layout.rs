@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::book::blocks::{head, heading, names, sentence};
+use crate::book::blocks::{head, heading, item_with_names, names, sentence};
 use crate::book::phrases::Phrases;
-use crate::book::place::Sheet;
+use crate::book::place::{Sheet, dependents_of};
 use crate::book::{Facts, encryption, recovery};
 use crate::check::loss::{ServesWith, SurvivalRow};
 use crate::literal::Name;
@@ -21,6 +21,7 @@ pub(super) fn page(sheet: &Sheet<'_>) -> Vec<Block> {
     blocks.extend(flows(facts, phrases));
     blocks.extend(encryption::encryption(facts, phrases));
     blocks.extend(survival(facts, phrases));
+    blocks.extend(dependents(facts, phrases));
     blocks.extend(recovery::recovery(facts, phrases));
     blocks
 }
@@ -29,7 +30,6 @@ pub(super) fn page(sheet: &Sheet<'_>) -> Vec<Block> {
 fn hosts(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     let plan = facts.plan();
     let inventory = &plan.inventory;
-    // An address on each network stands between a host and its members.
     let networks = inventory.networks();
     let mut hosts_head = head(phrases.hosts_head);
     let named = networks.iter().map(|network| {
@@ -39,7 +39,7 @@ fn hosts(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
             None => format!("{name} ({range})"),
         })
     });
-    hosts_head.splice(3..3, named);
+    hosts_head.extend(named);
     let mut carried: BTreeMap<&str, Vec<&Name>> = BTreeMap::new();
     for (_, member) in plan
         .members()
@@ -60,17 +60,26 @@ fn hosts(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
             let address = host.address_on(&network.name);
             address.map_or_else(Markdown::default, |address| Markdown::text(address.ip))
         }));
-        let carried = carried.get(host.name.as_str());
-        row.push(names(phrases, carried.map_or(&[][..], Vec::as_slice)));
         row
     });
-    vec![
+    let members = inventory.hosts().iter().filter_map(|host| {
+        let title = format!("{}{}", Markdown::text(&host.name), phrases.colon);
+        Some(item_with_names(&title, carried.get(host.name.as_str())?))
+    });
+    let mut blocks = vec![
         heading(2, phrases.hosts),
         Block::Table(hosts_head, hosts.collect()),
-    ]
+    ];
+    if !carried.is_empty() {
+        blocks.extend([
+            sentence(phrases.members_says),
+            Block::List(members.collect()),
+        ]);
+    }
+    blocks
 }
 
-/// One row for each client: an operator asks what somebody must reach.
+/// One row for each connection, by client: an operator asks what somebody must reach.
 fn flows(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     let plan = facts.plan();
     let mut table = Connections::default();
@@ -156,26 +165,15 @@ impl Connections {
     }
 
     fn rows(mut self, phrases: &Phrases) -> Vec<Vec<Markdown>> {
-        let clients = self.clients.into_iter().map(|client| {
-            let servers = self.servers.remove(&client).unwrap_or_default();
-            let servers = servers.into_iter().map(|(server, ports)| {
+        let mut rows = Vec::new();
+        for client in self.clients {
+            for (server, ports) in self.servers.remove(&client).unwrap_or_default() {
                 let ports = Markdown::joined(ports, phrases.comma);
-                Markdown::written(format!("{server} ({ports})"))
-            });
-            (client, Markdown::joined(servers, phrases.semicolon))
-        });
-        // Those that reach the same servers share a row.
-        let mut rows: Vec<(Markdown, Vec<Markdown>)> = Vec::new();
-        for (client, servers) in clients {
-            match rows.iter_mut().find(|(known, _)| *known == servers) {
-                Some((_, clients)) => clients.push(client),
-                None => rows.push((servers, vec![client])),
+                let server = Markdown::written(format!("{server} ({ports})"));
+                rows.push(vec![client.clone(), server]);
             }
         }
-        let rows = rows
-            .into_iter()
-            .map(|(servers, clients)| vec![Markdown::joined(clients, phrases.comma), servers]);
-        rows.collect()
+        rows
     }
 }
 
@@ -217,23 +215,33 @@ fn survival(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
             let without = names(phrases, &row.goes_on_without).to_string();
             Markdown::written((phrases.goes_on_without)(&without))
         });
-        let with_it = if row.needed_by.is_empty() {
-            Markdown::text(phrases.nothing_else)
-        } else {
-            names(phrases, &row.needed_by)
-        };
         columns(vec![
             Markdown::text(&row.component),
             Markdown::joined(conditions.chain(without), phrases.semicolon),
             Markdown::text(row.hosts),
             row.zones.map_or_else(Markdown::default, Markdown::text),
             stopped_by(phrases, row),
-            with_it,
         ])
     });
     let head = columns(head(phrases.survival_head));
     blocks.push(Block::Table(head, rows.collect()));
     blocks
+}
+
+/// What stops with each component.
+fn dependents(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
+    let mut items = Vec::new();
+    for row in facts.survival {
+        if !row.needed_by.is_empty() {
+            let anchor = Markdown::anchor(dependents_of(&row.component));
+            let title = format!("{anchor}{}{}", row.component, phrases.colon);
+            items.push(item_with_names(&title, &row.needed_by));
+        }
+    }
+    if items.is_empty() {
+        return Vec::new();
+    }
+    vec![sentence(phrases.dependents_says), Block::List(items)]
 }
 
 fn stopped_by(phrases: &Phrases, row: &SurvivalRow) -> Markdown {

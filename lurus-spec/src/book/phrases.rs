@@ -31,8 +31,8 @@ pub(super) struct Phrases {
     /// What stands before the extension of a page, if the runbook has both languages.
     pub(super) suffix: &'static str,
 
-    /// Components, members, hosts.
-    pub(super) size: fn(usize, usize, usize) -> String,
+    /// Where the files come from.
+    pub(super) generated: &'static str,
     /// The introduction to the chapters of each target.
     pub(super) parts: &'static str,
     pub(super) chapter: &'static str,
@@ -75,8 +75,8 @@ pub(super) struct Phrases {
     pub(super) start: &'static str,
     /// The introduction of a platform's page, with links to the start and to the front page.
     pub(super) platform_says: fn(&str, &str) -> String,
-    /// The components that have steps of a kind, as links.
-    pub(super) steps_of: fn(&str) -> String,
+    /// The introduction to the components that have steps of a kind.
+    pub(super) steps_of: &'static str,
     /// The introduction to the components that a platform replaces.
     pub(super) left_to_platform: &'static str,
     pub(super) left_one: fn(&str, &str) -> String,
@@ -87,15 +87,14 @@ pub(super) struct Phrases {
     pub(super) left_out: fn(&str) -> String,
     /// All of a component's settings.
     pub(super) whole: &'static str,
-    /// An option, and what it was set on.
-    pub(super) setting_of: fn(&str, &str) -> String,
 
     pub(super) layout: &'static str,
     pub(super) hosts: &'static str,
     /// A network with its range and its gateway.
     pub(super) network_head: fn(&str, &str, &str) -> String,
-    /// Host, zone, size, members; addresses stand between size and members.
-    pub(super) hosts_head: [&'static str; 4],
+    /// Host, zone, size; addresses follow.
+    pub(super) hosts_head: [&'static str; 3],
+    pub(super) members_says: &'static str,
 
     pub(super) encryption: &'static str,
     pub(super) encryption_head: [&'static str; 3],
@@ -123,8 +122,8 @@ pub(super) struct Phrases {
     pub(super) no_claim: &'static str,
     pub(super) claim: fn(&Loss) -> String,
     pub(super) survival_says: &'static str,
-    /// Component, serves with, hosts, zones, stopped by, stops with it.
-    pub(super) survival_head: [&'static str; 6],
+    /// Component, serves with, hosts, zones, stopped by.
+    pub(super) survival_head: [&'static str; 5],
     /// What, how many of how many.
     pub(super) serves_with: fn(&str, usize, usize) -> String,
     /// Components whose loss a component survives although it uses them, as Markdown.
@@ -132,7 +131,7 @@ pub(super) struct Phrases {
     /// Hosts, the cause when it is another component, what, left, of, at least.
     pub(super) stopped_by: fn(&[String], Option<&str>, &str, [usize; 3]) -> String,
     pub(super) no_loss: &'static str,
-    pub(super) nothing_else: &'static str,
+    pub(super) dependents_says: &'static str,
     /// The claim, and the components for which it does not hold, as Markdown.
     pub(super) accepted: fn(&str, &str) -> String,
 
@@ -184,7 +183,7 @@ pub(super) struct Phrases {
     pub(super) times: fn(&str, usize) -> String,
     /// Where the pages of a member are, if nothing has to be typed for that.
     pub(super) pages_at: fn(&str) -> String,
-    /// The components that stop with this one, as Markdown.
+    /// The link to the components that stop with this one.
     pub(super) stops_too: fn(&str) -> String,
 
     pub(super) secrets: &'static str,

@@ -78,6 +78,11 @@ pub(super) fn anchor(kind: ProcedureKind) -> &'static str {
     }
 }
 
+/// The place on the layout page that lists what stops with a component.
+pub(super) fn dependents_of(component: &Name) -> String {
+    format!("dependents-{component}")
+}
+
 /// The chapters that are no procedures of components.
 pub(super) const START: &str = "start";
 pub(super) const ORDER: &str = "order";

@@ -3,7 +3,7 @@
 //!
 //! In: facts and phrases. Out: blocks. Procedures for a single component are on its page.
 
-use crate::book::blocks::{chapter, names};
+use crate::book::blocks::{chapter, names, sentence};
 use crate::book::phrases::{OrderStep, Phrases};
 use crate::book::place::{ORDER, Page, START, Sheet, anchor};
 use crate::book::{Part, SEPARATOR, secrets, unsupported};
@@ -63,10 +63,7 @@ pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>) -> Vec<Block> {
         if is_empty {
             blocks.push(Block::Paragraph(Markdown::written(phrases.none)));
         } else if !links.is_empty() {
-            let links = Markdown::joined(links, phrases.comma).to_string();
-            blocks.push(Block::Paragraph(Markdown::written((phrases.steps_of)(
-                &links,
-            ))));
+            blocks.extend([sentence(phrases.steps_of), Block::List(links)]);
         }
     }
     blocks.extend(secrets::changes(part, phrases));

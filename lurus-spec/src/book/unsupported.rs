@@ -2,14 +2,11 @@
 //!
 //! In: the unsupported settings of the plans, and phrases. Out: blocks.
 
-use crate::book::blocks::{heading, names, sentence};
+use crate::book::blocks::{heading, sentence};
 use crate::book::phrases::Phrases;
 use crate::markdown::{Block, Markdown};
 use crate::model::{Omitted, lacking};
 use crate::plan::{Plan, Unsupported};
-
-/// The maximum number of names in a cell, so that a cluster of a thousand hosts does not need a longer book.
-const SHOWN: usize = 12;
 
 /// A point for each missing feature of the target; empty if it supports everything.
 pub(super) fn unsupported(plan: &Plan, phrases: &Phrases) -> Vec<Block> {
@@ -35,22 +32,12 @@ pub(super) fn unsupported(plan: &Plan, phrases: &Phrases) -> Vec<Block> {
     ]
 }
 
-/// The settings without effect.
+/// The options without effect. `settings.txt` says where they are set.
 fn said(unsupported: &Unsupported, phrases: &Phrases) -> Markdown {
-    let settings = unsupported.said.iter().filter_map(|said| {
-        let option = Markdown::code(said.option?);
-        let mut of: Vec<&str> = said.of.iter().map(String::as_str).collect();
-        if of.len() > SHOWN {
-            of.truncate(SHOWN - 1);
-            of.push("…");
-        }
-        let of = names(phrases, &of);
-        let setting = (phrases.setting_of)(&option.to_string(), &of.to_string());
-        Some(Markdown::written(setting))
-    });
-    let settings: Vec<Markdown> = settings.collect();
+    let options = unsupported.said.iter().filter_map(|said| said.option);
+    let settings: Vec<Markdown> = options.map(Markdown::code).collect();
     if settings.is_empty() {
         return Markdown::text(phrases.whole);
     }
-    Markdown::joined(settings, phrases.semicolon)
+    Markdown::joined(settings, phrases.comma)
 }

@@ -26,9 +26,8 @@ fn every_route_of_the_edge_ends_at_a_service() {
             let number = &found.expect("a port")["containerPort"];
             let mut rows = objects.file("book/layout.md").lines();
             let from = "| on `k3s`: anyone outside, through the platform | ";
-            let row = rows.find(|line| line.starts_with(from)).expect("a row");
-            let server = format!("{of} ({port} {number})");
-            assert!(row.contains(&server), "no {server} in {row}");
+            let row = format!("{from}{of} ({port} {number}) |");
+            assert!(rows.any(|line| line == row), "{row}");
         }
         // The destinations of the edge accept its connections at that port, and no others.
         let admits = objects.of("NetworkPolicy").into_iter();

@@ -13,11 +13,7 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
     none: "无。",
     name: "中文",
     suffix: ".zh",
-    size: |components, members, hosts| {
-        format!(
-            "共 {components} 个组件、{members} 个成员，分布在 {hosts} 台主机上。这里的所有文件均根据集群描述自动生成。"
-        )
-    },
+    generated: "这里的所有文件均根据集群描述自动生成。",
     parts: "运维手册按部署目标分开，每一部分只包含适用于该目标的命令：",
     chapter: "章节",
     target: "部署目标",
@@ -61,7 +57,7 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
     platform_says: |start, front| {
         format!("[逐步设置主机并启动集群]({start})。出现问题时，请看[手册首页]({front})。")
     },
-    steps_of: |components| format!("步骤：{components}。"),
+    steps_of: "步骤：",
     left_to_platform: "以下组件的功能由平台提供，因此不部署：",
     left_one: |component, does| format!("{component}：由平台{does}。"),
 
@@ -69,12 +65,12 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
     unmet_says: "所有部署目标共用一份描述，但并非每个目标都支持其中的全部内容。下列设置在这里不起作用，因此在这里的测试无法验证这些设置。",
     left_out: |component| format!("不部署 {component}：它不支持该目标"),
     whole: "全部设置",
-    setting_of: |option, of| format!("{of} 的 {option}"),
 
     layout: "布局",
     network_head: |network, range, gateway| format!("{network}（{range}，网关 {gateway}）"),
     hosts: "主机",
-    hosts_head: ["主机", "可用区", "规格", "成员"],
+    hosts_head: ["主机", "可用区", "规格"],
+    members_says: "各主机上的成员：",
 
     encryption: "加密",
     encryption_head: ["存储", "状态", "含义"],
@@ -118,7 +114,6 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
         "可失去的主机数",
         "可失去的可用区数",
         "使其停止服务的最小故障",
-        "随之停止的组件",
     ],
     serves_with: |what, at_least, of| format!("{what}：{of} 个中至少 {at_least} 个"),
     goes_on_without: |names| format!("失去 {names} 时继续服务"),
@@ -130,7 +125,7 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
         )
     },
     no_loss: "无",
-    nothing_else: "无",
+    dependents_says: "组件停止时，依赖它的组件也会停止：",
     accepted: |claim, components| format!("{claim}；以下组件可以停止：{components}"),
 
     no_backups: "集群没有备份：误删的数据，以及在所有成员上同时丢失的数据，都无法找回。",
@@ -248,7 +243,7 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
     prints_nothing: "预期没有输出：",
     times: |words, number| format!("{number} 次 {words}"),
     pages_at: |address| format!("其页面位于 <{address}>。"),
-    stops_too: |components| format!("它停止时，以下组件也会停止：{components}。"),
+    stops_too: |list| format!("它停止时，[依赖它的组件]({list})也会停止。"),
 
     secrets: "密钥",
     secrets_says: |cluster| {

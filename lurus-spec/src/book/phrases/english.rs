@@ -12,14 +12,7 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
     none: "None.",
     name: "English",
     suffix: "",
-    size: |components, members, hosts| {
-        format!(
-            "{}, {} on {}. All files here are generated from the cluster description.",
-            counted(components, "component"),
-            counted(members, "member"),
-            counted(hosts, "host")
-        )
-    },
+    generated: "All files here are generated from the cluster description.",
     parts: "The runbook has a section for each target (a place where the cluster can run), with the commands for that target:",
     chapter: "chapter",
     target: "target",
@@ -70,7 +63,7 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
             "[Set up the hosts and start the cluster]({start}), step by step. If something is wrong, see the [runbook's front page]({front})."
         )
     },
-    steps_of: |components| format!("Steps: {components}."),
+    steps_of: "Steps:",
     left_to_platform: "The platform replaces these components, so they are not deployed:",
     left_one: |component, does| format!("{component}: the platform {does}."),
 
@@ -78,12 +71,12 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
     unmet_says: "All targets share one description, but not every target supports all of it. These settings have no effect here, so a test here does not cover them.",
     left_out: |component| format!("{component} is not deployed: it does not support this target"),
     whole: "all settings",
-    setting_of: |option, of| format!("{option} of {of}"),
 
     layout: "Layout",
     network_head: |network, range, gateway| format!("{network} ({range}, gateway {gateway})"),
     hosts: "Hosts",
-    hosts_head: ["host", "zone", "size", "members"],
+    hosts_head: ["host", "zone", "size"],
+    members_says: "The members on each host:",
 
     encryption: "Encryption",
     encryption_head: ["store", "state", "meaning"],
@@ -123,7 +116,6 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
         "hosts it can lose",
         "zones it can lose",
         "smallest failure that stops it",
-        "components that stop with it",
     ],
     serves_with: |what, at_least, of| format!("{what}: {at_least} of {of}"),
     goes_on_without: |names| format!("keeps running without {names}"),
@@ -140,7 +132,7 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
         )
     },
     no_loss: "none",
-    nothing_else: "nothing else",
+    dependents_says: "If a component is down, so are its dependents:",
     accepted: |claim, components| format!("{claim}; these components may stop: {components}"),
 
     no_backups: "The cluster has no backups: data that is deleted by mistake, or lost on all its members, cannot be restored.",
@@ -215,7 +207,7 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
         reboot: "Reboot hosts, one at a time. Leaders move away and members stop first, and all checks pass before the next host. `--all` or `--needed` chooses the hosts, and `--plan` only shows the steps. If the command is interrupted, run it again. If the host is unhealthy, add `--anyway`:",
         take_out: "Take a host out for maintenance. Its members stay stopped, also across reboots, and its scheduled runs are skipped. Alerts for them fire unless you silence them:",
         put_back: "Put it back. If you deployed `--without` it meanwhile, run `rollout` afterwards:",
-        columns: ["While this host is out", "these are unavailable"],
+        columns: ["While this host is out", "this is unavailable"],
         automatic: |host| {
             format!(
                 "[Reboots and maintenance]({host}), `rollout` and `restart` switch over by themselves. You can also do it by hand."
@@ -265,7 +257,7 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
     prints_nothing: " Expect no output:",
     times: |words, number| format!("{words} {number} times"),
     pages_at: |address| format!("Its web interface is at <{address}>."),
-    stops_too: |components| format!("If it is down, so are: {components}."),
+    stops_too: |list| format!("If it is down, so are [its dependents]({list})."),
 
     secrets: "Secrets",
     secrets_says: |cluster| {
@@ -296,11 +288,6 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
     },
     change_clients: "Deploy it to everything else that uses it",
 };
-
-fn counted(number: usize, what: &str) -> String {
-    let plural = if number == 1 { "" } else { "s" };
-    format!("{number} {what}{plural}")
-}
 
 /// `a`, `a and b`, `a, b and c`
 fn listed(names: &[String]) -> String {
