@@ -42,6 +42,7 @@ mod before;
 mod belongings;
 mod compare;
 mod digests;
+mod groups;
 mod modes;
 mod mounted;
 mod replace;

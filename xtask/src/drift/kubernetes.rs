@@ -13,6 +13,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use camino::Utf8Path;
+use lurus_spec::__private::{applied_together, group_manifests, joined_manifests, kubectl_diff};
 use lurus_spec::ir::{Compiled, Plan};
 use lurus_spec::plan::{self, Act, Member, Platform as _, Workload};
 use lurus_spec::targets::Target as _;
@@ -33,9 +34,11 @@ pub(super) struct Cluster<'c> {
     secrets: Vec<Given>,
 }
 
-/// A file of objects.
+/// A file of objects. That of a group includes its ConfigMaps.
 struct Manifest {
     path: String,
+    /// Its files, below `generated/`.
+    files: Vec<String>,
     /// What asks Kubernetes for its differences.
     line: String,
     objects: Objects,
@@ -67,11 +70,22 @@ impl<'c> Cluster<'c> {
             let Some(own) = own.filter(is_manifest) else {
                 continue;
             };
-            let objects = objects(&file.text);
+            let config_maps = match group_manifests(path) {
+                Some([config_maps, _]) if config_maps.as_str() == path => continue,
+                Some([config_maps, _]) => compiled.tree.get(&config_maps),
+                None => None,
+            };
+            let config_maps = config_maps.map(|file| file.text.as_str());
+            let text = joined_manifests(config_maps, Some(&file.text));
+            let files = applied_together(&compiled.tree, path);
+            let on_disk = files.iter().map(|file| generated.join(file).into_string());
+            let line = kubectl_diff(&Vec::from_iter(on_disk));
+            let objects = objects(&text.unwrap_or_default());
             let objects = objects.map_err(|why| Failure::Machine(format!("{path}: {why}")))?;
             manifests.extend(objects.map(|objects| Manifest {
                 path: own.to_owned(),
-                line: K3s::difference(generated.join(path).as_str()),
+                files,
+                line,
                 objects,
             }));
         }
@@ -328,10 +342,8 @@ impl<'c> Cluster<'c> {
                 kind: Kind::Unknown,
                 says: format!("cannot compare {}: {why}", manifest.path),
                 types: vec![format!(
-                    "kubectl diff -f generated/{}/{}/{}",
-                    self.plan.folder,
-                    K3s.name(),
-                    manifest.path
+                    "kubectl diff -f generated/{}",
+                    manifest.files.join(" -f generated/")
                 )],
             };
         };

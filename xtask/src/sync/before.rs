@@ -10,7 +10,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use lurus_spec::file_tree::{FileTree, TreePath};
 
 use super::compare::{Changes, FileDiff, Found, OnDisk, as_path, compare, diff};
-use super::{Lock, Scope, SyncError, whole};
+use super::{Lock, Scope, SyncError, groups, whole};
 use crate::manifest::{self, Manifest};
 
 /// The files that `gen` wrote before.
@@ -26,7 +26,7 @@ pub struct Before {
 pub struct Comparison {
     /// The files that differ; empty if all of them match the tree.
     pub changes: Changes,
-    /// How each of them differs.
+    /// How each of them differs. The ConfigMaps of a Kubernetes group are part of the diff of its workload.
     pub diffs: Vec<FileDiff>,
     before: OnDisk,
 }
@@ -117,7 +117,7 @@ impl Before {
         let mut leaving = changes.clone();
         leaving.stray.extend(changes.kept.iter().cloned());
         Ok(Comparison {
-            diffs: diff(&whole, &self.disk, &leaving),
+            diffs: groups::joined(diff(&whole, &self.disk, &leaving), &whole, &self.disk),
             changes,
             before: self.disk,
         })

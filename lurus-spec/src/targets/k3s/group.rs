@@ -25,7 +25,24 @@ pub(super) fn templates<'a>(filler: &'a Filler<'a>, workload: &'a Workload) -> V
         .collect()
 }
 
-/// The objects of a workload with these templates. `asked` are the groups that need a Service for any of their members.
+/// The ConfigMaps with the files of a workload.
+pub(super) fn config_maps(
+    plan: &Plan,
+    workload: &Workload,
+    templates: &[Template<'_>],
+) -> Vec<Node> {
+    let mut objects = Vec::new();
+    // All parts of a group have the same files.
+    for (name, data) in templates.iter().take(1).flat_map(Template::config_maps) {
+        let data = data.into_iter();
+        let data = data.map(|(key, text)| (key.clone(), Node::block(text.as_str())));
+        let config = named_of_group("v1", "ConfigMap", plan, workload, &name);
+        objects.push(config.with("data", map(data)));
+    }
+    objects
+}
+
+/// The other objects of a workload with these templates. `asked` are the groups that need a Service for any of their members.
 pub(super) fn objects(
     filler: &Filler<'_>,
     workload: &Workload,
@@ -34,13 +51,6 @@ pub(super) fn objects(
 ) -> Vec<Node> {
     let plan = filler.plan;
     let mut objects = vec![account(plan, workload)];
-    // All parts of a group have the same files.
-    for (name, data) in templates.iter().take(1).flat_map(Template::config_maps) {
-        let data = data.into_iter();
-        let data = data.map(|(key, text)| (key.clone(), Node::block(text.as_str())));
-        let config = named_of_group("v1", "ConfigMap", plan, workload, &name);
-        objects.push(config.with("data", map(data)));
-    }
     if workload.kind == Kind::Service {
         objects.extend(services(filler, workload, asked));
     }

@@ -56,6 +56,11 @@ pub(super) fn render(plan: &ir::Plan) -> FileTree {
             texts: texts.unwrap_or_default(),
             ..recreates([workload])
         };
+        let config_maps = group::config_maps(plan, workload, &templates);
+        if !config_maps.is_empty() {
+            let path = format!("configmaps/{}.yaml", workload.name);
+            manifest(path, &config_maps, impact.clone());
+        }
         manifest(format!("groups/{}.yaml", workload.name), &objects, impact);
     }
     let version = "kustomize.config.k8s.io/v1beta1";

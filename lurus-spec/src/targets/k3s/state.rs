@@ -41,6 +41,12 @@ pub struct Given {
     pub differs: String,
 }
 
+/// [`K3s::difference`] for several manifests.
+pub fn kubectl_diff(manifests: &[String]) -> String {
+    let quoted = manifests.iter().map(|path| shell::line([path.as_str()]));
+    format!("{DIFF} {} {ANSWERED}", Vec::from_iter(quoted).join(" -f "))
+}
+
 impl K3s {
     /// The line that lists the objects of a cluster, as [`listed`] reads them.
     pub fn state(plan: &Plan) -> String {
@@ -59,7 +65,7 @@ impl K3s {
 
     /// The line that asks Kubernetes what applying a manifest would change, as [`versions`] reads it.
     pub fn difference(manifest: &str) -> String {
-        format!("{DIFF} {} {ANSWERED}", shell::line([manifest]))
+        kubectl_diff(&[manifest.to_owned()])
     }
 
     /// The Secrets whose values an operator has in files. `folder` has the generated files of the cluster.

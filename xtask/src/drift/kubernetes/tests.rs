@@ -257,7 +257,10 @@ fn objects_that_differ_are_found() {
         Err("no answer within 60 s"),
         Kind::Unknown,
         "cannot compare groups/grafana.yaml: no answer within 60 s",
-        &["kubectl diff -f generated/minimal/k3s/groups/grafana.yaml"],
+        &[
+            "kubectl diff -f generated/minimal/k3s/configmaps/grafana.yaml \
+             -f generated/minimal/k3s/groups/grafana.yaml",
+        ],
     );
 }
 

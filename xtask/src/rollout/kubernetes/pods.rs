@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use lurus_spec::__private::applied_together;
 use lurus_spec::file_tree::{Impact, TreePath};
 use lurus_spec::ir::{Compiled, Plan};
 use lurus_spec::literal::Name;
@@ -384,7 +385,12 @@ impl<'p> Pods<'p> {
     }
 
     fn applied(&self, path: &str) -> String {
-        format!("kubectl apply -f generated/{}/k3s/{path}", self.plan.folder)
+        let path = format!("{}/k3s/{path}", self.plan.folder);
+        let files = applied_together(&self.compiled.tree, &path);
+        format!(
+            "kubectl apply -f generated/{}",
+            files.join(" -f generated/")
+        )
     }
 
     fn impact(&self, group: &Workload) -> Impact {

@@ -116,8 +116,9 @@ fn a_store_changes_before_its_clients_and_its_leader_last() {
     ];
     assert_eq!(said(&stages), expected);
     let lines = lines(&stages);
-    let order =
-        ["OnDelete", "groups/pg.yaml", "replaced", "RollingUpdate"].map(|text| lines.find(text));
+    let apply = "apply -f generated/minimal/k3s/configmaps/pg.yaml \
+                 -f generated/minimal/k3s/groups/pg.yaml\n";
+    let order = ["OnDelete", apply, "replaced", "RollingUpdate"].map(|text| lines.find(text));
     assert!(order[0].is_some() && order.is_sorted(), "{lines}");
 }
 
