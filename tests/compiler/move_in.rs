@@ -55,7 +55,8 @@ fn a_move_has_its_steps_and_knows_the_new_connection_string() {
     );
     assert!(sources.contains("postgresql://app:PASSWORD@"), "{sources}");
     assert!(sources.contains("PASSWORD is PG_APP_PASSWORD"), "{sources}");
-    assert!(read(&compiled, MANIFEST).contains("postgresql://app:PASSWORD@test-pg."));
+    let files = read(&compiled, "test/k3s/configmaps/pg.yaml");
+    assert!(files.contains("postgresql://app:PASSWORD@test-pg."));
     let page = read(&compiled, "test/book/hosts/components/pg.md");
     for step in "check start status switch dump back finish abort".split(' ') {
         assert!(

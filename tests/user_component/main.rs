@@ -214,7 +214,10 @@ fn a_name_with_a_dot_leads_to_a_container() {
 
 /// The objects of a group on pods, by kind and name: `Service objects`.
 fn objects(compiled: &Compiled) -> BTreeMap<String, Json> {
-    let objects = file(compiled, "store/k3s/groups/objects.yaml").split("\n---\n");
+    let paths = ["configmaps", "groups"].map(|folder| format!("store/k3s/{folder}/objects.yaml"));
+    let objects = paths
+        .iter()
+        .flat_map(|path| file(compiled, path).split("\n---\n"));
     let named = objects.map(yaml).map(|object| {
         let name = [&object["kind"], &object["metadata"]["name"]];
         let name = name.map(|said| said.as_str().unwrap_or_default());

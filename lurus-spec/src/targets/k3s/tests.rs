@@ -526,8 +526,9 @@ fn directories_that_kubectl_cannot_apply_together_get_a_config_map_each() {
         };
         let plan = changed(|web| web.config = vec![directory("/one"), directory("/two")]);
         let files = K3s.render(&plan);
-        let group = files.get(&TreePath::new("groups/web.yaml").unwrap());
-        let lines = || group.unwrap().text.lines();
+        let both = ["configmaps/web.yaml", "groups/web.yaml"]
+            .map(|path| files.get(&TreePath::new(path).unwrap()).unwrap());
+        let lines = || both.iter().flat_map(|file| file.text.lines());
         let named = |prefix| {
             let names = lines().filter_map(|line| line.strip_prefix(prefix));
             BTreeSet::from_iter(names.filter(|name| name.starts_with("web-config")))
