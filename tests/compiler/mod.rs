@@ -9,6 +9,7 @@ mod determinism;
 mod encryption;
 mod environment;
 mod firewall;
+mod folding;
 mod follow_up;
 mod hostile;
 mod http;

@@ -155,21 +155,6 @@ fn autocrlf_changes_no_byte() {
 }
 
 #[test]
-fn pull_requests_fold_copies_and_show_configuration() {
-    let scenario = r#"folded() { git check-attr --all "generated/shop/hosts/node-1/$1" | grep -c 'generated: set'; }
-        for attributes in gitattributes ../../../.gitattributes; do
-            cp "$TEMPLATE/$attributes" .gitattributes
-            for file in rollout.sh config/pg-1/pgbackrest/restore.py config/a/prometheus-rules/promtool.tests.yml config/a/grafana-dashboards/pg.json; do
-                [ "$(folded $file)" = 2 ]
-            done
-            for file in docker-compose.yml config/pg-1/patroni/contents.json config/a/prometheus-rules/pg.yml config/a/nats/streams.sh; do
-                [ "$(folded $file)" = 0 ]
-            done
-        done"#;
-    check("", scenario);
-}
-
-#[test]
 fn the_kept_program_runs_only_with_its_own_description() {
     let cargo = r#"mkdir -p target/debug
         printf '#!/bin/sh\necho "kept $*"\n' > target/debug/xtask"#;

@@ -173,13 +173,10 @@ fn sync_by(
 /// The file that says what git and forges leave out of a reviewed diff.
 const ATTRIBUTES: &str = ".gitattributes";
 
-/// Files that people review stay visible: settings, configurations, and the book in one language. GitHub, Gitea and Forgejo
-/// know the first of the two attributes, GitLab the second.
+/// The folder of each cluster has generated attributes of its own.
 const FOLDED: &str = "\
 # Created once by `cargo xtask gen`; you may edit it. A pull request shows these files folded, or not at all.
 .manifest -diff linguist-generated gitlab-generated
-*.zh.md linguist-generated gitlab-generated
-*.svg linguist-generated gitlab-generated
 ";
 
 /// The tree with the files that describe all of it: the manifest, which keeps the entries of `others`, and `.gitattributes`

@@ -1,5 +1,6 @@
 //! The whole compilation, from a cluster description to its files.
 
+mod attributes;
 mod plan;
 pub(crate) mod released;
 mod unsupported;
@@ -106,8 +107,11 @@ fn compile_all(cluster: &Cluster) -> Result<Compiled, Report> {
         let (plan, _) = pipeline.planned.into_inner()?;
         Some((pipeline.target.name(), plan?))
     });
+    let plans = plans.collect();
+    let path = format!("{name}/{}", attributes::NAME);
+    tree.put(path, attributes::file(cluster, &plans));
     Ok(Compiled {
-        plans: plans.collect(),
+        plans,
         name,
         tree,
         record,

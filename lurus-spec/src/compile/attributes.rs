@@ -1,0 +1,100 @@
+//! The `.gitattributes` of a cluster's folder, which says what a pull request folds.
+//!
+//! A file is open unless it repeats another one, or is a program of Lurus. Its name cannot tell that: users have scripts too.
+
+use std::collections::BTreeMap;
+
+use crate::component::Cluster;
+use crate::file_tree::{File, header};
+use crate::model::Described as _;
+use crate::plan::Workload;
+use crate::plan::ir::Plan;
+use crate::product::BUILT_IN;
+use crate::product::service::Service;
+
+pub(super) const NAME: &str = ".gitattributes";
+
+/// GitHub, Gitea and Forgejo know the first attribute, GitLab the second.
+const FOLDED: &str = "linguist-generated gitlab-generated";
+const OPEN: &str = "-linguist-generated -gitlab-generated";
+
+/// What is folded in the directories of built-in members: programs, dashboards, and the tests of alert rules.
+const BOILERPLATE: &[(&str, &str)] = &[
+    ("*", ".sh"),
+    ("*", ".py"),
+    ("*", ".lua"),
+    ("grafana-dashboards", ".json"),
+    ("prometheus-rules", ".tests.yml"),
+];
+
+/// The exceptions: users' rules and dashboards, and the scripts that hold streams, the retention of logs, shards, the primary and migrations.
+const CONFIGURATION: &[&str] = &[
+    "own.*",
+    "streams.sh",
+    "schema.sh",
+    "form.sh",
+    "server.sh",
+    "migrate*.sh",
+];
+
+/// The last line that matches a path decides.
+pub(super) fn file(cluster: &Cluster, plans: &BTreeMap<&'static str, Plan>) -> File {
+    let hosts = plans.get("hosts");
+    let mut lines = vec![
+        format!("# {}", header(&cluster.name.value)),
+        "# Pull requests show every file, except copies and Lurus's own programs.".to_owned(),
+        format!("* {OPEN}"),
+    ];
+    let root = hosts.map_or("/local", |_| "/hosts/*");
+    for pattern in ["/README.zh.md", "/book/**/*.zh.md", "/k3s/*.sh"] {
+        lines.push(format!("{pattern} {FOLDED}"));
+    }
+    lines.push(format!("{root}/*.sh {FOLDED}"));
+    lines.push(format!("{root}/lib/** {FOLDED}"));
+    let reviewed = hosts.or(plans.get("local"));
+    for workload in reviewed.iter().flat_map(|plan| &plan.workloads) {
+        if is_built_in(cluster, workload) {
+            let patterns = boilerplate(workload).into_iter();
+            lines.extend(patterns.map(|pattern| format!("{root}/config/{pattern} {FOLDED}")));
+        }
+    }
+    lines.extend(CONFIGURATION.iter().map(|name| format!("{name} {OPEN}")));
+    if let Some(hosts) = hosts {
+        lines.push(format!("/book/** {FOLDED}"));
+        lines.push(format!("/local/** {FOLDED}"));
+        // What is omitted on hosts has its only copy here.
+        let local = plans.get("local").into_iter();
+        for (workload, member) in local.flat_map(|plan| plan.members()) {
+            if hosts.workload(&workload.name).is_none() {
+                lines.push(format!("/local/config/{}/** {OPEN}", member.name));
+            }
+        }
+    }
+    File::text(lines.join("\n") + "\n")
+}
+
+/// Whether Lurus, and not its user, has written the programs of a workload.
+fn is_built_in(cluster: &Cluster, workload: &Workload) -> bool {
+    let mut components = cluster.components.iter();
+    let owner = components.find(|own| own.meta().name.value == workload.component);
+    owner.is_some_and(|owner| {
+        let kind = owner.kind();
+        kind != Service::KIND && BUILT_IN.iter().any(|known| known.manual.kind == kind)
+    })
+}
+
+/// The patterns of [`BOILERPLATE`] that match a file of a workload, for each of its members.
+fn boilerplate(workload: &Workload) -> Vec<String> {
+    let mut patterns = Vec::new();
+    for &(folder, ending) in BOILERPLATE {
+        let dirs = workload.config.iter();
+        let dirs = dirs.filter(|dir| folder == "*" || dir.mount.file_name() == folder);
+        let mut files = dirs.flat_map(|dir| &dir.files);
+        if files.any(|file| file.name.ends_with(ending)) {
+            for member in &workload.members {
+                patterns.push(format!("{}/{folder}/*{ending}", member.name));
+            }
+        }
+    }
+    patterns
+}
