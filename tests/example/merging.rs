@@ -124,7 +124,7 @@ fn branches_conflict_only_in_digests_and_all_else_is_fresh() {
     }
 
     let mut failures = Vec::new();
-    for (other, expected) in [("notify", DIGESTS), ("open", &[])] {
+    for (other, expected) in [("notify", DIGESTS), ("open", &[][..])] {
         repository.git("checkout --force --detach audit");
         repository.try_git(&format!("merge --no-edit {other}"));
         let conflicts = repository.git("diff --name-only --diff-filter=U");
