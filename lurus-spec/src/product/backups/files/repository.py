@@ -4,12 +4,14 @@ import contextlib
 import fcntl
 import os
 import shutil
+import sys
 import tempfile
 import time
 
 VOLUME = "/var/lib/postgresql/data"
-# The files beside this one. Tasks use those that the repository has put into its volume.
-HERE = os.path.dirname(os.path.abspath(__file__))
+# The files beside the program that was called. Tasks use those that the repository has put into its volume.
+# Python follows a link to a program, so the folder of this module may lack the configuration.
+HERE = os.path.dirname(os.path.abspath(sys.argv[0]))
 PASS = "PGBACKREST_REPO1_CIPHER_PASS"
 PGBACKREST_PATH = "PGBACKREST_REPO1_PATH"
 # Has the time until which no backup expires, because old ones were fetched from the off-site copy.

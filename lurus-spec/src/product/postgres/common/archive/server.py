@@ -13,7 +13,8 @@ from typing import Any
 
 from stanza import Refusal
 
-HERE = Path(__file__).parent
+# Python follows a link to a program, so the folder of this module may lack the configuration.
+HERE = Path(sys.argv[0]).absolute().parent
 CONFIG = dict(re.findall("^(pg1-.*?)=(.*)", (HERE / "pgbackrest.conf").read_text(), re.M))
 DATA = Path(CONFIG["pg1-path"])
 # The folder of all recoveries beside the live data. own.sh and the summary of `status` know it too.

@@ -12,6 +12,7 @@ import dataclasses
 import functools
 import secrets
 import subprocess
+import sys
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -553,5 +554,5 @@ class Move:
 
 
 def grant_described() -> None:
-    if subprocess.run(["sh", Path(__file__).absolute().with_name("post_bootstrap.sh")]).returncode:
+    if subprocess.run(["sh", Path(sys.argv[0]).absolute().with_name("post_bootstrap.sh")]).returncode:
         raise Problem("the described users did not get their grants: fix the error above. `status` says how to go on")
