@@ -18,7 +18,7 @@ files() (
         cat "$state/brought"
     else
         find docker-compose.yml settings.txt rollout.sh differences.sh readiness.sh probes.sh check-images.sh fill-secrets.sh \
-            build config connections system -type f 2>/dev/null
+            build config connections lib system -type f 2>/dev/null
     fi | grep -v -e '^\.env$' -e '^provided/' | tar --ignore-failed-read -T - -cf -
 )
 
