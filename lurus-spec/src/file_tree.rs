@@ -131,6 +131,20 @@ impl FileTree {
         }
     }
 
+    /// Adds a file that several members read, or adds its readers to the one that is there.
+    pub(crate) fn share(&mut self, path: String, file: File) {
+        match self.files.get_mut(path.as_str()) {
+            Some(known) => {
+                assert!(
+                    known.text == file.text && known.impact.cost == file.impact.cost,
+                    "{path} is the same for all members"
+                );
+                known.impact.workloads.extend(file.impact.workloads);
+            }
+            None => self.put(path, file),
+        }
+    }
+
     /// Adds every file of `tree` below the folder `prefix`.
     ///
     /// # Errors

@@ -110,6 +110,7 @@ pub mod __private {
     pub use crate::plan::temporary_login::TemporaryLogin;
     pub use crate::record::complete::{LURUS_VERSION, leaf_changes};
     pub use crate::record::resized::recorded;
+    pub use crate::targets::compose::programs::LINKED_CONFIG;
     pub use crate::targets::hosts::differences::NEEDS_REBOOT;
     pub use crate::targets::hosts::journal::journal_tag;
     pub use crate::targets::k3s::manifests::{applied_together, group_manifests, joined_manifests};

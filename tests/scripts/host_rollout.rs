@@ -181,6 +181,33 @@ fn files_are_replaced_and_the_older_ones_kept_until_all_is_done() {
 }
 
 #[test]
+fn running_members_keep_their_programs_while_these_move_to_lib_and_back() {
+    let shared = super::shared_programs::cluster(|pg| pg);
+    // With an own image, the files are where release 0.5 had them.
+    let beside = super::shared_programs::cluster(|pg| pg.image(ImageRef::new("patroni")));
+    let (old, new) = ("config/pg-1/pgbackrest/push.sh", "lib/pgbackrest/push.sh");
+    let home = Home::new("");
+    let text = |name: &str| home.text(&format!("{HOME}/{name}"));
+    home.receives_of(&beside);
+    home.write(&format!("{NEXT}/{old}"), "older");
+    home.says("put");
+    // After `put`, the operator has yet to restart the members.
+    for word in ["take", "take", "put", "take"] {
+        home.receives_of(&shared);
+        home.says(word);
+        assert_eq!(text(old), Some(text(new).unwrap()), "{word}");
+    }
+    home.says("done");
+    assert_eq!(text(old), None);
+
+    home.receives_of(&beside);
+    home.says("take");
+    assert!(text(new).is_some() && text("config/pg-1/pgbackrest/entrypoint.sh").is_some());
+    home.says("done");
+    assert!(text(new).is_none() && text(old).is_some());
+}
+
+#[test]
 fn a_folder_of_the_same_name_is_left_alone() {
     let home = Home::new(DOCKER);
     home.write("home/test/.env", "the only copy");

@@ -14,5 +14,6 @@ mod redis_fail_back;
 mod redis_form;
 mod redis_replicas;
 mod redis_stop;
+mod shared_programs;
 mod store_tls;
 mod volumes;

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use lurus_spec::prelude::*;
 
-use crate::compiled::{compiled, read};
+use crate::compiled::{compiled, patroni_file};
 use crate::doubles::folder;
 use crate::rules::site::{NODE_1, NODES, empty};
 
@@ -26,10 +26,7 @@ fn a_database_moves_in_or_its_source_keeps_working() {
     let compiled = compiled(&cluster);
     let members = compiled.plans["hosts"].workload(&lurus_spec::name!("pg"));
     let files = members.expect("it is described").config[0].files.iter();
-    let files = files.map(|file| {
-        let path = format!("test/hosts/node-1/config/pg-1/patroni/{}", file.name);
-        (&*file.name, read(&compiled, &path))
-    });
+    let files = files.map(|file| (&*file.name, patroni_file(&compiled, &file.name)));
     let folder = folder(&files.collect::<Vec<_>>());
     let output = Command::new("python3")
         .args(["-B", "-m", "unittest"])

@@ -8,7 +8,7 @@ use tempfile::TempDir;
 
 use lurus_spec::prelude::*;
 
-use crate::compiled::{RELEASED, compiled, read};
+use crate::compiled::{RELEASED, compiled, patroni_file, read};
 use crate::doubles::folder;
 use crate::rules::site::{NODES, empty};
 
@@ -381,8 +381,7 @@ fn a_primary_without_room_lets_the_synchronous_standby_lead_unless_that_is_full_
 fn no_advice_deletes_data_or_undoes_a_safeguard() {
     let server = Server::start();
     for name in ["cluster.sql", "database.sql", "settings.sql"] {
-        let path = format!("minimal/hosts/node-1/config/pg-1/patroni/{name}");
-        fs::write(server.path().join(name), read(&RELEASED[0], &path)).expect("a file");
+        fs::write(server.path().join(name), patroni_file(&RELEASED[0], name)).expect("a file");
     }
     server.ask(
         "CREATE DATABASE tenant; CREATE EXTENSION citext; CREATE EXTENSION hstore;
@@ -418,8 +417,7 @@ fn no_advice_deletes_data_or_undoes_a_safeguard() {
 fn indexes_are_rebuilt_after_text_sorts_differently() {
     let server = Server::start();
     for name in ["member.sh", "collations.sh"] {
-        let path = format!("minimal/hosts/node-1/config/pg-1/patroni/{name}");
-        fs::write(server.path().join(name), read(&RELEASED[0], &path)).expect("a file");
+        fs::write(server.path().join(name), patroni_file(&RELEASED[0], name)).expect("a file");
     }
     server.ask(
         "CREATE DATABASE plain TEMPLATE template0 LOCALE 'C';

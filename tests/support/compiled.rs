@@ -52,3 +52,14 @@ pub(crate) fn read<'a>(compiled: &'a Compiled, path: &str) -> &'a str {
         None => panic!("there is no {path}"),
     }
 }
+
+/// A file that `pg-1` on `node-1` has in `/etc/patroni`.
+#[track_caller]
+pub(crate) fn patroni_file<'a>(compiled: &'a Compiled, name: &str) -> &'a str {
+    let host = format!("{}/hosts/node-1", compiled.name);
+    let program = TreePath::new(&format!("{host}/lib/patroni/{name}")).expect("a path");
+    match compiled.tree.get(&program) {
+        Some(file) => &file.text,
+        None => read(compiled, &format!("{host}/config/pg-1/patroni/{name}")),
+    }
+}

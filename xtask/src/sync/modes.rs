@@ -11,14 +11,18 @@ use fs_err as fs;
 use super::SyncError;
 use super::compare::OnDisk;
 
-/// Lets everybody read what `gen` has written into `config` folders. It has no secrets, and the folders above keep their modes.
+/// Lets everybody read what `gen` has written into `config` and `lib` folders. It has no secrets, and the folders above keep their modes.
 pub(crate) fn make_mounts_readable(dir: &Utf8Path) -> Result<(), SyncError> {
     let manifest = OnDisk::manifest(dir)?;
     let paths = manifest
         .paths()
         .flat_map(|path| Utf8Path::new(path.as_str()).ancestors());
     let mounted: BTreeSet<&Utf8Path> = paths
-        .filter(|path| path.as_str().contains("/config/") || path.ends_with("config"))
+        .filter(|path| {
+            path.iter()
+                .skip(2)
+                .any(|part| matches!(part, "config" | "lib"))
+        })
         .collect();
     for path in mounted.into_iter().map(|path| dir.join(path)) {
         let metadata = match fs::symlink_metadata(&path) {

@@ -73,6 +73,12 @@ const PROGRAM: [(&str, &str); 12] = [
     ("link.sh", archive::LINK),
 ];
 
+/// Whether a file of the repository is the same for every description.
+pub(super) fn is_program(name: &str) -> bool {
+    let programs = PROGRAM.into_iter().chain(archive::RECOVERY);
+    programs.chain(offsite::MODULES).any(|(own, _)| own == name)
+}
+
 impl Common<'_> {
     /// Everything that the repository reads.
     pub(super) fn files(&self) -> Vec<ConfigFile> {

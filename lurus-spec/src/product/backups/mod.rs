@@ -453,6 +453,7 @@ impl Component for Backups {
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
         operations::automate(self, lowering, details);
+        details.workload_mut(&self.meta.name.value).is_program = Some(configuration::is_program);
         if let Some(offsite) = Offsite::of(self, &lowering.site) {
             offsite.lower_details(lowering, details);
         }

@@ -18,7 +18,7 @@ use crate::plan::{
     Comparison, ConfigDir, Details, Procedure, Rotation, RotationStep, Symbol, Text, Workload,
     checked, runbook,
 };
-use crate::product::backups::configuration::days;
+use crate::product::backups::configuration::{days, is_program};
 use crate::product::backups::lower::{Common, FILES};
 use crate::product::backups::{Backups, Bucket};
 use crate::product::postgres::POSTGRES;
@@ -200,6 +200,7 @@ impl<'a> Offsite<'a> {
         let summary = command("summary");
         let summary = summary.iter().map(|word| Text::literal(word));
         details.workload_mut(&self.group).summary = Some(summary.collect());
+        details.workload_mut(&self.group).is_program = Some(is_program);
     }
 
     pub(super) fn comparison(&self, lowering: &Lowering<'_>) -> Comparison {

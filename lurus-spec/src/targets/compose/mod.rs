@@ -8,6 +8,7 @@ mod containers;
 mod helper;
 pub(super) mod logging;
 pub(super) mod migration;
+pub(crate) mod programs;
 mod questions;
 mod read;
 mod scripts;
@@ -384,9 +385,12 @@ impl Deployed<'_> {
     fn files(&self, tree: &mut FileTree) -> Option<String> {
         let mut at_start = String::new();
         let reader = self.member.name.as_str();
+        let programs = self.programs();
         for dir in self.workload.config_of(self.member) {
-            for file in &dir.files {
+            let entrypoint = programs.map(|programs| programs.script(dir));
+            for file in dir.files.iter().chain(&entrypoint) {
                 let path = format!("{}/{}", config_path(reader, &dir.mount), file.name);
+                let shared = programs.and_then(|programs| programs.path(dir, file));
                 let fill = |symbol: &Symbol| (self.fill)(self.member, symbol);
                 let text = written(&self.plan.cluster, &file.body, fill);
                 let cost = self.delivery.cost(&file.cost);
@@ -399,7 +403,10 @@ impl Deployed<'_> {
                     .map(|key| (key.key.clone(), self.delivery.cost(&key.cost)));
                 let mut file = File::text(text).read_by(reader, cost);
                 file.impact.keys = keys.collect();
-                tree.put(path, file);
+                match shared {
+                    Some(path) => tree.share(path, file),
+                    None => tree.put(path, file),
+                }
             }
         }
         for file in &self.plan.details_of(self.workload).former_files {
@@ -451,9 +458,12 @@ impl Deployed<'_> {
         let whole = workload
             .config_of(self.member)
             .filter(|dir| container.files_in(dir).is_empty());
-        let config = whole.map(|dir| {
+        let config = whole.flat_map(|dir| {
             let from = config_path(&name, &dir.mount);
-            format!("./{from}:{}:ro", dir.mount)
+            match self.programs() {
+                Some(_) => programs::mounts(dir, &from),
+                None => vec![format!("./{from}:{}:ro", dir.mount)],
+            }
         });
         let volumes = workload.volumes.iter();
         let volumes = volumes.map(|volume| format!("{}:{}", volume.of(&name), volume.mount));

@@ -3,7 +3,7 @@
 use crate::file_tree::digest;
 use crate::literal::AbsPath;
 use crate::plan::{Container, Symbol};
-use crate::targets::compose::{Deployed, FILLED, bytes, config_path};
+use crate::targets::compose::{Deployed, FILLED, bytes, config_path, programs};
 use crate::targets::written::written;
 use crate::yaml::{Node, map, seq};
 
@@ -23,10 +23,13 @@ impl<'a> Deployed<'a> {
     }
 
     pub(super) fn entrypoint(&self, words: &[String]) -> Node {
-        match words {
-            [] => seq(self.workload.program),
-            words => seq(words.iter().map(|word| word.replace('$', "$$"))),
-        }
+        let own: Vec<String> = match words {
+            [] => Vec::from_iter(self.workload.program.map(str::to_owned)),
+            words => words.iter().map(|word| word.replace('$', "$$")).collect(),
+        };
+        let dirs = self.workload.config_of(self.member);
+        let linked = dirs.filter(|_| self.programs().is_some());
+        seq(linked.flat_map(programs::entrypoint).chain(own))
     }
 
     /// A tmpfs belongs to root, with the mode of the directory below it, unless its options say otherwise.
@@ -43,10 +46,13 @@ impl<'a> Deployed<'a> {
         };
         let plain = workload.scratch.iter().map(|path| (path, ""));
         let programs = workload.scratch_programs.iter().map(|path| (path, "exec,"));
-        seq(plain.chain(programs).map(|(path, exec)| {
+        let scratch = plain.chain(programs).map(|(path, exec)| {
             let size = bytes(container.scratch_size(workload, path));
             format!("{path}:{exec}size={size}{access}")
-        }))
+        });
+        let dirs = workload.config_of(self.member);
+        let links = dirs.filter_map(|dir| Some(self.programs()?.tmpfs(dir)));
+        seq(scratch.chain(links))
     }
 
     pub(super) fn single_files(&self) -> impl Iterator<Item = SingleFile<'a>> {

@@ -6,6 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
+use lurus_spec::__private::LINKED_CONFIG;
 
 use crate::drill::read;
 use crate::layout::Layout;
@@ -28,7 +29,9 @@ impl Queue {
     pub(super) fn close(layout: &Layout, member: &str) -> Result<Self> {
         let service = layout.service(member);
         let mounts = service.map(|service| service.mounts()).unwrap_or_default();
-        let folder = mounts.iter().find(|mount| mount.to == FOLDER);
+        let folder = mounts
+            .iter()
+            .find(|mount| mount.to.trim_start_matches(LINKED_CONFIG) == FOLDER);
         let folder = folder.with_context(|| format!("{member} has no files in {FOLDER}"))?;
         let file = Path::new(folder.from).join("pgbackrest.conf");
         let before = read(&file)?;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
+use lurus_spec::__private::LINKED_CONFIG;
 use lurus_spec::targets::compose::ComposeFile;
 
 use crate::outcome::Failure;
@@ -71,7 +72,13 @@ impl Project {
                     Some(Mount {
                         // A named volume is not a folder next to the file.
                         from: folder.join(mount.from.strip_prefix("./")?),
-                        to: mount.to.into(),
+                        // A validator replaces the entrypoint, which would link the files into their place.
+                        to: mount
+                            .to
+                            .strip_prefix(LINKED_CONFIG)
+                            .filter(|to| to.starts_with("/etc/"))
+                            .unwrap_or(mount.to)
+                            .into(),
                         provided: mount.provided,
                     })
                 })

@@ -335,6 +335,7 @@ impl Component for Citus {
                 &self.patroni().contents(),
             );
             details.workload_mut(&group).derived = self.sizes().on(&lowering.site).derived();
+            details.workload_mut(&group).is_program = Some(patroni::lower::is_program);
             details.workload_mut(&group).serving =
                 patroni::lower::serving(&self.meta.name.value, &group, lowering);
         }

@@ -123,10 +123,9 @@ pub(in crate::product) fn members(
     let unsharded = unsharded.into_iter().filter(|_| servers.share.is_none());
     let unsharded =
         unsharded.map(|(name, text, cost)| ConfigFile::new(name, Body::Lines(text.into()), cost));
-    let published = (!patroni.logical_slots.is_empty()).then(|| {
-        let script = Body::Lines(include_str!("published.sh").into());
-        ConfigFile::new("published.sh", script, Cost::Nothing)
-    });
+    // Also without logical slots: a running container gets no further files.
+    let published = Body::Lines(include_str!("published.sh").into());
+    let published = ConfigFile::new("published.sh", published, Cost::Nothing);
     let pause = patroni.loop_wait_or_default().value;
     let state = patroni.encryption(&lowering.site);
     let of_store = patroni.encryption_of_store(&lowering.site);
@@ -146,7 +145,7 @@ pub(in crate::product) fn members(
                 .into_iter()
                 .chain(kept)
                 .chain(unsharded)
-                .chain(published)
+                .chain([published])
                 .chain(major::files(patroni, servers.base, &lowering.site))
                 .collect(),
         }],
@@ -211,6 +210,12 @@ pub(in crate::product) fn members(
     };
     let members = without_anonymous_volume(members);
     archive::archived(tls::served(members, lowering), meta, &sizes, lowering)
+}
+
+/// Whether a file of a member is the same for every description.
+pub(in crate::product::postgres) fn is_program(name: &str) -> bool {
+    const DESCRIBED: [&str; 3] = ["cluster.sql", "groups.sh", "member.sh"];
+    matches!(name.rsplit_once('.'), Some((_, "py" | "sh" | "sql"))) && !DESCRIBED.contains(&name)
 }
 
 /// The roles with which members log in to each other, with the variables of their passwords.

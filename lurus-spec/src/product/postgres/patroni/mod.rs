@@ -337,6 +337,7 @@ impl Component for Patroni {
         details.workload_mut(name).serving = lower::serving(name, name, lowering);
         super::common::activity::describe(details.workload_mut(name), &self.contents());
         details.workload_mut(name).derived = self.sizes().on(&lowering.site).derived();
+        details.workload_mut(name).is_program = Some(lower::is_program);
         details.workload_mut(name).is_rebuilt_by_peers = true;
         details.workload_mut(name).secret_files = vec!["members", "told"];
         details
