@@ -97,6 +97,7 @@ pub mod __private {
     pub use crate::check::production::undeclared_risk;
     pub use crate::check::version::first_good_image;
     pub use crate::component::discarded::{Added, Assigned, Discarded, Harmless};
+    pub use crate::model::leaves::{Flat, Leaves, Nested, Shape, ShapeOf};
     pub use crate::model::public::{
         PublicAddress, bracketed, is_public, public_addresses, with_public,
     };
@@ -108,6 +109,7 @@ pub mod __private {
     pub use crate::plan::past_server::PastServer;
     pub use crate::plan::removal_guard::RemovalGuard;
     pub use crate::plan::temporary_login::TemporaryLogin;
+    pub use crate::product::text::hidden::without_secrets;
     pub use crate::record::complete::{LURUS_VERSION, leaf_changes};
     pub use crate::record::resized::recorded;
     pub use crate::targets::compose::programs::LINKED_CONFIG;

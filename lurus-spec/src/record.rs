@@ -3,12 +3,16 @@
 //! In: a cluster description. Out: a text that is written and reviewed together with the generated files, and the
 //! changes between two such texts. It knows no product and no target. Options that are not set have no line. Source locations in
 //! `spec/` are never written to the text.
+//!
+//! Hosts keep the records of earlier releases, so the line of a setting keeps its text. What that leaves out is in its leaves.
 
 mod back;
 mod collation;
 pub(crate) mod complete;
+mod leaves;
 mod leftover;
 mod moved;
+mod order;
 mod renamed;
 pub(crate) mod resized;
 mod unused;
@@ -18,14 +22,16 @@ use std::fmt;
 
 use crate::component::{Cluster, Leftover};
 use crate::file_tree::{File, FileTree, TreePath, header};
+use crate::model::leaves::{Leaf, Leaves, Nested as _};
 use crate::model::public::public_addresses;
 use crate::model::{
-    ChangeCosts, Encryption, Host, Inventory, Omitted, OptionCost, OptionDoc, Prefix, Setting,
-    Upgrade,
+    ChangeCosts, Encryption, Host, Inventory, Mirrors, Network, Omitted, OptionCost, OptionDoc,
+    Prefix, Setting, Upgrade,
 };
 use crate::product::collating_image;
 use crate::report::Origin;
 use crate::targets::TARGETS;
+use crate::words::Language;
 use crate::yaml::Node;
 
 /// The file's name in the folder of its cluster.
@@ -37,11 +43,46 @@ const FORMERLY: &str = "formerly";
 /// The option that records how far a store is encrypted.
 pub const ENCRYPTION: &str = "encryption";
 
+/// The options of the cluster and the inventory that are lists, and those that all components have.
+const LISTS: &[&str] = &[
+    "accept",
+    "book",
+    "connection_files",
+    "keep",
+    "omit",
+    "open_ports",
+    "open_to",
+    "operators",
+    "recovers",
+    "registry_login",
+    "routed",
+    "secret",
+    "shared_secret",
+    "survives",
+    "target",
+    "trusts",
+    "trusts_public",
+    "without_target",
+    "without_tls",
+];
+
+/// The leaves with the order of the inventory's tables.
+const ORDERS: [&str; 2] = ["hosts.order", "networks.order"];
+
+// The starts of the lines that earlier releases skip.
+const OF_LURUS: &str = "lurus ";
+const OF_INVENTORY: &str = "inventory ";
+const OF_SETTING: &str = "  ";
+
 /// All settings of a cluster, by subject.
 #[derive(Clone, Debug, Default)]
 pub struct Record {
     /// The name of the cluster; `None` for settings without their first line.
     name: Option<String>,
+    /// The version of Lurus; `None` up to 0.5.0.
+    version: Option<String>,
+    /// The values of the inventory that belong to no host, network or image.
+    inventory: Vec<Leaf>,
     said: BTreeMap<(Subject, String), Vec<Said>>,
     /// The supported image upgrades; empty for a record that was read from a file.
     upgrades: Vec<&'static Upgrade>,
@@ -75,9 +116,13 @@ pub enum Subject {
 }
 
 /// A value with further details; a record that was read from a file has none.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 struct Said {
     value: String,
+    /// Empty if the value says it all. These are in the file too.
+    leaves: Vec<Leaf>,
+    /// Whether the option is a list.
+    is_item: bool,
     origin: Option<Origin>,
     cost: Option<OptionCost>,
     /// The cost if the option had no value before.
@@ -143,6 +188,7 @@ impl Record {
         } = cluster;
         let mut record = Self {
             name: Some(name.value.to_string()),
+            version: Some(env!("CARGO_PKG_VERSION").to_owned()),
             upgrades: upgrades(cluster).collect(),
             ..Self::default()
         };
@@ -161,24 +207,51 @@ impl Record {
         record.say_all("target", targets);
         record.say_all("without_target", without_targets);
         record.say_all("connection_files", connection_files);
-        record.say_all("registry_login", logins);
-        record.say_all("recovers", recovers);
-        let mut say = |option: &str, value: String, origin: &Origin| {
-            record.say(Subject::Cluster, option, value, Some(origin.clone()));
-        };
+        let mut say_nested =
+            |option: &str, value: String, origin: &Origin, add: &dyn Fn(&mut Leaves)| {
+                let said = record.say(Subject::Cluster, option, value, Some(origin.clone()));
+                said.detail(option, add);
+            };
+        for Setting { value, origin } in logins {
+            say_nested("registry_login", value.to_string(), origin, &|leaves| {
+                value.leaves(leaves)
+            });
+        }
+        for Setting { value, origin } in recovers {
+            say_nested("recovers", value.to_string(), origin, &|leaves| {
+                value.leaves(leaves)
+            });
+        }
         for Setting { value, origin } in survives {
             let except = value.except.iter();
             let except: String = except.map(|name| format!(" without {name}")).collect();
-            say("survives", format!("{value}{except}"), origin);
+            say_nested("survives", format!("{value}{except}"), origin, &|leaves| {
+                value.leaves(leaves)
+            });
         }
-        for secret in secrets {
-            let option = match given.get(&secret.value) {
-                Some(_) => "secret",
-                None => "shared_secret",
-            };
-            say(option, secret.value.to_string(), &secret.origin);
-            if let Some(key) = keys.get(&secret.value) {
-                say("key", format!("{}: {key}", secret.value), &secret.origin);
+        for Setting { value, origin } in secrets {
+            if let Some(from) = given.get(value) {
+                say_nested("secret", value.to_string(), origin, &|leaves| {
+                    leaves.name(value);
+                    if *from == Cluster::unnamed_issuer() {
+                        return;
+                    }
+                    leaves.value("from", from);
+                    if from.is_translated() {
+                        leaves.value("from_in_chinese", &from.of(Language::Chinese));
+                    }
+                });
+            }
+        }
+        let mut say = |option: &str, value: String, origin: &Origin| {
+            record.say(Subject::Cluster, option, value, Some(origin.clone()));
+        };
+        for Setting { value, origin } in secrets {
+            if !given.contains_key(value) {
+                say("shared_secret", value.to_string(), origin);
+            }
+            if let Some(key) = keys.get(value) {
+                say("key", format!("{value}: {key}"), origin);
             }
         }
         for (target, collectors) in monitors {
@@ -245,17 +318,24 @@ impl Record {
             let names = renamed.clone();
             let names = names.map(|(now, former)| ((subject.clone(), (*former).to_owned()), *now));
             record.current_names.extend(names);
+            let mut shapes = component.setting_shapes().into_iter();
             for set in component.settings() {
+                let shape = shapes.next();
                 let mut options = manual.all_options();
                 let option = options.find(|option| option.name == set.option);
-                let said = Said {
+                let mut said = Said {
                     value: set.value,
+                    leaves: Vec::new(),
+                    is_item: shape.map_or(LISTS.contains(&set.option), |shape| shape.is_item),
                     origin: Some(set.origin),
                     cost: Some(set.cost),
                     cost_when_new: option.map_or(Some(set.cost), OptionDoc::cost_when_new),
                 };
                 let former = renamed.clone().find(|(now, _)| *now == set.option);
                 let recorded = former.map_or(set.option, |(_, former)| *former);
+                if let Some(nested) = shape.and_then(|shape| shape.nested) {
+                    said.detail(recorded, &|leaves| nested.leaves(leaves));
+                }
                 let key = (subject.clone(), recorded.to_owned());
                 record.said.entry(key).or_default().push(said);
             }
@@ -281,24 +361,56 @@ impl Record {
             origin: Some(state.origin.clone()),
             cost: Some(OptionCost::Procedure),
             cost_when_new: Some(OptionCost::Procedure),
+            ..Said::default()
         };
         self.said.insert((store, ENCRYPTION.to_owned()), vec![said]);
     }
 
     fn say_inventory(&mut self, inventory: &Inventory) {
+        self.inventory = Leaves::collect("", &|leaves| {
+            let hosts = inventory.hosts().iter().map(|host| host.name.as_str());
+            let networks = inventory
+                .networks()
+                .iter()
+                .map(|network| network.name.as_str());
+            for (path, names) in ORDERS
+                .into_iter()
+                .zip([Vec::from_iter(hosts), Vec::from_iter(networks)])
+            {
+                if names.len() > 1 {
+                    leaves.value(path, &names.join(", "));
+                }
+            }
+            let Mirrors { every, of } = inventory.mirrors();
+            leaves.setting("mirror", every);
+            for (registry, mirror) in of {
+                leaves.entry("mirror", registry, &mirror.value, &mirror.origin);
+            }
+        });
         for network in inventory.networks() {
-            let subject = || Subject::Network(network.name.to_string());
-            let cidr = network.cidr.to_string();
-            self.say(subject(), "", cidr, Some(network.cidr_origin.clone()));
-            for range in &network.routed {
-                let origin = Some(network.cidr_origin.clone());
+            let Network {
+                name,
+                cidr,
+                routed,
+                cidr_origin,
+                gateway_origin,
+                // `router` reads these two.
+                gateway: _,
+                has_gateway: _,
+                origin: _,
+            } = network;
+            let subject = || Subject::Network(name.to_string());
+            let cidr = cidr.to_string();
+            self.say(subject(), "", cidr, Some(cidr_origin.clone()));
+            for range in routed {
+                let origin = Some(cidr_origin.clone());
                 self.say(subject(), "routed", range.to_string(), origin);
             }
-            if let Some(Setting { value, origin }) = inventory.local_range(&network.name) {
+            if let Some(Setting { value, origin }) = inventory.local_range(name) {
                 self.say(subject(), "local", value.to_string(), Some(origin.clone()));
             }
             if let Some(gateway) = network.router() {
-                let origin = Some(network.gateway_origin.clone());
+                let origin = Some(gateway_origin.clone());
                 self.say(subject(), "gateway", gateway.to_string(), origin);
             }
         }
@@ -312,49 +424,87 @@ impl Record {
     }
 
     fn say_host(&mut self, inventory: &Inventory, host: &Host) {
+        let Host {
+            name,
+            addresses,
+            cores,
+            memory,
+            instance,
+            disk,
+            disk_kind,
+            zone,
+            ssh_address,
+            ssh_user,
+            ssh_port,
+            open_ports,
+            cores_origin,
+            memory_origin,
+            disk_origin,
+            zone_origin,
+            // It is among the public addresses.
+            public: _,
+            origin: _,
+        } = host;
+        let subject = Subject::Host(name.to_string());
+        let said = self.say(
+            subject.clone(),
+            "cores",
+            cores.to_string(),
+            Some(cores_origin.clone()),
+        );
+        if let Some(instance) = instance {
+            said.detail("", &|leaves| {
+                leaves.value("cores", cores);
+                leaves.value("instance", instance);
+            });
+        }
         let mut say = |option: &str, value: String, origin: &Origin| {
-            let subject = Subject::Host(host.name.to_string());
-            self.say(subject, option, value, Some(origin.clone()));
+            self.say(subject.clone(), option, value, Some(origin.clone()));
         };
-        for address in &host.addresses {
+        for address in addresses {
             let value = moved::print_address(address.ip, address.network.as_ref());
             say("address", value, &address.origin);
         }
-        say("cores", host.cores.to_string(), &host.cores_origin);
-        say("memory", host.memory.to_string(), &host.memory_origin);
-        say("disk", host.disk.to_string(), &host.disk_origin);
-        if let Some(kind) = &host.disk_kind {
+        say("memory", memory.to_string(), memory_origin);
+        say("disk", disk.to_string(), disk_origin);
+        if let Some(kind) = disk_kind {
             say("disk_kind", kind.value.to_string(), &kind.origin);
         }
-        if let Some(zone) = &host.zone {
-            say("zone", zone.to_string(), &host.zone_origin);
+        if let Some(zone) = zone {
+            say("zone", zone.to_string(), zone_origin);
         }
-        for public in public_addresses(inventory, &host.name) {
+        for public in public_addresses(inventory, name) {
             say(public.key(), public.ip.to_string(), &public.origin);
         }
-        if let Some(Setting { value, origin }) = &host.ssh_address {
+        if let Some(Setting { value, origin }) = ssh_address {
             say("ssh_address", value.to_string(), origin);
         }
-        if let Some(Setting { value, origin }) = &host.ssh_user {
+        if let Some(Setting { value, origin }) = ssh_user {
             say("ssh_user", value.to_string(), origin);
         }
-        if let Some(Setting { value, origin }) = &host.ssh_port {
+        if let Some(Setting { value, origin }) = ssh_port {
             say("ssh_port", value.to_string(), origin);
         }
-        for Setting { value, origin } in &host.open_ports {
+        for Setting { value, origin } in open_ports {
             say("open_ports", value.to_string(), origin);
         }
     }
 
-    fn say(&mut self, subject: Subject, option: &str, value: String, origin: Option<Origin>) {
-        let said = Said {
+    fn say(
+        &mut self,
+        subject: Subject,
+        option: &str,
+        value: String,
+        origin: Option<Origin>,
+    ) -> &mut Said {
+        let all = self.said.entry((subject, option.to_owned())).or_default();
+        all.push(Said {
             value,
+            is_item: LISTS.contains(&option),
             origin,
-            cost: None,
-            cost_when_new: None,
-        };
-        let key = (subject, option.to_owned());
-        self.said.entry(key).or_default().push(said);
+            ..Said::default()
+        });
+        all.last_mut().expect("it was just added")
     }
 
     /// The record as a tree of one file.
@@ -373,7 +523,15 @@ impl Record {
             name: renamed::cluster_of(text).map(str::to_owned),
             ..Self::default()
         };
-        for (what, value) in text.lines().filter_map(|line| line.split_once(" = ")) {
+        let mut lines = text.lines().peekable();
+        while let Some(line) = lines.next() {
+            if let Some(version) = leaves::read(OF_LURUS, line) {
+                record.version = Some(version.value);
+            }
+            record.inventory.extend(leaves::read(OF_INVENTORY, line));
+            let Some((what, value)) = line.split_once(" = ") else {
+                continue;
+            };
             let mut words = what.split(' ');
             let mut next = || words.next().unwrap_or_default().to_owned();
             let subject = match next().as_str() {
@@ -385,7 +543,10 @@ impl Record {
                 _ => continue,
             };
             if let Ok(value) = serde_json::from_str(value) {
-                record.say(subject, &next(), value, None);
+                let said = record.say(subject, &next(), value, None);
+                while let Some(line) = lines.next_if(|line| line.starts_with(OF_SETTING)) {
+                    said.leaves.extend(leaves::read(OF_SETTING, line));
+                }
             }
         }
         record
@@ -520,6 +681,13 @@ fn missing<'a>(these: &'a [Said], others: &[Said]) -> Vec<&'a Said> {
 /// has a heading above it and an empty line below, also towards one that another branch adds.
 impl fmt::Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(version) = &self.version {
+            writeln!(f, "\n{OF_LURUS}version = \"{version}\"")?;
+        }
+        for leaf in &self.inventory {
+            writeln!(f)?;
+            leaves::write(f, OF_INVENTORY, std::slice::from_ref(leaf))?;
+        }
         let mut last = None;
         for ((subject, option), said) in &self.said {
             if last.replace(subject) != Some(subject) {
@@ -537,6 +705,7 @@ impl fmt::Display for Record {
             for said in said {
                 let value = Node::str(said.value.as_str()).to_json();
                 write!(f, "{} = {value}", words.join(" "))?;
+                leaves::write(f, OF_SETTING, &said.leaves)?;
             }
         }
         Ok(())

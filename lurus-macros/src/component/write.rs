@@ -150,6 +150,7 @@ impl Component {
         });
         let records = self.options.iter().enumerate();
         let records = records.map(|(row, option)| option.write_records(row));
+        let shapes = self.options.iter().map(ComponentOption::write_shapes);
         quote! {
             impl ::lurus_spec::model::Accept for #ident {
                 fn accepted(&mut self) -> &mut ::lurus_spec::__private::Vec<::lurus_spec::model::Accepted> {
@@ -175,6 +176,12 @@ impl Component {
                     #(#records)*
                     records.append(&mut self.meta.settings());
                     records
+                }
+
+                fn setting_shapes(&self) -> ::lurus_spec::__private::Vec<::lurus_spec::__private::Shape<'_>> {
+                    let mut shapes = ::lurus_spec::__private::Vec::new();
+                    #(#shapes)*
+                    shapes
                 }
             }
 
@@ -300,6 +307,22 @@ impl ComponentOption {
                 values: &[#(#values::MANUAL,)*],
                 doc: #doc,
             }
+        }
+    }
+
+    /// The statement that adds the shape of each value.
+    fn write_shapes(&self) -> TokenStream {
+        let field = &self.field;
+        let is_item = matches!(self.arity, Arity::Each { .. });
+        let push = quote! {
+            shapes.push(::lurus_spec::__private::ShapeOf(&setting.value).setting_shape(#is_item));
+        };
+        match self.arity {
+            Arity::Optional { .. } => quote! {
+                if let ::core::option::Option::Some(setting) = &self.#field { #push }
+            },
+            Arity::Each { .. } => quote!(for setting in self.#field.iter() { #push }),
+            Arity::Required => quote!(let setting = &self.#field; #push),
         }
     }
 

@@ -476,8 +476,12 @@ impl Cluster {
     /// line of text. The command `secrets` lists it as missing until an operator enters it.
     #[track_caller]
     pub fn secret(&mut self, name: impl Into<Input<SecretName>>) -> &mut Self {
-        let from = Words::new("the outside service that issued it", "使用该密钥的外部服务");
-        self.secret_from(name, from)
+        self.secret_from(name, Self::unnamed_issuer())
+    }
+
+    /// Where a secret comes from if the description does not say.
+    pub(crate) fn unnamed_issuer() -> Words {
+        Words::new("the outside service that issued it", "使用该密钥的外部服务")
     }
 
     /// Like [`Cluster::secret`], and tells the operator where to get the value:

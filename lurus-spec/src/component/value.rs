@@ -5,6 +5,7 @@
 
 mod free_text;
 mod join;
+mod leaves;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

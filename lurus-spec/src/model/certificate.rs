@@ -6,6 +6,7 @@
 use std::fmt;
 
 use crate::literal::{DomainName, Input, LiteralError, Name, literal};
+use crate::model::leaves::{Leaves, Nested};
 use crate::model::{Refused, Setting, accept_meant};
 use crate::report::Origin;
 
@@ -106,6 +107,18 @@ impl fmt::Display for Certificate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let names: Vec<&str> = self.names.iter().map(|name| name.value.as_str()).collect();
         write!(f, "{} ({})", self.name, names.join(", "))
+    }
+}
+
+impl Nested for Certificate {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self {
+            name,
+            names,
+            refused: _,
+        } = self;
+        leaves.name(name);
+        leaves.settings("covers", names);
     }
 }
 

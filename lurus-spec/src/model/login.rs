@@ -3,6 +3,7 @@
 use std::fmt;
 
 use crate::literal::{Image, LiteralError, Registry, SecretName, literal};
+use crate::model::leaves::{Leaves, Nested};
 
 literal! {
     /// The account with which hosts log in to a registry.
@@ -43,5 +44,18 @@ impl RegistryLogin {
 impl fmt::Display for RegistryLogin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} as {}", self.registry, self.user)
+    }
+}
+
+impl Nested for RegistryLogin {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self {
+            registry,
+            user,
+            password,
+        } = self;
+        leaves.key(registry);
+        leaves.value("user", user);
+        leaves.value("secret", password);
     }
 }

@@ -5,6 +5,7 @@ use std::fmt;
 
 use crate::literal::Name;
 use crate::model::ComponentRef;
+use crate::model::leaves::{Leaves, Nested};
 
 /// The unit that fails as a whole.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -89,5 +90,20 @@ impl fmt::Display for Loss {
         }
         let plural = if self.count == 1 { "" } else { "s" };
         write!(f, "{} {}{plural}", self.count, self.domain)
+    }
+}
+
+impl Nested for Loss {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self {
+            count: _,
+            domain: _,
+            named: _,
+            except,
+        } = self;
+        leaves.name(self);
+        for component in except {
+            leaves.item("except", component);
+        }
     }
 }

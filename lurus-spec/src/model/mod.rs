@@ -11,6 +11,7 @@ mod encryption;
 mod identity;
 mod inventory;
 mod key;
+pub(crate) mod leaves;
 mod login;
 mod loss;
 mod mirror;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::literal::{Duration, Input, Name};
+use crate::model::leaves::{Leaves, Nested};
 use crate::model::{ComponentRef, Refused, Setting, accept};
 use crate::report::Origin;
 
@@ -135,6 +136,29 @@ impl fmt::Display for Recovery {
             write!(f, " without {name}: {}", reason.value)?;
         }
         Ok(())
+    }
+}
+
+impl Nested for Recovery {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self {
+            backups,
+            of,
+            losing,
+            within,
+            except,
+            refused: _,
+        } = self;
+        let names: Vec<&str> = of.iter().map(|set| set.value.as_str()).collect();
+        match names.is_empty() {
+            true => leaves.name(&format!("everything from {backups}")),
+            false => leaves.name(&format!("{} from {backups}", names.join(" "))),
+        }
+        leaves.setting("losing", losing);
+        leaves.setting("within", within);
+        for (component, reason) in except {
+            leaves.entry("except", component, &reason.value, &reason.origin);
+        }
     }
 }
 

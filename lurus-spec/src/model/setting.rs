@@ -9,6 +9,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use crate::literal::{Cidr, Input, Name, OptionCost, Refusal, SecretName, Size};
+use crate::model::leaves::Shape;
 use crate::model::{Accepted, HostRef, ImageRef, NetworkRef, TargetFeature, ValueDoc};
 use crate::report::Origin;
 
@@ -325,6 +326,11 @@ pub trait Settings {
     /// Every setting that the author made: first the component's own options in the order of its option table, then the
     /// common ones in the order of [`COMMON_OPTIONS`].
     fn settings(&self) -> Vec<SettingRecord>;
+    /// One for each setting of the component's own options, in the same order.
+    #[doc(hidden)]
+    fn setting_shapes(&self) -> Vec<Shape<'_>> {
+        Vec::new()
+    }
 }
 
 /// The manual of one kind of component: the options that can be set on it.

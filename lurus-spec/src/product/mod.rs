@@ -25,11 +25,12 @@ pub mod vip;
 mod balancer;
 mod edge;
 mod exposed;
+mod hidden;
 mod http_text;
 mod probes;
 mod route;
 mod share;
-mod text;
+pub(crate) mod text;
 mod values;
 
 pub use crate::former::product::*;

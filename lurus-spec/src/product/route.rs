@@ -7,6 +7,7 @@ use std::fmt;
 
 use crate::component::{Endpoint, EndpointRef, HandedOn, HttpRoute, HttpSite};
 use crate::literal::{DomainName, Duration, Input, LiteralError, literal};
+use crate::model::leaves::{Leaves, Nested};
 use crate::model::{CertificateName, Refused, Setting, accept, accept_meant};
 use crate::plan::{self, checked};
 use crate::product::http_text::{HeaderName, HeaderValue, LoginName, NginxDirective, Page};
@@ -419,6 +420,41 @@ impl fmt::Display for VirtualHost {
     }
 }
 
+impl Nested for VirtualHost {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self {
+            name,
+            below,
+            routes,
+            denied,
+            redirect,
+            login,
+            headers,
+            maintenance,
+            directives,
+            refused: _,
+        } = self;
+        leaves.name(name);
+        leaves.flag("below", *below);
+        for route in routes {
+            leaves.within("route", &|leaves| route.leaves(leaves));
+        }
+        for path in denied {
+            leaves.item("deny", path);
+        }
+        leaves.setting("redirects_to", redirect);
+        leaves.setting("basic_auth", login);
+        for header in headers {
+            let (name, value) = &header.value;
+            leaves.entry("header", name, value, &header.origin);
+        }
+        if let Some(page) = maintenance {
+            leaves.digest("maintenance", page.value.as_str());
+        }
+        leaves.settings("directive", directives);
+    }
+}
+
 impl fmt::Display for Route {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
@@ -442,5 +478,29 @@ impl fmt::Display for Route {
             write!(f, ", {}", timeout.value)?;
         }
         Ok(())
+    }
+}
+
+impl Nested for Route {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self {
+            path,
+            to,
+            streaming,
+            unbuffered,
+            sticky,
+            assets,
+            timeout,
+            origin,
+            refused: _,
+        } = self;
+        leaves.at(origin);
+        leaves.key(path);
+        leaves.value("", to);
+        leaves.flag("streaming", *streaming);
+        leaves.flag("unbuffered", *unbuffered);
+        leaves.flag("sticky", *sticky);
+        leaves.flag("assets", *assets);
+        leaves.setting("timeout", timeout);
     }
 }

@@ -1,16 +1,241 @@
-//! The complete list of changes between two records, for reviewers.
+//! The complete list of changes between two records, for reviewers. Costs are those of [`Record::changes`].
 
-use super::{Change, Record};
+use std::collections::{BTreeMap, BTreeSet};
 
-/// The option of [`Subject::Cluster`](super::Subject::Cluster) that has the version of Lurus.
+use super::{Change, ORDERS, Record, Said, Subject, order};
+use crate::component::Detailed;
+use crate::model::OptionCost;
+use crate::model::leaves::Leaf;
+use crate::report::Origin;
+
+/// The option of [`Subject::Cluster`] that has the version of Lurus.
 pub const LURUS_VERSION: &str = "lurus_version";
+
+/// The version of a record that has none, and no leaves.
+const UNVERSIONED: &str = "0.5.0 or earlier";
 
 /// Every value that differs, by subject, also those of new and removed subjects.
 ///
 /// The `option` of a change is the path of its value, and begins with the name of the option: `max_memory`, `env[PORT]`,
-/// `receiver[oncall].url`. It is empty for the subject itself. Paths and values are users' text.
+/// `receiver[oncall].url`. It is empty for the subject itself, and ends in `.order` for a reordered list. Paths and values are
+/// users' text.
 ///
 /// If an earlier release wrote `old`, the list has [`LURUS_VERSION`], and only what such a record can show.
 pub fn leaf_changes(old: &Record, new: &Record) -> Vec<Change> {
-    old.changes(new)
+    let priced = old.changes(new);
+    let renamed = old.renamed_hosts(new);
+    let has_leaves = |record: &Record| record.version.is_some() || record.said.is_empty();
+    let are_complete = has_leaves(old) && has_leaves(new);
+
+    let mut changes = Vec::from_iter(version_change(old, new));
+    changes.extend(old.new_names(&renamed, new));
+    if are_complete {
+        changes.extend(inventory_changes(&old.inventory, &new.inventory));
+    }
+    let old = old.with_hosts(&renamed, new);
+    let keys: BTreeSet<_> = old.said.keys().chain(new.said.keys()).collect();
+    for key in keys {
+        let (subject, recorded) = key;
+        let [before, after] =
+            [&old, new].map(|record| record.said.get(key).map_or(&[][..], Vec::as_slice));
+        let [old_lines, new_lines] =
+            [before, after].map(|all| all.iter().map(|said| (&said.value, &said.leaves)));
+        if new.unused.contains(subject) || old_lines.eq(new_lines) {
+            continue;
+        }
+        let option = Compared {
+            subject,
+            recorded,
+            name: new
+                .current_names
+                .get(key)
+                .copied()
+                .unwrap_or(recorded.as_str()),
+            before,
+            after,
+            priced: &priced,
+        };
+        let mut found = Vec::new();
+        if are_complete || before.is_empty() {
+            found = option.changes(Said::all_leaves);
+        }
+        if found.is_empty() {
+            found = option.changes(Said::line_leaves);
+        }
+        changes.append(&mut found);
+    }
+    changes
+}
+
+fn version_change(old: &Record, new: &Record) -> Option<Change> {
+    let versions =
+        [old, new].map(|record| Some(record.version.as_deref().unwrap_or(UNVERSIONED).to_owned()));
+    let differs = old.version != new.version && !old.said.is_empty() && !new.said.is_empty();
+    differs.then(|| change(&Subject::Cluster, LURUS_VERSION.to_owned(), versions))
+}
+
+fn inventory_changes(before: &[Leaf], after: &[Leaf]) -> Vec<Change> {
+    let paths: BTreeSet<&str> = before
+        .iter()
+        .chain(after)
+        .map(|leaf| leaf.path.as_str())
+        .collect();
+    let changes = paths.into_iter().filter_map(|path| {
+        let [old, new] = [before, after].map(|all| all.iter().find(|leaf| leaf.path == path));
+        let values = if ORDERS.contains(&path) {
+            let [old, new] = [old?, new?].map(|leaf| Vec::from_iter(leaf.value.split(", ")));
+            order::moved(&old, &new)?.map(Some)
+        } else {
+            [old, new].map(|leaf| Some(leaf?.value.clone()))
+        };
+        (old != new).then(|| Change {
+            origin: new.and_then(|leaf| leaf.origin.clone()),
+            ..change(&Subject::Cluster, path.to_owned(), values)
+        })
+    });
+    changes.collect()
+}
+
+fn change(subject: &Subject, option: String, [before, after]: [Option<String>; 2]) -> Change {
+    Change {
+        subject: subject.clone(),
+        option,
+        before,
+        after,
+        origin: None,
+        cost: None,
+        instead: None,
+    }
+}
+
+/// The old and the new settings of one option.
+struct Compared<'r> {
+    subject: &'r Subject,
+    /// Its name in the file, which may be a former one.
+    recorded: &'r str,
+    name: &'r str,
+    before: &'r [Said],
+    after: &'r [Said],
+    priced: &'r [Change],
+}
+
+/// A leaf with its setting.
+struct Entry<'r> {
+    leaf: Leaf,
+    said: &'r Said,
+}
+
+/// The old and the new entry.
+type Pair<'e> = [Option<&'e Entry<'e>>; 2];
+
+impl Compared<'_> {
+    fn changes(&self, leaves: fn(&Said, &str) -> Vec<Leaf>) -> Vec<Change> {
+        let sides = [self.before, self.after].map(|all| {
+            let entries = all.iter().flat_map(|said| {
+                let leaves = leaves(said, self.recorded).into_iter();
+                leaves.map(move |leaf| Entry { leaf, said })
+            });
+            Vec::from_iter(entries)
+        });
+        let mut paths: BTreeMap<&str, [Vec<&Entry<'_>>; 2]> = BTreeMap::new();
+        for (side, entries) in sides.iter().enumerate() {
+            for entry in entries {
+                paths.entry(&entry.leaf.path).or_default()[side].push(entry);
+            }
+        }
+        let mut changes = Vec::new();
+        let mut advice = BTreeSet::new();
+        for (path, [before, after]) in paths {
+            for pair in pairs(before, after) {
+                let mut change = self.leaf_change(path, pair);
+                // Advice is about a whole setting, so only its first leaf has it.
+                change.instead = change.instead.filter(|text| advice.insert(text.clone()));
+                changes.push(change);
+            }
+        }
+        let [old_lists, new_lists] = sides
+            .each_ref()
+            .map(|all| order::lists(all.iter().map(|entry| &entry.leaf)));
+        for (path, before) in old_lists {
+            if let Some(orders) = new_lists
+                .get(path)
+                .and_then(|after| order::moved(&before, after))
+            {
+                let first = sides[1]
+                    .iter()
+                    .find(|entry| entry.leaf.path.starts_with(path));
+                changes.push(Change {
+                    origin: first.and_then(Entry::origin),
+                    ..change(self.subject, self.shown(path) + ".order", orders.map(Some))
+                });
+            }
+        }
+        changes
+    }
+
+    fn leaf_change(&self, path: &str, pair: Pair<'_>) -> Change {
+        let values = pair.map(|entry| Some(entry?.leaf.value.clone()));
+        let mut change = change(self.subject, self.shown(path), values);
+        change.origin = pair[1].and_then(Entry::origin);
+        let [old, new] = pair.map(|entry| Some(&entry?.said.value));
+        let priced = self.priced.iter().find(|priced| {
+            let is_meant = match new {
+                Some(_) => priced.after.as_ref() == new,
+                None => priced.before.as_ref() == old,
+            };
+            is_meant && priced.subject == *self.subject && priced.option == self.name
+        });
+        if let Some(priced) = priced {
+            change.cost = priced.cost;
+            change.instead.clone_from(&priced.instead);
+            // These are the defaults on which data depends.
+            if self.before.is_empty() && path == self.recorded {
+                change.before.clone_from(&priced.before);
+            }
+            if self.after.is_empty() && path == self.recorded {
+                change.after.clone_from(&priced.after);
+            }
+        } else if !self.before.is_empty() {
+            // The setting's own line is the same, and only that decides what is a danger.
+            let cost = self.after.first().and_then(|said| said.cost);
+            change.cost = cost.filter(|cost| *cost != OptionCost::DataDanger);
+        }
+        change
+    }
+
+    fn shown(&self, path: &str) -> String {
+        path.replacen(self.recorded, self.name, 1)
+    }
+}
+
+impl Entry<'_> {
+    fn origin(&self) -> Option<Origin> {
+        self.leaf
+            .origin
+            .clone()
+            .or_else(|| self.said.origin.clone())
+    }
+
+    /// The value without its details in brackets.
+    fn name(&self) -> &str {
+        Detailed::parse(&self.leaf.value).name
+    }
+}
+
+/// The differences at one path. An item of a list only replaces one of the same name.
+fn pairs<'e>(mut before: Vec<&'e Entry<'e>>, mut after: Vec<&'e Entry<'e>>) -> Vec<Pair<'e>> {
+    let is_single = before.len() == 1 && after.len() == 1 && !after[0].leaf.is_item;
+    before.retain(|old| {
+        let same = after.iter().position(|new| new.leaf == old.leaf);
+        same.map(|same| after.remove(same)).is_none()
+    });
+    let mut pairs = Vec::new();
+    for old in before {
+        let successor = after
+            .iter()
+            .position(|new| is_single || new.name() == old.name());
+        pairs.push([Some(old), successor.map(|at| after.remove(at))]);
+    }
+    pairs.extend(after.into_iter().map(|new| [None, Some(new)]));
+    pairs
 }

@@ -4,6 +4,7 @@
 //! and the mistakes in the form of the file. This module knows neither the scraped metrics nor the program that
 //! evaluates the rules.
 
+mod leaves;
 mod read;
 mod template;
 

@@ -6,6 +6,7 @@
 use std::fmt;
 
 use crate::literal::{LiteralError, Url, literal};
+use crate::model::leaves::{Leaves, Nested};
 use crate::words::Words;
 use crate::yaml::{Node, map};
 
@@ -187,6 +188,23 @@ impl fmt::Display for Chat {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (name, ..) = self.facts();
         f.write_str(name)
+    }
+}
+
+impl Nested for Chat {
+    fn leaves(&self, leaves: &mut Leaves) {
+        leaves.value("", self);
+        match self {
+            Self::Telegram { chat } => leaves.value("chat", chat),
+            Self::WeCom {
+                company,
+                application,
+            } => {
+                leaves.value("company", company);
+                leaves.value("application", application);
+            }
+            Self::Slack | Self::Teams | Self::Discord | Self::Mattermost | Self::PagerDuty => {}
+        }
     }
 }
 

@@ -5,10 +5,12 @@ use std::fmt;
 use crate::component::observe::Severity;
 use crate::component::{EndpointRef, FreeText, TextPlace, Whereabouts};
 use crate::literal::{DomainName, Input, Literal, LiteralError, Name, Port, Url, literal};
+use crate::model::leaves::{Leaves, Nested};
 use crate::model::{Refused, accept_meant};
 use crate::plan::checked;
 use crate::product::alertmanager::Alertmanager;
 use crate::product::alertmanager::chat::{Chat, CompanyId};
+use crate::product::hidden::without_tokens;
 use crate::report::Origin;
 use crate::words::Words;
 
@@ -430,5 +432,52 @@ fn taken<T: Literal>(
 impl fmt::Display for Receiver {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.name)
+    }
+}
+
+impl Nested for Receiver {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self {
+            name,
+            channel,
+            from,
+            is_heartbeat,
+            origin,
+            refused: _,
+        } = self;
+        leaves.at(origin);
+        leaves.key(name);
+        match channel {
+            Channel::Webhook { url, token } => {
+                let kind = match is_heartbeat {
+                    true => "heartbeat",
+                    false => "webhook",
+                };
+                leaves.value("", &kind);
+                leaves.value("url", &without_tokens(url.as_str()));
+                leaves.flag("token", *token);
+            }
+            Channel::Bridge { service, path } => {
+                leaves.value("", &"bridge");
+                leaves.value("service", service);
+                leaves.value("path", &without_tokens(path));
+            }
+            Channel::Chat(chat) => chat.leaves(leaves),
+            Channel::Mail {
+                to,
+                sender,
+                server,
+                port,
+                user,
+            } => {
+                leaves.value("", &"email");
+                leaves.value("to", to);
+                leaves.value("sender", sender);
+                leaves.value("server", server);
+                leaves.value("port", port);
+                leaves.optional("login", user);
+            }
+        }
+        leaves.value("from", from);
     }
 }

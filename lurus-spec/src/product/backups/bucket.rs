@@ -8,6 +8,7 @@ use std::net::Ipv4Addr;
 
 use crate::component::Whereabouts;
 use crate::literal::{Input, LiteralError, Port, literal};
+use crate::model::leaves::{Leaves, Nested};
 use crate::model::{Refused, accept};
 use crate::plan::checked;
 use crate::report::Origin;
@@ -177,6 +178,24 @@ impl fmt::Display for Bucket {
             true => f.write_str(", virtual-hosted"),
             false => Ok(()),
         }
+    }
+}
+
+impl Nested for Bucket {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self {
+            store,
+            name,
+            region,
+            is_virtual_hosted,
+            is_disposable,
+            refused: _,
+        } = self;
+        leaves.optional("url", store);
+        leaves.optional("bucket", name);
+        leaves.value("region", region);
+        leaves.flag("virtual_hosted", *is_virtual_hosted);
+        leaves.flag("disposable", *is_disposable);
     }
 }
 

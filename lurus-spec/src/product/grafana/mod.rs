@@ -10,6 +10,7 @@ mod check;
 mod dashboard;
 mod drawn;
 mod import;
+mod leaves;
 mod lower;
 mod observe;
 mod operations;

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use crate::literal::{Duration, Size};
+use crate::model::leaves::{Leaves, Nested};
 use crate::product::nats::Subject;
 use crate::yaml::{Node, map, seq};
 
@@ -93,6 +94,15 @@ impl fmt::Display for Expiry {
         match self {
             Self::After(age) => write!(f, "for {age}"),
             Self::Never => f.write_str("never expires"),
+        }
+    }
+}
+
+impl Nested for Expiry {
+    fn leaves(&self, leaves: &mut Leaves) {
+        match self {
+            Self::After(age) => leaves.value("", age),
+            Self::Never => leaves.value("", self),
         }
     }
 }

@@ -4,6 +4,7 @@ use std::fmt;
 
 use crate::component::Detailed;
 use crate::literal::{Duration, Input, LiteralError, Size, literal};
+use crate::model::leaves::{Leaves, Nested};
 use crate::model::{Refused, accept, accept_meant};
 use crate::plan::checked;
 use crate::product::nats::asset::{Asset, DEFAULT_WINDOW, Expiry, nanoseconds};
@@ -151,5 +152,27 @@ impl fmt::Display for KeyValue {
         details.extend(self.history.map(|values| format!("history {values}")));
         details.extend(self.per_key_ttl.then(|| "per-key TTL".to_owned()));
         write!(f, "{}", Detailed::new(self.name.as_ref(), &details))
+    }
+}
+
+impl Nested for KeyValue {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self {
+            name,
+            replicas,
+            max_bytes,
+            history,
+            expiry,
+            per_key_ttl,
+            refused: _,
+        } = self;
+        leaves.name(name);
+        leaves.value("replicas", replicas);
+        leaves.optional("max_bytes", max_bytes);
+        leaves.optional("history", history);
+        if let Some(expiry) = expiry {
+            leaves.within("ttl", &|leaves| expiry.leaves(leaves));
+        }
+        leaves.flag("per_key_ttl", *per_key_ttl);
     }
 }

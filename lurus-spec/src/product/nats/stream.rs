@@ -7,6 +7,7 @@ use std::fmt;
 
 use crate::component::Detailed;
 use crate::literal::{Duration, Input, LiteralError, Size, literal};
+use crate::model::leaves::{Leaves, Nested};
 use crate::model::{Refused, accept, accept_meant};
 use crate::plan::checked;
 use crate::product::nats::Subject;
@@ -247,5 +248,42 @@ impl fmt::Display for Stream {
         });
         details.extend(retention.into_iter().chain(discard).map(str::to_owned));
         write!(f, "{}", Detailed::new(self.name.as_ref(), &details))
+    }
+}
+
+impl Nested for Stream {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self {
+            name,
+            subjects,
+            replicas,
+            retention,
+            discard,
+            max_bytes,
+            expiry,
+            duplicate_window,
+            refused: _,
+        } = self;
+        let retention = retention.map(|retention| match retention {
+            Retention::Limits => "limits",
+            Retention::Interest => "interest",
+            Retention::WorkQueue => "work queue",
+        });
+        let discard = discard.map(|discard| match discard {
+            Discard::Old => "old",
+            Discard::New => "new",
+        });
+        leaves.name(name);
+        for subject in subjects {
+            leaves.item("subject", subject);
+        }
+        leaves.value("replicas", replicas);
+        leaves.optional("retention", &retention);
+        leaves.optional("discard", &discard);
+        leaves.optional("max_bytes", max_bytes);
+        if let Some(expiry) = expiry {
+            leaves.within("max_age", &|leaves| expiry.leaves(leaves));
+        }
+        leaves.optional("duplicate_window", duplicate_window);
     }
 }

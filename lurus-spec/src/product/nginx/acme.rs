@@ -5,6 +5,7 @@ mod check;
 use crate::component::observe::{Alert, Metrics, RuleGroup, Severity};
 use crate::component::{Declaration, Group, Lowering, Site, place_beside};
 use crate::literal::{Duration, LiteralError, Port, Size, literal};
+use crate::model::leaves::{Leaves, Nested};
 use crate::model::{Certificate, Setting};
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Details, Ingress, Issuer, Outside, Resources, Symbol, Text,
@@ -19,6 +20,12 @@ pub(super) use check::ISSUABLE;
 literal! {
     /// CA certificates in PEM format, without a private key.
     pub struct RootCertificate(check_root);
+}
+
+impl Nested for RootCertificate {
+    fn leaves(&self, leaves: &mut Leaves) {
+        leaves.digest("", self.as_str());
+    }
 }
 
 fn check_root(text: &str) -> Result<(), LiteralError> {

@@ -8,6 +8,7 @@ use crate::component::{IntoValue, Part, Value};
 use crate::file_tree::digest;
 use crate::literal::{AbsPath, EnvName, Input, SecretName};
 use crate::model::Setting;
+use crate::model::leaves::{Leaves, Nested};
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, FileMount, Piece, Spelling, Symbol, Text, Whose, checked,
 };
@@ -73,6 +74,22 @@ impl fmt::Display for MountedFile {
     }
 }
 
+impl Nested for MountedFile {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self { path, value } = self;
+        leaves.key(path);
+        leaves.digest("", &value.in_full());
+        for part in value.parts() {
+            if !matches!(
+                part,
+                Part::Text(_) | Part::Transport { .. } | Part::WithTls { .. }
+            ) {
+                leaves.item("contains", &value.part_in_full(part));
+            }
+        }
+    }
+}
+
 impl fmt::Display for Fill {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
@@ -81,6 +98,14 @@ impl fmt::Display for Fill {
             self.placeholder,
             self.value.to_string().replace('\n', "\\n")
         )
+    }
+}
+
+impl Nested for Fill {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self { placeholder, value } = self;
+        leaves.key(placeholder);
+        value.leaves(leaves);
     }
 }
 

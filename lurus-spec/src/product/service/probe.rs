@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::literal::{Duration, Input, LiteralError, literal};
+use crate::model::leaves::{Leaves, Nested};
 use crate::model::{Refused, accept};
 use crate::plan::{Ask, Health, PortName, Probe, Text};
 use crate::report::Origin;
@@ -124,6 +125,21 @@ impl fmt::Display for Check {
     }
 }
 
+impl Nested for Check {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self {
+            port,
+            asks,
+            refused: _,
+        } = self;
+        match asks {
+            Ask::Http(path) => leaves.value("", &format!("GET {path}")),
+            Ask::Tcp => leaves.value("", &"a connection"),
+        }
+        leaves.optional("at", port);
+    }
+}
+
 /// The program in the image that runs the health check from inside an instance. Public application images often have
 /// none.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -197,6 +213,15 @@ impl fmt::Display for ProbeTool {
             Self::Wget => f.write_str("wget"),
             Self::Curl => f.write_str("curl"),
             Self::Command(words) => f.write_str(&words.join(" ")),
+        }
+    }
+}
+
+impl Nested for ProbeTool {
+    fn leaves(&self, leaves: &mut Leaves) {
+        match self {
+            Self::Wget | Self::Curl => leaves.value("", self),
+            Self::Command(words) => leaves.command("command", words),
         }
     }
 }

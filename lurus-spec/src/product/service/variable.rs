@@ -6,6 +6,7 @@ use std::fmt;
 
 use crate::component::{EndpointRef, Value, Whereabouts};
 use crate::literal::{AbsPath, EnvName, Input, Port, Refusal, SecretName};
+use crate::model::leaves::{Leaves, Nested};
 use crate::model::{ChangeCost, OptionCost};
 
 /// An environment variable.
@@ -151,6 +152,14 @@ impl fmt::Display for Variable {
     }
 }
 
+impl Nested for Variable {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self { name, value } = self;
+        leaves.key(name);
+        value.leaves(leaves);
+    }
+}
+
 impl fmt::Display for OwnSecret {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}={{secret …-{}}}", self.name, self.suffix)
@@ -161,6 +170,14 @@ impl fmt::Display for OwnSecret {
 impl fmt::Display for OwnFile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} ({} bytes)", self.path, self.text.len())
+    }
+}
+
+impl Nested for OwnFile {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self { path, text } = self;
+        leaves.key(path);
+        leaves.digest("", text);
     }
 }
 
@@ -193,6 +210,12 @@ impl fmt::Display for WordList {
     }
 }
 
+impl Nested for WordList {
+    fn leaves(&self, leaves: &mut Leaves) {
+        leaves.command("", &self.0);
+    }
+}
+
 impl fmt::Display for Called {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.to, self.port)
@@ -208,5 +231,15 @@ impl fmt::Display for Pool {
 impl fmt::Display for Series {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} of {}", self.lines.lines().count(), self.exporter)
+    }
+}
+
+impl Nested for Series {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self { exporter, lines } = self;
+        leaves.value("", exporter);
+        for line in lines.lines() {
+            leaves.item("line", &line);
+        }
     }
 }

@@ -88,7 +88,7 @@ fn help(kind: &str, component: &Name, place: &TextPlace) -> String {
 }
 
 /// Why a text seems to contain a secret.
-fn evidence(variable: Option<&str>, text: &str) -> Option<&'static str> {
+pub(super) fn evidence(variable: Option<&str>, text: &str) -> Option<&'static str> {
     let is_named = |name| names_secret(name) || names_key(name);
     if has_url_password(text) {
         Some("this URL contains a user and a password")
@@ -252,7 +252,7 @@ fn has_known_token(text: &str) -> bool {
 }
 
 /// `-----BEGIN RSA PRIVATE KEY-----`
-fn has_private_key(text: &str) -> bool {
+pub(super) fn has_private_key(text: &str) -> bool {
     let mut marks = text.split("-----BEGIN ").skip(1);
     marks.any(|rest| {
         rest.split("-----")

@@ -7,6 +7,7 @@ use std::str::FromStr;
 
 use crate::component::Detailed;
 use crate::literal::{Input, Literal, LiteralError, literal};
+use crate::model::leaves::{Leaves, Nested};
 use crate::model::{ChangeCost, OptionCost, Refused, Setting, accept, accept_meant};
 use crate::plan::checked;
 use crate::product::postgres::common::{Locale, SourceCa, SourceUrl, SqlName};
@@ -350,6 +351,46 @@ impl fmt::Display for SqlDatabase {
             .chain(extensions)
             .chain(publications);
         with_details(f, &self.name, details.chain(source).chain(ca))
+    }
+}
+
+impl Nested for SqlDatabase {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self {
+            name,
+            owners,
+            encoding,
+            locale,
+            source,
+            source_ca,
+            extensions,
+            publications,
+            refused: _,
+        } = self;
+        leaves.name(name);
+        leaves.settings("owner", owners);
+        leaves.optional("encoding", encoding);
+        leaves.setting("locale", locale);
+        leaves.setting("source", source);
+        if let Some(ca) = source_ca {
+            leaves.digest("source_ca", ca.value.as_str());
+        }
+        leaves.settings("extension", extensions);
+        for Publication {
+            name,
+            has_all_tables,
+        } in publications
+        {
+            let tables = if *has_all_tables {
+                "all tables"
+            } else {
+                "empty"
+            };
+            leaves.within("publication", &|leaves| {
+                leaves.key(name);
+                leaves.value("", &tables);
+            });
+        }
     }
 }
 

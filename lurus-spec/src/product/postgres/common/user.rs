@@ -7,6 +7,7 @@ use std::str::FromStr;
 
 use crate::component::ticked;
 use crate::literal::{Input, Literal, LiteralError, literal};
+use crate::model::leaves::{Leaves, Nested};
 use crate::model::{Refused, Setting, accept, accept_meant};
 use crate::plan::checked;
 use crate::product::postgres::common::database::with_details;
@@ -328,6 +329,47 @@ impl fmt::Display for SqlUser {
             .chain(connections)
             .chain(until);
         with_details(f, &self.name, details)
+    }
+}
+
+impl Nested for SqlUser {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self {
+            name,
+            is_group,
+            reads,
+            writes,
+            schemas,
+            member_of,
+            predefined,
+            connections,
+            until,
+            replicates,
+            creates_databases,
+            refused: _,
+        } = self;
+        leaves.name(name);
+        leaves.flag("group", *is_group);
+        leaves.settings("reads", reads);
+        leaves.settings("writes", writes);
+        for InSchema {
+            database,
+            schema,
+            writes,
+        } in schemas
+        {
+            let key = format!("{}.{schema}", database.value);
+            let right = if *writes { "writes" } else { "reads" };
+            leaves.entry("schema", &key, &right, &database.origin);
+        }
+        leaves.settings("member_of", member_of);
+        for role in predefined {
+            leaves.item("member_of", role);
+        }
+        leaves.optional("connections", connections);
+        leaves.optional("until", until);
+        leaves.flag("replicates", *replicates);
+        leaves.flag("creates_databases", *creates_databases);
     }
 }
 

@@ -1,0 +1,73 @@
+//! The fields of a team's rules, for `settings.txt`.
+
+use super::{Located, WrittenGroup, WrittenRule, WrittenRules, WrittenText};
+use crate::literal::Duration;
+use crate::model::RuleFile;
+use crate::model::leaves::{Leaves, Nested};
+
+impl Nested for RuleFile {
+    fn leaves(&self, leaves: &mut Leaves) {
+        leaves.item("", &self.path);
+        let file = WrittenRules::read(self);
+        leaves.key(&file.stem);
+        for group in &file.groups {
+            leaves.within("group", &|leaves| group.leaves(leaves));
+        }
+    }
+}
+
+impl Nested for WrittenGroup {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self {
+            name,
+            interval,
+            query_offset,
+            limit,
+            labels,
+            rules,
+        } = self;
+        leaves.at(&name.origin);
+        leaves.name(&name.value);
+        add_time(leaves, "interval", interval.as_ref());
+        add_time(leaves, "query_offset", query_offset.as_ref());
+        leaves.optional("limit", limit);
+        add_texts(leaves, "labels", labels);
+        for rule in rules {
+            leaves.within("rule", &|leaves| rule.leaves(leaves));
+        }
+    }
+}
+
+impl Nested for WrittenRule {
+    fn leaves(&self, leaves: &mut Leaves) {
+        let Self {
+            kind,
+            name,
+            expression,
+            hold,
+            keep_firing,
+            labels,
+            annotations,
+        } = self;
+        leaves.at(&name.origin);
+        leaves.key(&name.value);
+        leaves.value("", kind);
+        leaves.value_at("expr", &expression.text, &expression.origin);
+        add_time(leaves, "for", hold.as_ref());
+        leaves.optional("keep_firing_for", keep_firing);
+        add_texts(leaves, "labels", labels);
+        add_texts(leaves, "annotations", annotations);
+    }
+}
+
+fn add_time(leaves: &mut Leaves, field: &str, time: Option<&Located<Duration>>) {
+    if let Some(Located { value, origin }) = time {
+        leaves.value_at(field, value, origin);
+    }
+}
+
+fn add_texts(leaves: &mut Leaves, field: &str, texts: &[(Located<String>, WrittenText)]) {
+    for (key, text) in texts {
+        leaves.entry(field, &key.value, &text.text, &text.origin);
+    }
+}

@@ -1,0 +1,35 @@
+//! Hides the words of a text that may be secrets. The rest stays readable.
+
+use super::secret::{evidence, has_private_key};
+use crate::product::hidden::{hidden, in_url};
+
+/// The text without what looks like a password or a token. `variable` is the name that the text is assigned to.
+pub fn without_secrets(variable: Option<&str>, text: &str) -> String {
+    let is_suspect = evidence(None, text).is_some();
+    // Braces refer to a secret, as in `Bearer {secret mail-token}`.
+    let variable = variable.filter(|_| !text.contains('{'));
+    if has_private_key(text) {
+        return hidden(text);
+    }
+    let is_token = |word: &str| {
+        word.len() >= 16 && word.contains(|c: char| c.is_ascii_digit() || c.is_ascii_uppercase())
+    };
+    let mut shown: Vec<String> = Vec::new();
+    for word in text.split(' ') {
+        // The name of a secret is at most two words before it: `password = …`.
+        let before = &shown[shown.len().saturating_sub(2)..];
+        let is_secret =
+            is_suspect && evidence(None, &format!("{} {word}", before.join(" "))).is_some();
+        shown.push(match (is_secret, word.contains("://")) {
+            (true, false) => hidden(word),
+            (true, true) => in_url(word, &|_| true),
+            (false, true) if word.contains("http") => in_url(word, &is_token),
+            (false, _) => word.to_owned(),
+        });
+    }
+    let shown = shown.join(" ");
+    match evidence(variable, &shown) {
+        Some(_) => hidden(text),
+        None => shown,
+    }
+}
