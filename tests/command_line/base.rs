@@ -44,15 +44,22 @@ fn a_branch_is_compared_with_what_it_left_whatever_gen_wrote_since() {
     let [summary, comment] = after;
     let cause = format!("redis max_memory 1MiB → {memory} (tests/command_line/");
     assert!(summary.contains(&cause), "{summary}");
-    assert!(summary.contains("      local: 1 file\n"), "{summary}");
+    assert!(
+        summary.contains("Files of minimal: local: 1 file\n"),
+        "{summary}"
+    );
     assert!(
         comment.starts_with("<!-- cargo xtask diff -->\n"),
         "{comment}"
     );
-    assert!(
-        comment.contains(&format!("| `minimal` | `{cause}")),
-        "{comment}"
-    );
+    assert!(comment.contains(&format!("```text\n{cause}")), "{comment}");
+    let json = place.run("diff --base main --message-format json", 0).out;
+    let json: serde_json::Value = serde_json::from_str(&json).unwrap();
+    assert_eq!(json["clusters"][0]["settings"][0]["old"], "1MiB");
+    assert_eq!(json["configuration"][0]["file"], "redis.conf");
+    place
+        .run("diff --base main --distinct", 0)
+        .says("\n-maxmemory 1mb\n");
     place.commit();
     place
         .run("diff --base HEAD", 0)

@@ -253,7 +253,7 @@ fn a_user_that_is_gone_can_log_in_until_dropped() {
     place.rename("minimal/README.md", "minimal", "shop");
     place
         .run("diff --cluster minimal --summary", 1)
-        .says("pg user anna, no longer set; anna can still log in until you run `psql -d postgres -c 'DROP ROLE anna'` on the primary");
+        .says("removed: anna; anna can still log in until you run `psql -d postgres -c 'DROP ROLE anna'` on the primary");
 }
 
 #[test]

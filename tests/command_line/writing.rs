@@ -50,7 +50,7 @@ fn diff_shows_as_much_as_fits_on_a_screen() {
 
     place.write(CONFIG, &"edited\n".repeat(50));
     let summary = place.run("diff --summary", 1).out;
-    let hint = "1 changed file: `--full` shows every line\n";
+    let hint = "1 changed file: `--distinct` shows each change once, `--full` every line\n";
     assert_eq!(place.run("diff", 1).out, summary + hint);
 
     let everything = Place::empty().run("diff", 1);
@@ -110,10 +110,10 @@ fn a_change_is_told_with_its_cause() {
     place.write(config, "maxmemory 1mb\n");
     let end = place.run("diff --summary", 1);
     let mut lines = end.out.lines();
-    assert_eq!(lines.next(), Some("minimal follows from"), "{}", end.out);
+    assert_eq!(lines.next(), Some("Settings of minimal"), "{}", end.out);
     let cause = format!("    redis max_memory 1MiB → {memory} (tests/command_line/");
     assert!(lines.next().unwrap().starts_with(&cause), "{}", end.out);
-    assert_eq!(lines.next(), Some("      local: 1 file"), "{}", end.out);
+    end.says("Files of minimal: local: 1 file\n");
 }
 
 #[test]
@@ -122,7 +122,8 @@ fn a_change_without_a_cause_is_told_as_one() {
     place.write("minimal/local/config/redis-1/redis/redis.conf", "old\n");
     place
         .run("diff --summary", 1)
-        .says("    no changed setting: the cause is a file next to the description, or the compiler\n      local: 1 file\n");
+        .says("No setting explains these files: ")
+        .says("\n    minimal/local/config/redis-1/redis/redis.conf\n");
     fs::remove_file(place.path("minimal/settings.txt")).unwrap();
     place
         .run("diff --summary", 1)

@@ -50,7 +50,7 @@ fn what_the_new_version_changes_is_told_with_its_price() {
     let diff = diff.output().unwrap();
     let said = String::from_utf8(diff.stdout).unwrap();
     assert_eq!(diff.status.code(), Some(1), "{said}");
-    assert!(said.starts_with("minimal follows from\n"), "{said}");
+    assert!(said.contains("\n    Lurus 0.5.0 or earlier → "), "{said}");
     assert!(!said.contains("danger"), "{said}");
     // Every change of a host's files has a cost.
     let hosts = said.lines().filter(|line| line.contains("minimal/hosts/"));

@@ -1,15 +1,17 @@
 //! What a change of the generated files costs running clusters, why it happens, and in which order it is applied.
 
 mod cause;
-mod comment;
 pub(crate) mod danger;
+pub(crate) mod distinct;
 pub(crate) mod effect;
+mod excerpt;
 pub(crate) mod key;
 mod lost;
 mod moved;
 mod objects;
 pub(crate) mod relocated;
 pub(crate) mod renamed;
+pub(crate) mod report;
 mod resized;
 pub(crate) mod rounds;
 pub(crate) mod sealed;
@@ -23,68 +25,18 @@ use lurus_spec::plan::{Cost, Steps};
 use lurus_spec::targets::TARGETS;
 use lurus_spec::targets::compose::is_compose_file;
 
-use self::comment::comment;
 use self::effect::{Line, ProjectFiles, Severity, effects};
 use self::lost::lost;
 use self::moved::moved;
 pub(crate) use self::objects::Objects;
+use self::report::Report;
 use self::resized::{Earlier, earlier};
 pub(crate) use self::rounds::Round;
 pub(crate) use self::story::{Action, Stale, fits, forced_restarts, order};
-use self::story::{Price, Reason, orders, overview, prices, reasons};
-use crate::commit::Commit;
 use crate::description::Description;
 use crate::remote::few;
 use crate::sync::{Comparison, FileDiff};
 use crate::terminal::count;
-
-/// Why files change, what that costs, and the order in which hosts are updated.
-pub(crate) struct Summary {
-    reasons: Vec<Reason>,
-    prices: Vec<Price>,
-    orders: String,
-    /// The places in which nothing has run so far.
-    fresh: BTreeSet<String>,
-}
-
-impl Summary {
-    pub(crate) fn of(
-        description: &Description,
-        tree: &FileTree,
-        comparison: &Comparison,
-        renamed: &[renamed::Renamed],
-    ) -> Self {
-        let compose = compose_files(description, tree, comparison);
-        let earlier = earlier(description, comparison);
-        let places = compose.keys().map(|path| folder(path.as_str()));
-        let fresh = places.filter(|place| {
-            let mut files = compose_at(place, &compose);
-            files.all(|read| read.as_ref().is_ok_and(|(before, _)| before.is_empty()))
-        });
-        Self {
-            fresh: fresh.map(str::to_owned).collect(),
-            reasons: reasons(description, comparison, &compose, renamed),
-            prices: prices(&compose, &comparison.diffs, &earlier),
-            orders: orders(description, &compose, comparison),
-        }
-    }
-
-    pub(crate) fn text(&self) -> String {
-        let reasons = self.reasons.iter().map(Reason::text);
-        let prices = self.prices.iter().map(Price::text);
-        reasons.chain(prices).collect::<String>() + &self.orders
-    }
-
-    /// The same, shortened to a screen.
-    pub(crate) fn overview(&self) -> String {
-        overview(self)
-    }
-
-    /// The same as a comment for a pull request, with the [changes of sealed secrets](sealed::changes).
-    pub(crate) fn comment(&self, base: Option<&Commit>, sealed: &[String]) -> String {
-        comment(&self.reasons, &self.prices, &self.orders, base, sealed)
-    }
-}
 
 /// The cost of a change, as the end of a sentence.
 pub(crate) fn cost(cost: OptionCost) -> &'static str {

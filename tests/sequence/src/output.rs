@@ -123,7 +123,7 @@ pub(crate) fn named_by_diff(diff: &str) -> BTreeSet<String> {
             is_host = line.starts_with("shop/hosts/");
         } else if let Some((cost, members)) = line.trim().split_once("  ")
             && is_host
-            && !["reload", "no effect"].contains(&cost)
+            && !["reload", "apply", "no effect"].contains(&cost)
         {
             named.extend(names(members));
         }

@@ -13,6 +13,7 @@ use lurus_spec::plan::Cost;
 use lurus_spec::targets::compose::{ComposeFile, ComposeService};
 use serde_json::Value;
 
+use super::distinct::is_rule_test;
 use super::key::costs;
 
 /// A compose file, or all compose files of a folder together.
@@ -58,7 +59,7 @@ pub(super) enum Severity {
     Recreate,
     Restart,
     Reload,
-    /// Objects that are replaced while everything keeps running.
+    /// Objects and files that take effect while everything keeps running.
     Apply,
     New,
     /// Files that no running program reads.
@@ -82,7 +83,7 @@ impl fmt::Display for Severity {
 }
 
 /// The end of the name of the label that holds the digest of a compose service's files.
-const DIGEST: &str = ".config";
+pub(super) const DIGEST: &str = ".config";
 
 impl ProjectFiles {
     /// Reads a compose file. The error is the message of the parser.
@@ -214,6 +215,7 @@ pub(super) fn effects(
     let mut by_service: BTreeMap<&str, BTreeMap<Cost, BTreeSet<String>>> = BTreeMap::new();
     let mut steps: BTreeMap<(&str, Cost), BTreeSet<String>> = BTreeMap::new();
     let mut told: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+    let mut applied: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
     let mut unread = BTreeSet::new();
     let built = new
         .services
@@ -242,8 +244,16 @@ pub(super) fn effects(
                 };
                 is_told = !impact.workloads.is_empty() && impact.workloads.iter().all(is_new);
                 for (cost, keys) in costs(diff, impact) {
+                    // Such a file needs no step because its readers load it on each use.
+                    let is_applied = cost == Cost::Nothing
+                        && impact.cost == Cost::Nothing
+                        && !is_rule_test(path);
                     is_told |= cost != Cost::Nothing;
                     for workload in &impact.workloads {
+                        if is_applied && !is_new(workload) && !old.is_empty() {
+                            applied.entry(workload).or_default().insert(name.clone());
+                            is_told = true;
+                        }
                         // The service exists but did not have this file before, so it needs a new container and not the
                         // steps for a changed file.
                         let is_first = diff.kind == Kind::Added
@@ -332,12 +342,32 @@ pub(super) fn effects(
         let because = format!(" ({})", causes.join(", "));
         lines.push(line(&cost, &ranges(&services), &because));
     }
+    lines.extend(without_restart(applied));
     if !unread.is_empty() {
         let paths: Vec<String> = unread.into_iter().collect();
         lines.push(Line::new(Severity::Nothing, paths.join(", ")));
     }
     lines.sort_by_key(|line| line.severity);
     lines
+}
+
+/// The lines for files that take effect as soon as they are delivered. `applied` has their names by reader.
+fn without_restart(applied: BTreeMap<&str, BTreeSet<String>>) -> Vec<Line> {
+    let mut readers: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    for (reader, names) in applied {
+        readers
+            .entry(Vec::from_iter(names).join(", "))
+            .or_default()
+            .push(reader);
+    }
+    let lines = readers.into_iter().map(|(names, readers)| {
+        let text = format!(
+            "{} ({names}): takes effect without a restart",
+            ranges(&readers)
+        );
+        Line::new(Severity::Apply, text)
+    });
+    lines.collect()
 }
 
 /// Combines the costs of one service. The highest cost covers the others, except costs with their own instructions:

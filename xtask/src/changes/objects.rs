@@ -114,20 +114,6 @@ impl Objects {
         all
     }
 
-    /// Whether applying the file changes nothing.
-    pub(super) fn are_same(&self) -> bool {
-        self.changed.is_empty()
-    }
-
-    /// The number of changed objects of each kind.
-    pub(super) fn by_kind(&self) -> BTreeMap<&str, usize> {
-        let mut kinds = BTreeMap::new();
-        for (kind, _) in self.changed.keys() {
-            *kinds.entry(kind.as_str()).or_default() += 1;
-        }
-        kinds
-    }
-
     /// The effect of applying the file on running pods. `impact` has the costs of the file; `None` for a deleted file.
     pub(super) fn lines(&self, impact: Option<&Impact>) -> Vec<Line> {
         let unknown = Impact::default();

@@ -2,10 +2,12 @@
 //! no files.
 
 use anstyle::{AnsiColor, Style};
-use clap::Args;
+use clap::{Args, ValueEnum};
 use lurus_spec::ir::Compiled;
 
-use crate::changes::{Summary, fits, renamed, sealed};
+use crate::changes::distinct::{self, Edit};
+use crate::changes::report::{LONGEST_COMMENT, Report};
+use crate::changes::{fits, renamed, sealed};
 use crate::commit::Commit;
 use crate::description::{self, Warnings};
 use crate::outcome::{Failure, Verdict};
@@ -23,11 +25,11 @@ Examples:
   cargo xtask diff --cluster shop --summary
   cargo xtask diff --base origin/main              what a branch changes, even if gen has already written it
   cargo xtask diff --base origin/main --markdown   the same, as a comment for its pull request
+  cargo xtask diff --base origin/main --message-format json
 
-After the files, diff lists why they change, for each change of the description:
-  minimal follows from
-    nats memory 512MiB → 1GiB (spec/minimal.rs:61); costs a new container
-      hosts: 3 files on 3 hosts; local: 1 file
+After the files, diff lists the guarantees that weaken, the dangers to data, and every changed setting:
+  Settings of minimal
+      nats memory 512MiB → 1GiB (spec/minimal.rs:61); costs a new container
 
 Then the steps that each target and host needs:
   minimal/local
@@ -49,12 +51,27 @@ pub(crate) struct Arguments {
     /// Show the whole summary, with the steps of every host, but not the files
     #[arg(long)]
     summary: bool,
+    /// Show each distinct change of configuration once, and the whole summary
+    #[arg(long, conflicts_with_all = ["full", "summary", "markdown"])]
+    distinct: bool,
     /// Compare with the generated files of a commit (a branch, a tag or a hash) instead of those on disk
     #[arg(long, value_name = "REV")]
     base: Option<String>,
-    /// Print a short comment for a pull request, with folded details
+    /// Print a comment for a pull request, with folded details
     #[arg(long)]
     markdown: bool,
+    /// The format of the report
+    #[arg(long, value_name = "FORMAT", value_enum, default_value_t = Format::Human)]
+    #[arg(conflicts_with = "markdown")]
+    message_format: Format,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Format {
+    /// Text
+    Human,
+    /// The whole report as one line of JSON
+    Json,
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
@@ -76,7 +93,6 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     };
     let renamed = renamed::follow(&mut before, &description);
     let comparison = before.compared(&tree, &description.scope)?;
-    let summary = Summary::of(&description, &tree, &comparison, &renamed);
     let folder = workspace.secrets();
     let names: Vec<&str> = description
         .compiled
@@ -86,29 +102,34 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let only = arguments.cluster.as_ref().map(|_| &names[..]);
     let sealed = revision.map(|base| sealed::changes(&folder, base, only));
     let sealed = sealed.transpose()?.unwrap_or_default();
-    let mut out = String::new();
-    match arguments.markdown {
-        true => out += &summary.comment(commit.as_ref(), &sealed),
-        false if comparison.changes.is_empty() && !sealed.is_empty() => {}
-        false if comparison.changes.is_empty() => {
-            out += &match &commit {
-                None => format!("{GOOD}fresh:{GOOD:#} gen would change nothing\n"),
-                Some(base) => format!("{GOOD}nothing changes:{GOOD:#} {base} matches spec/\n"),
-            };
+    let is_unchanged = comparison.changes.is_empty() && sealed.is_empty();
+    let report = Report::of(&description, &tree, &comparison, &renamed, sealed);
+    let edits = || distinct::edits(&description, &comparison, &report);
+    let out = if arguments.message_format == Format::Json {
+        report.json(&edits(), commit.as_ref())
+    } else if arguments.markdown {
+        report.comment(&edits(), commit.as_ref())
+    } else if is_unchanged {
+        match &commit {
+            None => format!("{GOOD}fresh:{GOOD:#} gen would change nothing\n"),
+            Some(base) => format!("{GOOD}nothing changes:{GOOD:#} {base} matches spec/\n"),
         }
-        false => {
-            out += &report(arguments, &comparison.diffs, &summary);
-            for path in &comparison.changes.in_the_way {
-                out += &format!(
-                    "{ERROR}in the way:{ERROR:#} {}; gen writes nothing until you move or delete it\n",
-                    path.display()
-                );
-            }
+    } else {
+        let mut out = for_terminal(arguments, &comparison.diffs, &report, edits);
+        for path in &comparison.changes.in_the_way {
+            out += &format!(
+                "{ERROR}in the way:{ERROR:#} {}; gen writes nothing until you move or delete it\n",
+                path.display()
+            );
         }
-    }
-    if !arguments.markdown && !sealed.is_empty() {
-        out += &format!("{HEADING}sealed secrets{HEADING:#}\n");
-        out.extend(sealed.iter().map(|line| format!("    {line}\n")));
+        out
+    };
+    if arguments.markdown && out.len() > LONGEST_COMMENT {
+        eprint(&format!(
+            "{WARNING}warning:{WARNING:#} the comment has {} bytes, because risks are never cut; \
+             if the forge refuses it, split the pull request\n",
+            out.len()
+        ));
     }
     print(&out)?;
     for compiled in &description.compiled {
@@ -122,9 +143,17 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
 }
 
 /// What the arguments ask for; without any, the most detailed form that fits on a screen.
-fn report(arguments: &Arguments, diffs: &[FileDiff], summary: &Summary) -> String {
-    let text = summary.text();
-    if arguments.summary {
+fn for_terminal(
+    arguments: &Arguments,
+    diffs: &[FileDiff],
+    report: &Report,
+    edits: impl Fn() -> Vec<Edit>,
+) -> String {
+    if arguments.distinct {
+        return report.text_with(&edits());
+    }
+    let text = report.text();
+    if arguments.summary || diffs.is_empty() {
         return text;
     }
     let files: String = diffs.iter().map(|diff| paint(&diff.unified)).collect();
@@ -134,10 +163,12 @@ fn report(arguments: &Arguments, diffs: &[FileDiff], summary: &Summary) -> Strin
     }
     let files = count(diffs.len(), "changed file");
     match fits(&text) {
-        true => format!("{text}{files}: `--full` shows every line\n"),
+        true => {
+            format!("{text}{files}: `--distinct` shows each change once, `--full` every line\n")
+        }
         false => format!(
-            "{}{files}: `--summary` shows every step and their order, `--full` also every line\n",
-            summary.overview()
+            "{}{files}: `--summary` shows every step and their order, `--distinct` also each change once, `--full` every line\n",
+            report.overview()
         ),
     }
 }

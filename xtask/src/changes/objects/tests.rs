@@ -83,7 +83,7 @@ fn quotes_and_comments_change_no_object() {
         &[],
     );
     let diff = diff(Some(OLD), Some(OLD.replace("'1'", "\"1\"")), None);
-    assert!(Objects::of(&diff).is_some_and(|objects| objects.are_same()));
+    assert!(Objects::of(&diff).is_some_and(|objects| objects.changed.is_empty()));
 }
 
 #[test]

@@ -1,0 +1,208 @@
+//! All that `diff` says about a change, as data. It is printed as [`text`], as a [`comment`] and as [`json`].
+
+mod comment;
+mod json;
+mod sections;
+mod text;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lurus_spec::__private::{LURUS_VERSION, leaf_changes};
+use lurus_spec::file_tree::FileTree;
+use lurus_spec::guarantees::{self, Guarantees};
+use lurus_spec::ir::Compiled;
+use lurus_spec::model::OptionCost;
+use lurus_spec::record::{self, Change, Record, Subject};
+use lurus_spec::targets::TARGETS;
+use serde::Serialize;
+
+pub(crate) use self::comment::LONGEST_COMMENT;
+use super::cause::unexplained;
+use super::effect::Severity;
+use super::renamed::Renamed;
+use super::resized::earlier;
+use super::story::{Price, orders, prices};
+use super::{compose_at, compose_files, folder};
+use crate::description::Description;
+use crate::sync::{Comparison, FileDiff};
+
+#[derive(Default)]
+pub(crate) struct Report {
+    /// Only those whose files change.
+    clusters: Vec<ClusterReport>,
+    dangers: Vec<String>,
+    /// The [changes of sealed secrets](super::sealed::changes).
+    sealed: Vec<String>,
+    prices: Vec<Price>,
+    orders: String,
+    /// The places in which nothing has run so far.
+    pub(super) fresh: BTreeSet<String>,
+}
+
+#[derive(Default)]
+struct ClusterReport {
+    name: String,
+    renamed_from: Option<String>,
+    state: State,
+    guarantees: Vec<guarantees::Change>,
+    /// Whether the earlier files have no guarantees to compare with.
+    lacks_guarantees: bool,
+    /// The changes that a revert does not undo, each with the reason.
+    irreversible: Vec<String>,
+    settings: Vec<Change>,
+    /// The subjects that only one side has.
+    added_or_removed: BTreeSet<Subject>,
+    /// The number of changed files of each target, and of the runbook.
+    files: BTreeMap<&'static str, usize>,
+    /// The paths of changed files that no setting explains.
+    unexplained: Vec<String>,
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+enum State {
+    #[default]
+    Changed,
+    Added,
+    Removed,
+    /// The earlier settings were not recorded.
+    Unknown,
+}
+
+impl Report {
+    pub(crate) fn of(
+        description: &Description,
+        tree: &FileTree,
+        comparison: &Comparison,
+        renamed: &[Renamed],
+        sealed: Vec<String>,
+    ) -> Self {
+        let compose = compose_files(description, tree, comparison);
+        let places = compose.keys().map(|path| folder(path.as_str()));
+        let fresh = places.filter(|place| {
+            let mut files = compose_at(place, &compose);
+            files.all(|read| read.as_ref().is_ok_and(|(before, _)| before.is_empty()))
+        });
+        let mut by_cluster: BTreeMap<&str, Vec<&FileDiff>> = BTreeMap::new();
+        for diff in &comparison.diffs {
+            if let Some((cluster, _)) = diff.path.as_str().split_once('/') {
+                by_cluster.entry(cluster).or_default().push(diff);
+            }
+        }
+        let clusters = by_cluster.into_iter().map(|(name, diffs)| {
+            let renamed = renamed.iter().find(|renamed| renamed.to == name);
+            let mut cluster = ClusterReport {
+                name: name.to_owned(),
+                renamed_from: renamed.map(|renamed| renamed.from.clone()),
+                files: counted(&diffs),
+                ..ClusterReport::default()
+            };
+            let mut all = description.compiled.iter();
+            match all.find(|compiled| compiled.name.as_str() == name) {
+                Some(compiled) => {
+                    cluster.compare_settings(compiled, comparison, &diffs);
+                    cluster.compare_guarantees(&diffs);
+                }
+                None => cluster.state = State::Removed,
+            }
+            cluster
+        });
+        let prices = prices(
+            &compose,
+            &comparison.diffs,
+            &earlier(description, comparison),
+        );
+        let dangers = prices.iter().flat_map(|price| {
+            let lines = price.lines.iter().flatten();
+            let dangers = lines.filter(|line| line.severity == Severity::Danger);
+            dangers.map(|line| format!("{}: {}", price.place, line.text))
+        });
+        Self {
+            clusters: clusters.collect(),
+            dangers: dangers.collect(),
+            sealed,
+            prices,
+            orders: orders(description, &compose, comparison),
+            fresh: fresh.map(str::to_owned).collect(),
+        }
+    }
+
+    /// Whether another version of Lurus wrote the earlier files of a cluster.
+    pub(super) fn upgrades_lurus(&self, cluster: &str) -> bool {
+        let own = self.clusters.iter().filter(|one| one.name == cluster);
+        own.flat_map(|one| &one.settings).any(is_lurus_version)
+    }
+}
+
+impl ClusterReport {
+    fn compare_settings(
+        &mut self,
+        compiled: &Compiled,
+        comparison: &Comparison,
+        diffs: &[&FileDiff],
+    ) {
+        let recorded = comparison.before(&format!("{}/{}", self.name, record::NAME));
+        self.state = match recorded {
+            Some(_) => State::Changed,
+            None if comparison.had(&self.name) => State::Unknown,
+            None => State::Added,
+        };
+        if self.state == State::Unknown {
+            return;
+        }
+        let (old, new) = (
+            Record::parse(&recorded.unwrap_or_default()),
+            &compiled.record,
+        );
+        self.settings = leaf_changes(&old, new);
+        for change in &mut self.settings {
+            // These two depend on more than the option: the dangers and the steps tell.
+            change
+                .cost
+                .take_if(|cost| matches!(cost, OptionCost::Nothing | OptionCost::DataDanger));
+        }
+        let [before, after] =
+            [&old, new].map(|record| BTreeSet::from_iter(record.subjects().cloned()));
+        self.added_or_removed = &before ^ &after;
+        if self.state == State::Changed {
+            self.unexplained =
+                unexplained(compiled, &self.settings, diffs, &comparison.changes.edited);
+            for change in old.changes(new) {
+                if let Some(why) = new.no_way_back(&change) {
+                    self.irreversible.push(format!("{change}: {why}"));
+                }
+            }
+        }
+    }
+
+    fn compare_guarantees(&mut self, diffs: &[&FileDiff]) {
+        let path = format!("{}/{}", self.name, guarantees::NAME);
+        if let Some(diff) = diffs.iter().find(|diff| diff.path.as_str() == path) {
+            let [before, after] = [&diff.before, &diff.after]
+                .map(|text| Guarantees::parse(text.as_deref().unwrap_or_default()));
+            self.guarantees = after.changes_since(&before);
+            self.lacks_guarantees = before.facts().next().is_none();
+        }
+    }
+}
+
+fn is_lurus_version(change: &Change) -> bool {
+    change.subject == Subject::Cluster && change.option == LURUS_VERSION
+}
+
+fn counted(diffs: &[&FileDiff]) -> BTreeMap<&'static str, usize> {
+    let mut files = BTreeMap::new();
+    for diff in diffs {
+        let first = diff.path.as_str().split('/').nth(1).unwrap_or_default();
+        // The lists in the cluster's folder have their own parts of the report.
+        if !first.ends_with(".txt") {
+            let mut targets = TARGETS.iter().map(|target| target.name());
+            let target = targets.find(|target| *target == first);
+            *files.entry(target.unwrap_or("runbook")).or_default() += 1;
+        }
+    }
+    files
+}
+
+#[cfg(test)]
+mod tests;

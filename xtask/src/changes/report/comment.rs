@@ -1,0 +1,284 @@
+//! Prints the report as a Markdown comment for a pull request.
+//!
+//! All text from a description is printed as code, so that no character is read as Markdown and no user is notified.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anstream::adapter::strip_str;
+use lurus_spec::markdown::{Block, Markdown, print};
+
+use super::sections::Section;
+use super::{ClusterReport, Report};
+use crate::changes::distinct::{Class, Edit, programs};
+use crate::changes::effect::Severity;
+use crate::changes::story::Overview;
+use crate::commit::Commit;
+use crate::terminal::count;
+
+/// The size in bytes that only risks make a comment exceed. Bitbucket accepts 32,768 characters, GitHub 65,536, GitLab a million.
+pub(crate) const LONGEST_COMMENT: usize = 32_000;
+/// The room that is kept for the note on what was cut.
+const NOTE: usize = 600;
+/// The room that long changes of configuration leave for the parts below them.
+const BELOW: usize = 6_000;
+/// Changes of configuration with more lines are folded.
+const UNFOLDED: usize = 40;
+/// The marker by which a program finds the comment that it wrote before.
+const MARK: &str = "cargo xtask diff";
+
+impl Report {
+    /// `commit` is the commit to compare with; `None` for the files on disk.
+    pub(crate) fn comment(&self, edits: &[Edit], commit: Option<&Commit>) -> String {
+        let mut head = print(&[
+            Block::Comment(MARK.to_owned()),
+            Block::Heading(3, Markdown::text("Changes to the clusters")),
+        ]);
+        for Section { title, lines } in self.risks() {
+            head += &Part::open(&format!("⚠️ {title}"), "text").printed(&lines);
+        }
+        let against = commit.map_or_else(|| Markdown::text("the files on disk"), Markdown::code);
+        if self.prices.is_empty() {
+            let none = if self.sealed.is_empty() {
+                "None"
+            } else {
+                "Nothing else"
+            };
+            return format!("{head}\n{none}: the generated files match {against}.\n");
+        }
+        let base = commit.map(|commit| format!(" --base {}", commit.revision));
+        let command = Markdown::code(format!(
+            "cargo xtask diff{} --distinct",
+            base.unwrap_or_default()
+        ));
+        let foot =
+            format!("\nCompared with {against}. To see all of this in a terminal: {command}\n");
+        let mut body = Body {
+            room: LONGEST_COMMENT.saturating_sub(head.len() + foot.len() + NOTE),
+            ..Body::default()
+        };
+        self.fill(&mut body, edits);
+        format!("{head}{}{}{foot}", body.note(), body.text)
+    }
+
+    /// Adds the parts in the order of their importance.
+    fn fill(&self, body: &mut Body, edits: &[Edit]) {
+        let mut causes = self.causes();
+        // Hundreds of settings of a new cluster must not push out one of a running cluster.
+        causes.sort_by_key(|section| section.lines.len() > UNFOLDED);
+        for Section { title, lines } in causes {
+            body.add(&Part::open(&title, "text"), "settings", &[lines]);
+        }
+        let of_class = |class: Class| {
+            Vec::from_iter(
+                edits
+                    .iter()
+                    .filter(|edit| edit.class == class)
+                    .map(Edit::lines),
+            )
+        };
+        let kept = body.room.min(BELOW);
+        body.room -= kept;
+        body.add(
+            &Part::open("Your own files", "diff"),
+            "your own files",
+            &of_class(Class::Own),
+        );
+        let table = format!("\n{}", print(&[self.table()]));
+        match body.room.checked_sub(table.len()) {
+            Some(room) => {
+                body.room = room;
+                body.text += &table;
+            }
+            None => body.count("costs", self.clusters.len()),
+        }
+        let mut configuration = of_class(Class::Configuration);
+        let title = format!(
+            "Generated configuration: {}",
+            count(configuration.len(), "distinct change")
+        );
+        let part = Part {
+            is_folded: configuration.iter().map(Vec::len).sum::<usize>() > UNFOLDED,
+            ..Part::open(&title, "diff")
+        };
+        configuration.extend(programs(edits).map(|line| vec![line]));
+        body.add(&part, "configuration", &configuration);
+        body.room += kept;
+
+        let plain = |text: &str| {
+            [Vec::from_iter(
+                strip_str(text).to_string().lines().map(str::to_owned),
+            )]
+        };
+        let steps = Overview::of(&self.prices, &self.fresh).of_production();
+        body.add(&Part::folded("Steps"), "steps", &plain(&steps));
+        for Section { title, lines } in self.guarantees(false) {
+            body.add(
+                &Part::folded(&title),
+                "guarantees that do not weaken",
+                &[lines],
+            );
+        }
+        body.add(
+            &Part::folded("Order in which to update the hosts"),
+            "the order",
+            &plain(&self.orders),
+        );
+    }
+
+    fn table(&self) -> Block {
+        let rows = self.clusters.iter().map(|cluster| {
+            vec![
+                Markdown::code(&cluster.name),
+                self.costs(cluster),
+                Markdown::text(cluster.file_counts()),
+            ]
+        });
+        let head = ["cluster", "costs", "changed files"].map(Markdown::text);
+        Block::Table(head.into(), rows.collect())
+    }
+
+    /// The kinds of steps by target: `hosts: procedure, reload`.
+    fn costs(&self, cluster: &ClusterReport) -> Markdown {
+        // `None` where the files cannot be compared.
+        let mut targets: BTreeMap<&str, BTreeSet<Option<Severity>>> = BTreeMap::new();
+        for price in self.prices.iter().filter(|price| !price.is_nothing()) {
+            let mut parts = price.place.split('/');
+            if parts.next() == Some(cluster.name.as_str()) {
+                let steps = targets.entry(parts.next().unwrap_or_default()).or_default();
+                steps.extend(price.lines.iter().flatten().map(|line| Some(line.severity)));
+                steps.remove(&Some(Severity::Nothing));
+                if price.lines.is_err() {
+                    steps.insert(None);
+                }
+            }
+        }
+        let costs = targets.iter().map(|(target, steps)| {
+            let steps = steps
+                .iter()
+                .map(|step| step.map_or_else(|| "unknown".to_owned(), |step| step.to_string()));
+            Markdown::text(format!("{target}: {}", Vec::from_iter(steps).join(", ")))
+        });
+        match targets.is_empty() {
+            true => Markdown::text("no member changes"),
+            false => Markdown::joined(costs, "<br>"),
+        }
+    }
+}
+
+/// A title above a code block.
+struct Part<'t> {
+    title: &'t str,
+    language: &'static str,
+    is_folded: bool,
+}
+
+impl<'t> Part<'t> {
+    fn open(title: &'t str, language: &'static str) -> Self {
+        Self {
+            title,
+            language,
+            is_folded: false,
+        }
+    }
+
+    fn folded(title: &'t str) -> Self {
+        Self {
+            title,
+            language: "text",
+            is_folded: true,
+        }
+    }
+
+    fn printed(&self, lines: &[String]) -> String {
+        // `Block` cannot get a variant for diffs. The first word of a code block is its language.
+        let code = print(&[Block::Output(lines.join("\n"))]).replacen("text", self.language, 1);
+        if self.is_folded {
+            let code = Block::Paragraph(Markdown::written(code.trim_end()));
+            format!(
+                "\n{}",
+                print(&[Block::Folded(self.title.to_owned(), vec![code])])
+            )
+        } else {
+            format!("\n**{}**\n\n{code}", Markdown::text(self.title))
+        }
+    }
+}
+
+/// The parts that may be cut.
+#[derive(Default)]
+struct Body {
+    text: String,
+    /// The bytes that are left.
+    room: usize,
+    /// The number of lines that did not fit, by what they show.
+    cut: BTreeMap<&'static str, usize>,
+}
+
+impl Body {
+    /// Adds groups of lines. The longest groups are cut first, so that a large file does not hide a small one.
+    fn add(&mut self, part: &Part<'_>, what: &'static str, groups: &[Vec<String>]) {
+        /// Below this share in bytes, whole groups are left out instead.
+        const LEAST: usize = 400;
+        let (mut share, mut shown) = (self.room, groups.len());
+        let all: usize = groups.iter().map(Vec::len).sum();
+        while shown > 0 && all > 0 {
+            let (lines, kept) = within(&groups[..shown], share);
+            let text = part.printed(&lines);
+            if text.len() <= self.room {
+                self.room -= text.len();
+                self.text += &text;
+                self.count(what, all - kept);
+                return;
+            }
+            match share > LEAST {
+                true => share = share * 7 / 8,
+                false => shown = shown * 7 / 8,
+            }
+        }
+        self.count(what, all);
+    }
+
+    fn count(&mut self, what: &'static str, lines: usize) {
+        if lines > 0 {
+            *self.cut.entry(what).or_default() += lines;
+        }
+    }
+
+    fn note(&self) -> String {
+        let cut = self
+            .cut
+            .iter()
+            .map(|(what, lines)| format!("{} of {what}", count(*lines, "line")));
+        match self.cut.is_empty() {
+            true => String::new(),
+            false => format!(
+                "\n**Too long for a comment.** No risk is left out, but {}. The command at the end shows them.\n",
+                Vec::from_iter(cut).join(", ")
+            ),
+        }
+    }
+}
+
+/// The lines of each group that fit into `share` bytes, with a mark for each gap; and their number without the marks.
+fn within(groups: &[Vec<String>], share: usize) -> (Vec<String>, usize) {
+    let mark = |gap: usize| (gap > 0).then(|| format!("… {} left out", count(gap, "line")));
+    let (mut lines, mut kept) = (Vec::new(), 0);
+    for group in groups {
+        let (mut used, mut gap) = (0, 0);
+        for line in group {
+            // A single huge line is skipped, and does not use up the share.
+            if line.len() < share {
+                used += line.len() + 1;
+            }
+            if line.len() < share && used <= share {
+                lines.extend(mark(std::mem::take(&mut gap)));
+                lines.push(line.clone());
+                kept += 1;
+            } else {
+                gap += 1;
+            }
+        }
+        lines.extend(mark(gap));
+    }
+    (lines, kept)
+}

@@ -1,0 +1,264 @@
+//! The lines that the terminal and the comment have in common. What several clusters or subjects share stands once.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lurus_spec::record::{Change, NAME, Subject};
+
+use super::{ClusterReport, Report, State, is_lurus_version};
+use crate::changes::cost;
+use crate::changes::effect::ranges;
+use crate::changes::excerpt::{abridged, visible};
+use crate::terminal::count;
+
+/// Lines under a title. Only the lines have users' text.
+pub(super) struct Section {
+    pub(super) title: String,
+    pub(super) lines: Vec<String>,
+}
+
+impl Section {
+    /// `None` without lines.
+    fn new(title: &str, lines: impl IntoIterator<Item = String>) -> Option<Self> {
+        let lines = Vec::from_iter(lines.into_iter().map(|line| visible(&line)));
+        (!lines.is_empty()).then(|| Self {
+            title: title.to_owned(),
+            lines,
+        })
+    }
+}
+
+/// The values of each key, in the order in which the keys first appear.
+fn grouped<K: Ord + Clone, V>(pairs: impl IntoIterator<Item = (K, V)>) -> Vec<(K, Vec<V>)> {
+    let mut indices = BTreeMap::new();
+    let mut groups: Vec<(K, Vec<V>)> = Vec::new();
+    for (key, value) in pairs {
+        let index = *indices.entry(key.clone()).or_insert(groups.len());
+        match groups.get_mut(index) {
+            Some((_, values)) => values.push(value),
+            None => groups.push((key, vec![value])),
+        }
+    }
+    groups
+}
+
+fn listed<'n>(names: impl IntoIterator<Item = &'n str>) -> String {
+    ranges(&Vec::from_iter(BTreeSet::from_iter(names)))
+}
+
+impl Report {
+    /// What a reviewer must not miss. No format cuts these.
+    pub(super) fn risks(&self) -> Vec<Section> {
+        let irreversible = self.clusters.iter().flat_map(|cluster| {
+            let lines = cluster.irreversible.iter();
+            lines.map(|line| (line, cluster.name.as_str()))
+        });
+        let irreversible = grouped(irreversible).into_iter();
+        let irreversible =
+            irreversible.map(|(line, clusters)| format!("{}: {line}", listed(clusters)));
+        let mut sections = self.guarantees(true);
+        sections.extend(Section::new("Data is in danger", self.dangers.clone()));
+        sections.extend(Section::new("No way back", irreversible));
+        sections.extend(Section::new("Sealed secrets change", self.sealed.clone()));
+        sections
+    }
+
+    /// The guarantees that weaken, or the other changed ones.
+    pub(super) fn guarantees(&self, weaken: bool) -> Vec<Section> {
+        let mut all = Vec::new();
+        for cluster in &self.clusters {
+            for change in cluster
+                .guarantees
+                .iter()
+                .filter(|one| one.weakens == weaken)
+            {
+                let sentence = change.to_string();
+                let rest = sentence.strip_prefix(&change.subject).unwrap_or(&sentence);
+                all.push((
+                    (change.kind, rest.to_owned(), change.subject.as_str()),
+                    cluster.name.as_str(),
+                ));
+            }
+        }
+        let all = grouped(all).into_iter();
+        let all =
+            all.map(|((kind, rest, subject), clusters)| ((listed(clusters), kind, rest), subject));
+        let lines = grouped(all)
+            .into_iter()
+            .map(|((clusters, kind, rest), subjects)| {
+                (clusters, format!("{kind:<10}  {}{rest}", listed(subjects)))
+            });
+        let title = match weaken {
+            true => "Guarantees that weaken",
+            false => "Other changed guarantees",
+        };
+        let sections = grouped(lines).into_iter();
+        sections
+            .filter_map(|(clusters, lines)| Section::new(&format!("{title} in {clusters}"), lines))
+            .collect()
+    }
+
+    /// What happens to whole clusters, every changed setting, and the files that none explains.
+    pub(super) fn causes(&self) -> Vec<Section> {
+        let notes = self.clusters.iter().flat_map(ClusterReport::notes);
+        let unexplained = self.clusters.iter().flat_map(|one| one.unexplained.clone());
+        let mut sections = Vec::from_iter(Section::new("Clusters", notes));
+        sections.extend(self.settings());
+        sections.extend(Section::new(
+            "No setting explains these files: look for a hand edit, or for changed code of a component",
+            unexplained,
+        ));
+        sections
+    }
+
+    fn settings(&self) -> Vec<Section> {
+        let mut all = Vec::new();
+        for cluster in &self.clusters {
+            for change in &cluster.settings {
+                let words = Words::of(change, cluster.added_or_removed.contains(&change.subject));
+                all.push(((words, &change.subject), (cluster.name.as_str(), change)));
+            }
+        }
+        let all = grouped(all).into_iter().flat_map(|((words, _), found)| {
+            let clusters = listed(found.iter().map(|(cluster, _)| *cluster));
+            let key = (clusters, words);
+            found
+                .into_iter()
+                .map(move |(_, change)| (key.clone(), change))
+        });
+        let lines = grouped(all).into_iter();
+        let lines = lines.map(|((clusters, words), changes)| (clusters, words.line(&changes)));
+        let sections = grouped(lines).into_iter();
+        sections
+            .filter_map(|(clusters, lines)| Section::new(&format!("Settings of {clusters}"), lines))
+            .collect()
+    }
+}
+
+/// A changed setting without its subject's name and its place.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Words {
+    /// `host `
+    kind: &'static str,
+    /// ` memory 8GiB → 16GiB`
+    difference: String,
+    /// `; costs a reload`
+    effect: String,
+}
+
+impl Words {
+    fn of(change: &Change, is_added_or_removed: bool) -> Self {
+        let option = &change.option;
+        let is_detail = is_added_or_removed && !option.is_empty();
+        let difference = match (&change.before, &change.after) {
+            _ if is_lurus_version(change) => change.difference(),
+            (None, Some(new)) if is_detail => format!(" {option} = {new}"),
+            (Some(old), None) if is_detail => format!(" {option} was {old}"),
+            (None, Some(new)) if !option.is_empty() => format!(" {option} added: {new}"),
+            (Some(old), None) if !option.is_empty() => format!(" {option} removed: {old}"),
+            // The difference of a list has only the items that come and go.
+            (Some(old), Some(new)) if option != "on" => {
+                let [old, new] = abridged(old, new);
+                let space = if option.is_empty() { "" } else { " " };
+                format!("{space}{option} {old} → {new}")
+            }
+            _ => change.said_of(""),
+        };
+        let effect = match (
+            change.cost.filter(|_| !is_detail).map(cost),
+            &change.instead,
+        ) {
+            (Some(cost), Some(note)) => format!("; costs {cost}: {note}"),
+            (Some(cost), None) => format!("; costs {cost}"),
+            (None, Some(note)) => format!("; {note}"),
+            (None, None) => String::new(),
+        };
+        let kind = match change.subject {
+            Subject::Cluster if is_lurus_version(change) => "Lurus",
+            Subject::Cluster => "cluster",
+            Subject::Component(_) => "",
+            Subject::Host(_) => "host ",
+            Subject::Image(_) => "image ",
+            Subject::Network(_) => "network ",
+        };
+        Self {
+            kind,
+            difference,
+            effect,
+        }
+    }
+
+    /// `redis max_memory 768MiB → 1GiB (spec/minimal.rs:61); costs a new container`
+    fn line(&self, changes: &[&Change]) -> String {
+        let names = listed(
+            changes
+                .iter()
+                .map(|change| kind_and_name(&change.subject).1),
+        );
+        let Self {
+            kind,
+            difference,
+            effect,
+        } = self;
+        format!("{kind}{names}{difference}{}{effect}", places(changes))
+    }
+}
+
+pub(super) fn kind_and_name(subject: &Subject) -> (&'static str, &str) {
+    match subject {
+        Subject::Cluster => ("cluster", ""),
+        Subject::Component(name) => ("component", name),
+        Subject::Host(name) => ("host", name),
+        Subject::Image(name) => ("image", name),
+        Subject::Network(name) => ("network", name),
+    }
+}
+
+/// ` (spec/lib.rs:12, 40)`; empty for values that were removed.
+fn places(changes: &[&Change]) -> String {
+    const MOST: usize = 8;
+    let mut files: BTreeMap<&str, BTreeSet<u32>> = BTreeMap::new();
+    for origin in changes.iter().filter_map(|change| change.origin.as_ref()) {
+        files.entry(&origin.file).or_default().insert(origin.line);
+    }
+    let places = files.iter().map(|(file, lines)| {
+        let first = Vec::from_iter(lines.iter().take(MOST).map(u32::to_string)).join(", ");
+        match lines.len().saturating_sub(MOST) {
+            0 => format!("{file}:{first}"),
+            more => format!("{file}:{first} and {more} more"),
+        }
+    });
+    match files.is_empty() {
+        true => String::new(),
+        false => format!(" ({})", Vec::from_iter(places).join("; ")),
+    }
+}
+
+impl ClusterReport {
+    fn notes(&self) -> Vec<String> {
+        let name = &self.name;
+        let state = match self.state {
+            State::Changed => None,
+            State::Added => Some(format!("{name} is new")),
+            State::Removed => Some(format!("{name} is no longer described")),
+            State::Unknown => Some(format!(
+                "{name}: its previous settings are unknown: {name}/{NAME} is missing"
+            )),
+        };
+        let renamed = self
+            .renamed_from
+            .as_ref()
+            .map(|was| format!("{name} was called {was}"));
+        let guarantees = self.lacks_guarantees.then(|| {
+            let file = lurus_spec::guarantees::NAME;
+            format!("{name} has no earlier guarantees to compare with: read {name}/{file}")
+        });
+        [state, renamed, guarantees].into_iter().flatten().collect()
+    }
+
+    /// `hosts: 9 files; local: 1 file`
+    pub(super) fn file_counts(&self) -> String {
+        let files = self.files.iter();
+        let files = files.map(|(target, number)| format!("{target}: {}", count(*number, "file")));
+        Vec::from_iter(files).join("; ")
+    }
+}
