@@ -129,6 +129,10 @@ impl<'a> Target<'a, '_> {
         }
         let hunks = match (class, after) {
             (Class::Own, _) => vec![hunk::whole(&diff.unified, after.unwrap_or_default())],
+            // The texts of a group are two manifests, and its unified diff numbers their lines apart.
+            (Class::Configuration, Some(after)) if self.name == "k3s" => {
+                hunk::between(before.unwrap_or_default(), after)
+            }
             (Class::Configuration, Some(after)) => hunk::runs(&diff.unified, after),
             (Class::Configuration | Class::Program, _) => Vec::new(),
         };
