@@ -8,7 +8,10 @@
 
 #[path = "../releases/files.rs"]
 mod files;
+#[path = "../releases/record.rs"]
+mod record;
 
+use lurus_spec as compiler;
 use tempfile::TempDir;
 
 use crate::command;
@@ -86,4 +89,9 @@ fn widened_parameters_take_what_they_took() {
     }
     let settings = with_file('!').settings();
     assert!(settings.iter().any(|set| set.option == "file"));
+}
+
+#[test]
+fn only_the_version_differs_from_its_record() {
+    record::assert_no_change_is_invented("releases/82207c0.tar.gz", &RELEASED);
 }

@@ -239,3 +239,6 @@ fn pairs<'e>(mut before: Vec<&'e Entry<'e>>, mut after: Vec<&'e Entry<'e>>) -> V
     pairs.extend(after.into_iter().map(|new| [None, Some(new)]));
     pairs
 }
+
+#[cfg(test)]
+mod tests;

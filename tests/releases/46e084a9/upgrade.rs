@@ -2,6 +2,10 @@
 
 #[path = "../files.rs"]
 mod files;
+#[path = "../record.rs"]
+mod record;
+
+use lurus as compiler;
 
 use std::process::Command;
 
@@ -25,4 +29,11 @@ fn a_cluster_of_0_3_keeps_its_data_and_its_edge_and_gets_no_new_finding() {
         written
     });
     assert_eq!(edge(), before, "a new container would refuse requests");
+}
+
+#[test]
+fn only_the_version_differs_from_its_record() {
+    let clusters = shop_0_3::clusters();
+    let compiled = clusters.iter().map(|one| lurus::compile(one).unwrap());
+    record::assert_no_change_is_invented("../46e084a9.tar.gz", &Vec::from_iter(compiled));
 }

@@ -5,6 +5,10 @@
 mod commands;
 #[path = "../files.rs"]
 mod files;
+#[path = "../record.rs"]
+mod record;
+
+use lurus as compiler;
 
 use std::path::Path;
 use std::process::Command;
@@ -86,4 +90,11 @@ fn an_issued_certificate_is_served_and_not_ordered_again() {
     fs::remove_file(&served).unwrap();
     assert_eq!(run(), "");
     assert_eq!(fs::read(&served).unwrap(), issued);
+}
+
+#[test]
+fn only_the_version_differs_from_its_record() {
+    let clusters = shop_0_4::clusters();
+    let compiled = clusters.iter().map(|one| lurus::compile(one).unwrap());
+    record::assert_no_change_is_invented("../87ff35ca.tar.gz", &Vec::from_iter(compiled));
 }
