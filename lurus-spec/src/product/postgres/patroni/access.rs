@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::component::{Check, Rule};
 use crate::literal::Cidr;
-use crate::plan::{Body, Member, Plan, Workload};
+use crate::plan::{Body, Member, Outside, Plan, Workload};
 use crate::product::postgres::common::SQL;
 use crate::product::postgres::patroni::configuration::FILE;
 use crate::report::Report;
@@ -16,7 +16,7 @@ pub(in crate::product::postgres) const ACCESS: Rule = Rule {
     explain: r"PostgreSQL checks each connection against `pg_hba`, and refuses it when no line allows it. Without a line
 for the member's own host, the very first start fails, and Patroni deletes the new cluster. Without lines for other
 members, replicas cannot replicate from the primary. Without lines for clients, applications cannot connect. A line for all
-addresses, or with `trust`, admits everyone who reaches the port.
+addresses, or with `trust`, admits everyone who reaches the port. Only `.open_to(…)` can ask for all addresses.
 
 The compiler computes the list from the declared connections. This rule reads the finished list from the plan and checks
 it independently. If the rule fails, the compiler has a bug: please report it.",
@@ -86,10 +86,17 @@ fn mistakes(plan: &Plan, workload: &Workload, texts: &[&str]) -> Vec<String> {
             None => mistakes.push(format!("has an invalid line: `{text}`")),
         }
     }
+    // `L0114` warns of that. The members' own roles are never meant by it.
+    let is_public = plan.ingress.iter().any(|opening| {
+        let is_all = matches!(opening.from, Outside::Network(network) if network.prefix() == 0);
+        is_all && opening.group == workload.name && opening.port == SQL
+    });
     let open = |line: &&Line<'_>| {
         let source = line.source.parse::<Cidr>();
+        let is_meant =
+            is_public && !matches!(line.role, "all" | "postgres" | "replicator" | "rewind");
         matches!(line.source, "all" | "samenet")
-            || source.is_ok_and(|source| source.prefix() == 0)
+            || source.is_ok_and(|source| source.prefix() == 0 && !is_meant)
             || matches!(line.method, "trust" | "password")
     };
     let open = lines.iter().filter(open);
