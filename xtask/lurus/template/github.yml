@@ -27,7 +27,7 @@ jobs:
           key: lurus-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml') }}
       - run: rustup toolchain install --no-self-update
       # Checks every cluster and its sealed secrets, and that generated/ matches spec/. None of this needs a key.
-      - run: cargo xtask check
+      - run: cargo xtask check --deny-warnings
       - run: cargo test
       # Comments on the pull request with its cost for the running clusters. Later pushes update the comment.
       - if: ${{ !cancelled() && github.event_name == 'pull_request' }}

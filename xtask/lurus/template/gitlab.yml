@@ -52,7 +52,7 @@ generated:
         curl --fail --silent --show-error --header "PRIVATE-TOKEN: $COMMENT_TOKEN" --data-urlencode body@diff.md \
           "$CI_API_V4_URL/projects/$CI_PROJECT_ID/merge_requests/$CI_MERGE_REQUEST_IID/notes"
       fi
-    - cargo xtask check
+    - cargo xtask check --deny-warnings
     - cargo test
   artifacts:
     when: always

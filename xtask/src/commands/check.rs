@@ -22,6 +22,7 @@ use crate::workspace::Workspace;
 Examples:
   cargo xtask check
   cargo xtask check --accepted
+  cargo xtask check --deny-warnings
   cargo xtask check --message-format json
 
 rust-analyzer can show findings on the lines of spec/ that cause them: set its
@@ -35,6 +36,9 @@ pub(crate) struct Arguments {
     /// Also show the warnings that the description accepts, each with its reason
     #[arg(long)]
     accepted: bool,
+    /// Fail if there is a warning that the description does not accept
+    #[arg(long)]
+    deny_warnings: bool,
     /// Run `cargo check --workspace --all-targets` first, and print its messages too
     #[arg(long)]
     rustc: bool,
@@ -59,6 +63,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         let accepted: Vec<_> = compiled.iter().map(|one| &one.accepted[..]).collect();
         found.extend(check_accepted(&accepted));
     }
+    let warnings = found.warnings();
     if arguments.accepted {
         found.extend(compiled.iter().flat_map(|one| accepted(one)));
     }
@@ -101,9 +106,17 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             print(&messages(&found, &package, &source, &explain))?;
         }
     }
+    let is_denied = arguments.deny_warnings && warnings > 0;
+    if is_denied {
+        eprint(&format!(
+            "{ERROR}error:{ERROR:#} --deny-warnings refuses {}; follow the help of each, \
+             or accept it with `.accept(\"CODE\", \"the reason\")`\n",
+            count(warnings, "warning")
+        ));
+    }
     let is_refused = judged.iter().any(|(_, report, _)| report.has_errors());
     Ok(Verdict::fine_if(
-        is_sound && !is_refused && of_secrets.is_empty(),
+        is_sound && !is_refused && !is_denied && of_secrets.is_empty(),
     ))
 }
 
