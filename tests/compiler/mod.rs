@@ -29,5 +29,6 @@ mod refused;
 pub(crate) mod scale;
 mod sizes;
 mod stacks;
+mod team_rules;
 mod upgrade;
 mod values;

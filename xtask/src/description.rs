@@ -196,13 +196,11 @@ impl Description {
     }
 }
 
-/// Every rule that a cluster of `spec/` can break, by code: those of the compiler, and those of components that `spec/` defines.
+/// Every rule that a cluster of `spec/` can break, by code: those of the compiler, and those that `spec/` defines.
 pub(crate) fn rules(workspace: &Workspace) -> Vec<&'static Rule> {
     let mut rules = all_rules();
     for cluster in (workspace.spec.clusters)() {
-        for component in &cluster.components {
-            rules.extend(component.rules());
-        }
+        rules.extend(lurus_spec::__private::own_rules(&cluster));
     }
     rules.sort_by_key(|rule| rule.code);
     rules.dedup_by_key(|rule| rule.code);

@@ -36,7 +36,7 @@ pub(super) const IDLE: Rule = Rule {
 component. If the line stays, it hides the next warning of this kind, for which the reason was never meant.
 
 Remove the line. If one function describes several clusters, the line may stay as long as one of them has the warning.
-Only `cargo xtask check` reports this, and it does not block anything."#,
+Only `cargo xtask check` reports this, and fails for it only with `--deny-warnings`."#,
     source: "the meaning of `accept`; rustc's lint `unfulfilled_lint_expectations` does this for rustc's own warnings",
     check: Check::Accepted(idle),
 };
@@ -91,6 +91,39 @@ pub(crate) fn accept(cluster: &Cluster, found: Report) -> (Report, Vec<Acceptanc
     }
     let all = all.into_iter().map(|(_, acceptance)| acceptance);
     (left, all.collect())
+}
+
+/// The rules that a description brings with it: those of its components, and those of the team.
+pub fn own_rules(cluster: &Cluster) -> Vec<&'static Rule> {
+    let components = cluster.components.iter();
+    let own = components.flat_map(|component| component.rules());
+    own.chain(cluster.team_rules()).collect()
+}
+
+/// The code of each finding, with each component that it is about; `None` for the whole cluster.
+///
+/// Unlike for acceptance, a neighbouring line does not count, so that the result does not depend on the order of the description.
+pub(crate) fn concerned<'a>(
+    cluster: &'a Cluster,
+    found: &Report,
+) -> Vec<(Option<&'a Name>, &'static str)> {
+    let places = Places::of(cluster);
+    let mut all = Vec::new();
+    for finding in found {
+        let code = finding.code.map_or("", Code::as_str);
+        let names = cluster.components.iter().map(|one| &one.meta().name.value);
+        let named = names.filter(|name| finding.title.contains(&format!("`{name}`")));
+        let mut owners: Vec<&Name> = named.collect();
+        if owners.is_empty() {
+            let here = finding.place().and_then(|place| places.0.get(place));
+            owners.extend(here.into_iter().flatten().copied());
+        }
+        if owners.is_empty() {
+            all.push((None, code));
+        }
+        all.extend(owners.into_iter().map(|owner| (Some(owner), code)));
+    }
+    all
 }
 
 /// Everything that a component or the cluster accepts.
@@ -165,9 +198,7 @@ fn is_named(name: &Name, text: &str) -> bool {
 }
 
 fn known(view: &View<'_>, report: &mut Report) {
-    let all = view.cluster.components.iter();
-    let own = all.flat_map(|component| component.rules());
-    let rules = all_rules().into_iter().chain(own);
+    let rules = all_rules().into_iter().chain(own_rules(view.cluster));
     let codes: BTreeSet<&str> = rules.map(|rule| rule.code).collect();
     for (of, accepted) in said(view.cluster) {
         let (code, origin) = (&accepted.code, &accepted.origin);

@@ -62,7 +62,7 @@
 //! [`Port`]: crate::literal::Port
 //! [`Symbol`]: crate::plan::Symbol
 
-mod accepted;
+pub(crate) mod accepted;
 mod capacity;
 mod encryption;
 mod mirror;
@@ -75,6 +75,7 @@ mod platform;
 mod port;
 mod private;
 mod reference;
+mod requirements;
 mod target;
 mod written;
 
@@ -104,8 +105,9 @@ pub use crate::component::{Check, Checked, Rule, View};
 
 pub use neighbours::check_beside;
 
-pub(crate) use accepted::accept;
+pub(crate) use accepted::{accept, concerned};
 pub(crate) use monitoring::left_out;
+pub(crate) use requirements::check_requirements;
 
 /// The rules for all components, by code. [`all_rules`] adds those of products, of the plan and of targets.
 pub const RULES: &[Rule] = &[
@@ -200,6 +202,11 @@ pub(crate) fn check_view<'a>(view: &View<'a>) -> Result<Checked<'a>, Report> {
     let general = RULES.iter().chain(claims);
     for rule in general.chain(product::rules()).chain(own) {
         if let (true, Check::Described(check)) = (seen.insert(rule.code), rule.check) {
+            check(view, &mut report);
+        }
+    }
+    for check in view.cluster.team_checks() {
+        if let Check::Described(check) = check {
             check(view, &mut report);
         }
     }

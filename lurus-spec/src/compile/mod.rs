@@ -1,6 +1,7 @@
 //! The whole compilation, from a cluster description to its files.
 
 mod attributes;
+mod guarantees;
 mod plan;
 pub(crate) mod released;
 mod unsupported;
@@ -120,12 +121,12 @@ fn compile_all(cluster: &Cluster) -> Result<Compiled, Report> {
     })
 }
 
-/// The output that does not depend on a single target: the book and the record, with the record itself and all
+/// The output that does not depend on a single target: the book, the guarantees and the record, with the record itself and all
 /// warnings.
 fn of_all_targets(
     whole: &Whole<'_>,
     pipelines: &[Pipeline<'_>],
-) -> Result<([FileTree; 2], Record, Report), Report> {
+) -> Result<([FileTree; 3], Record, Report), Report> {
     let checked = whole.checked().map_err(Report::clone)?;
     let mut report = checked.warnings.clone();
     let record = Record::of(whole.cluster);
@@ -140,12 +141,22 @@ fn of_all_targets(
     if report.has_errors() {
         return Err(report);
     }
+    let production = pipelines.iter().filter(|one| one.target.is_production());
+    let production: Vec<&Plan> = production
+        .filter_map(|one| one.planned().0.as_ref())
+        .collect();
+    let guarantees = guarantees::derive(checked, &production, &report);
+    check::check_requirements(whole.cluster, &guarantees, &mut report);
+    if report.has_errors() {
+        return Err(report);
+    }
+    let guarantees = guarantees::tree(whole.cluster, &guarantees);
     let plans = pipelines
         .iter()
         .filter_map(|one| one.planned().0.as_deref());
     let record = record.without_unused_images(checked, plans);
     let recorded = record.tree(whole.cluster);
-    Ok(([book.render(), recorded], record, report))
+    Ok(([book.render(), recorded, guarantees], record, report))
 }
 
 struct Whole<'a> {
@@ -214,8 +225,9 @@ fn planned(checked: &Checked<'_>, target: &dyn Target) -> (Option<Plan>, Report)
     let own = components.flat_map(|component| component.rules());
     let rules = product::rules().chain(own);
     let rules: BTreeMap<&str, &Rule> = rules.map(|rule| (rule.code, rule)).collect();
-    for rule in rules.values() {
-        if let Check::Planned(check) = rule.check {
+    let checks = rules.values().map(|rule| rule.check);
+    for check in checks.chain(checked.cluster.team_checks()) {
+        if let Check::Planned(check) = check {
             check(&plan, &mut report);
         }
     }

@@ -1,10 +1,13 @@
 //! The complete description of one cluster, as its author wrote it.
 
+use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;
 
-use crate::component::{Component, Speaks, Value, name_of};
+use crate::component::{Check, Component, Rule, Speaks, Value, name_of};
+use crate::guarantees::Guarantees;
 use crate::literal::{Cidr, Input, Name, Registry, SecretName, Size};
+use crate::model::team_rules::{Requirement, TeamRule};
 use crate::model::{
     Accepted, ComponentRef, Described, Encryption, Identity, ImageRef, Inventory, Key, Loss, Meta,
     NetworkRef, Omitted, Prefix, Recovery, Refused, RegistryLogin, RegistryUser, Setting,
@@ -577,6 +580,67 @@ impl Cluster {
     pub fn accept(&mut self, code: impl Into<String>, reason: impl Into<String>) -> &mut Self {
         self.accepted.push(Accepted::new(code, reason));
         self
+    }
+
+    /// Adds a team's own rules about the description or the plan: `cluster.rules(&[OUR_REGISTRY])`. Their codes are `L9001` to `L9999`.
+    ///
+    /// Can be called more than once.
+    #[track_caller]
+    pub fn rules(&mut self, rules: &'static [Rule]) -> &mut Self {
+        for rule in rules {
+            let code = rule.code;
+            let digits = code.strip_prefix("L9").unwrap_or_default();
+            let why = if digits.len() != 3 || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
+                "write a code from `L9001` to `L9999`"
+            } else if self.team_rules().any(|other| other.code == code) {
+                "the cluster already has a rule with this code; write another code"
+            } else if !matches!(rule.check, Check::Described(_) | Check::Planned(_)) {
+                "write its check as `Check::Described` or `Check::Planned`"
+            } else {
+                self.inventory
+                    .statements
+                    .rules
+                    .push(TeamRule { code, rule });
+                continue;
+            };
+            self.refused.push(Refused {
+                option: "rules",
+                text: code.to_owned(),
+                why: why.to_owned(),
+                origin: Origin::caller(),
+            });
+        }
+        self
+    }
+
+    /// Refuses the cluster if a function objects to its guarantees: `cluster.require("orders are safe", orders_are_safe)`.
+    /// The function gets the facts of `guarantees.txt`, and returns a line for each violation.
+    ///
+    /// Can be called more than once.
+    #[track_caller]
+    pub fn require(&mut self, name: &str, violations: fn(&Guarantees) -> Vec<String>) -> &mut Self {
+        self.inventory.statements.requirements.push(Requirement {
+            name: name.to_owned(),
+            violations,
+            origin: Origin::caller(),
+        });
+        self
+    }
+
+    /// The rules of [`Cluster::rules`].
+    pub(crate) fn team_rules(&self) -> impl Iterator<Item = &'static Rule> {
+        self.inventory.statements.rules.iter().filter_map(|own| {
+            let rule: &'static dyn Any = own.rule;
+            rule.downcast_ref::<Rule>()
+        })
+    }
+
+    /// The checks of those rules, unless they are skipped.
+    pub(crate) fn team_checks(&self) -> Vec<Check> {
+        match self.inventory.statements.skips_team_rules {
+            true => Vec::new(),
+            false => self.team_rules().map(|rule| rule.check).collect(),
+        }
     }
 
     /// Keeps a component on a target whose platform provides the same service itself. Use it for a service catalogue

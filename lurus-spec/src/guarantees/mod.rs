@@ -6,18 +6,33 @@
 mod bound;
 mod compare;
 mod fact;
+mod writer;
 
 use std::collections::BTreeSet;
 use std::fmt;
 
+use crate::literal::Cidr;
+
 pub use compare::Change;
 pub use fact::{Fact, Kind, Verb};
+pub(crate) use writer::Writer;
 
 /// The name of the file in a cluster's folder.
 pub const NAME: &str = "guarantees.txt";
 
 /// What the subject of a host begins with.
 pub(crate) const HOST: &str = "host:";
+
+/// The subject of facts that belong to no component.
+pub(crate) const CLUSTER: &str = "cluster";
+
+/// A network as it stands after `from`.
+pub(crate) fn source(network: Cidr) -> String {
+    match network.prefix() {
+        0 => "anyone".to_owned(),
+        _ => network.to_string(),
+    }
+}
 
 /// The facts of one cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -23,6 +23,7 @@ mod rule_file;
 mod setting;
 pub(crate) mod statements;
 mod target_feature;
+pub(crate) mod team_rules;
 mod upgrade;
 
 pub use crate::former::model::*;

@@ -1,10 +1,11 @@
 //! Settings of a whole cluster. `Cluster` and `Plan` cannot get fields, so the inventory, which both have, carries these.
 
+use super::team_rules::{Requirement, TeamRule};
 use super::{Inventory, NetworkRef, Setting};
 use crate::literal::Size;
 use crate::report::Origin;
 
-/// Each field has a setter of its name on `Cluster`.
+/// `Cluster` has their setters.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Statements {
@@ -13,6 +14,10 @@ pub struct Statements {
     pub(crate) without_failover: Option<Origin>,
     pub(crate) disposable: Option<Origin>,
     pub(crate) trusts_public: Vec<Setting<NetworkRef>>,
+    pub(crate) rules: Vec<TeamRule>,
+    pub(crate) requirements: Vec<Requirement>,
+    /// Set by commands that compile a variant of the description, such as a state on the way to TLS.
+    pub skips_team_rules: bool,
 }
 
 impl Statements {

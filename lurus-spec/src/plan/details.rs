@@ -1,6 +1,7 @@
 //! What a component says about its part of a plan, beyond the fields that were released.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::sync::LazyLock;
 
 use serde::Serialize;
@@ -12,6 +13,7 @@ use super::past_server::PastServer;
 use super::removal_guard::RemovalGuard;
 use super::temporary_login::TemporaryLogin;
 use super::{PortName, Text};
+use crate::guarantees::{Fact, Kind, Writer};
 use crate::literal::Name;
 use crate::literal::SecretName;
 use crate::report::Origin;
@@ -30,6 +32,8 @@ pub struct Details {
     /// By the names of the edges.
     pub(crate) served: BTreeMap<crate::literal::DomainName, super::ServedDetails>,
     pub(crate) temporary_logins: BTreeMap<SecretName, TemporaryLogin>,
+    /// The guarantees that only their components know.
+    pub(crate) facts: Vec<Fact>,
 }
 
 /// The login that clients can use while this password is rotated.
@@ -91,6 +95,15 @@ impl Derived {
 }
 
 impl Details {
+    /// Adds a line to `guarantees.txt`. Ports, mounts, secrets, alerts, survival and RPO are there without it.
+    pub fn guarantee(&mut self, fact: Fact) {
+        self.facts.push(fact);
+    }
+
+    pub(crate) fn about(&mut self, subject: impl fmt::Display, kind: Kind) -> Writer<'_> {
+        Writer::new(&mut self.facts, subject, kind)
+    }
+
     /// Lets `cargo xtask` run procedures of a component. `english` and `data` are those of its [`runbook`](super::runbook()).
     ///
     /// ````markdown

@@ -182,6 +182,7 @@ impl Pass {
             let held =
                 held.map(|(store, (_, to))| (store.clone(), Setting::new(*to, origin.clone())));
             described.encryption_of.extend(held);
+            lurus_spec::__private::Statements::of(&mut described.inventory).skips_team_rules = true;
         }
         let description = description::of(workspace, &clusters, Some(cluster), Warnings::Hidden)?;
         // On `local`, members of the pass before still have its folder mounted.

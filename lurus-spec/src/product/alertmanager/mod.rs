@@ -5,6 +5,7 @@
 
 mod chat;
 mod check;
+mod guarantees;
 mod inhibition;
 mod lower;
 mod observe;
@@ -170,6 +171,7 @@ impl Component for Alertmanager {
     }
 
     fn lower_details(&self, _: &Lowering<'_>, details: &mut Details) {
+        guarantees::describe(self, details);
         details
             .workload_mut(&self.meta.name.value)
             .is_rebuilt_by_peers = true;

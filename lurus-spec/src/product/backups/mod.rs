@@ -14,6 +14,7 @@ mod claims;
 mod configuration;
 mod dashboard;
 mod declare;
+mod guarantees;
 mod lower;
 mod observe;
 mod offsite;
@@ -452,6 +453,7 @@ impl Component for Backups {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        guarantees::describe(self, details);
         operations::automate(self, lowering, details);
         details.workload_mut(&self.meta.name.value).is_program = Some(configuration::is_program);
         if let Some(offsite) = Offsite::of(self, &lowering.site) {

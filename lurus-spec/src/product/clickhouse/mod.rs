@@ -21,6 +21,7 @@ use crate::component::{
     Component, Data, Declaration, Endpoint, EndpointRef, Group, Login, Lowering, More, Need, Part,
     Reach, SecretDeclaration, Site, Speaks, Survival, Value, place, place_task,
 };
+use crate::guarantees::Kind;
 use crate::literal::{Duration, Input, Name, Port, Size};
 use crate::model::{ChangeCosts, Described, Encryption, Meta, Setting, Upgrade};
 use crate::plan::{ClientAccess, Details, Encrypted, Procedure, Rotation, Workload, sorted};
@@ -360,6 +361,10 @@ impl Component for ClickHouse {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        let mut own = details.about(&self.meta.name.value, Kind::Durability);
+        let retention = self.retention_or_default().value;
+        own.ensures(&format!("retention >= {retention}"));
+        own.ensures(&format!("size limit >= {}", self.disk_or_default().value));
         vitals::describe(&self.meta.name.value, lowering, details);
     }
 

@@ -20,6 +20,7 @@ use crate::component::{
     Component, Data, Declaration, Endpoint, EndpointRef, Group, Lowering, Quorum, Reach, Site,
     Speaks, Survival, Transport, place,
 };
+use crate::guarantees::Kind;
 use crate::literal::{Duration, Port, Size};
 use crate::model::{Meta, Setting, Upgrade, VersionStep};
 use crate::plan::{
@@ -173,6 +174,10 @@ impl Component for Etcd {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        if tls::authenticates_clients(self, lowering) {
+            let mut own = details.about(&self.meta.name.value, Kind::Reach);
+            own.ensures("client certificates on TLS connections");
+        }
         let members = details.workload_mut(&self.meta.name.value);
         members.is_rebuilt_by_peers = true;
         members.member_list = Some(member_list::of(self, lowering));

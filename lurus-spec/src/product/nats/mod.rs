@@ -9,6 +9,7 @@ mod check;
 mod comparison;
 mod copies;
 mod cost;
+mod guarantees;
 mod key_value;
 mod leftover;
 mod lower;
@@ -383,6 +384,7 @@ impl Component for Nats {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        guarantees::describe(self, details);
         vitals::describe(self, lowering, details);
     }
 

@@ -10,6 +10,7 @@ mod check;
 mod directives;
 mod dns;
 mod draining;
+mod guarantees;
 mod lower;
 mod observe;
 mod operations;
@@ -503,6 +504,7 @@ impl Component for Nginx {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        guarantees::describe(self, details);
         serving::describe(self, lowering, details.workload_mut(&self.meta.name.value));
         details.probes.extend(serving::probes(self, lowering));
         acme::describe(self, lowering, details);

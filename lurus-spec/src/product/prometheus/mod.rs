@@ -24,6 +24,7 @@ use crate::component::{
     Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group, Lowering, Need, Reach,
     Site, Survival, place,
 };
+use crate::guarantees::Kind;
 use crate::literal::{Duration, Name, Port, Size, Url};
 use crate::model::{Described as _, Meta, RuleFile, Setting, Upgrade};
 use crate::plan::{ClientAccess, Details, Procedure, Workload};
@@ -271,7 +272,16 @@ impl Component for Prometheus {
         vec![lowering.client_access(&self.meta, "prometheus", group, &WEB.into())]
     }
 
-    fn lower_details(&self, _lowering: &Lowering<'_>, details: &mut Details) {
+    fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        let mut own = details.about(&self.meta.name.value, Kind::Durability);
+        let retention = self.retention_or_default().value;
+        own.ensures(&format!("retention >= {retention}"));
+        own.ensures(&format!("size limit >= {}", self.disk_or_default().value));
+        let mut own = details.about(&self.meta.name.value, Kind::Alerting);
+        own.ensures(&format!("scrape interval <= {}", self.interval()));
+        if self.sends_to(&lowering.site).is_some() {
+            own.ensures("that its alerts reach an Alertmanager");
+        }
         details.workload_mut(&self.meta.name.value).is_independent = true;
         details.workload_mut(&self.meta.name.value).firing = Some(lower::firing());
     }

@@ -67,6 +67,7 @@ impl Files {
         // The hosts of the test have no systemd.
         for cluster in &mut clusters {
             Statements::of(&mut cluster.inventory).journal = None;
+            Statements::of(&mut cluster.inventory).skips_team_rules = true;
         }
         Ok(clusters)
     }

@@ -329,6 +329,9 @@ impl Component for Citus {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        let members = self.members_of_group();
+        let is_strict = self.synchronous_strict_or_default().value;
+        super::common::guarantees::describe(&self.server(), members, is_strict, details);
         for group in self.numbers().map(|number| self.group(number)) {
             super::common::activity::describe(
                 details.workload_mut(&group),

@@ -11,6 +11,7 @@ mod console;
 pub(in crate::product) mod copy;
 pub(in crate::product) mod database;
 pub(in crate::product) mod extensions;
+pub(super) mod guarantees;
 pub(in crate::product) mod image;
 pub(in crate::product) mod leftover;
 mod limits;

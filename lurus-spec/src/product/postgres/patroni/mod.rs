@@ -333,6 +333,9 @@ impl Component for Patroni {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        let members = self.meta.hosts().len();
+        let is_strict = self.synchronous_strict_or_default().value;
+        super::common::guarantees::describe(&self.server(), members, is_strict, details);
         let name = &self.meta.name.value;
         details.workload_mut(name).serving = lower::serving(name, name, lowering);
         super::common::activity::describe(details.workload_mut(name), &self.contents());

@@ -225,6 +225,8 @@ impl Component for Streaming {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        let server = self.server(&lowering.site);
+        super::common::guarantees::describe(&server, self.meta.hosts().len(), false, details);
         super::common::activity::describe(
             details.workload_mut(&self.meta.name.value),
             &self.contents(),

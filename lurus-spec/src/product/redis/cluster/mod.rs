@@ -24,6 +24,7 @@ use crate::component::{
     Component, Data, Declaration, Endpoint, EndpointRef, Group, GroupMember, GroupPort, Login,
     Lowering, Need, Part, Reach, SecretDeclaration, Site, Speaks, Survival, Value, place_task,
 };
+use crate::guarantees::Kind;
 use crate::literal::{Duration, Name, Port, Size};
 use crate::model::{ChangeCosts, Described, Encryption, HostRef, Meta, Setting, Upgrade};
 use crate::plan::{
@@ -404,6 +405,11 @@ impl Component for RedisCluster {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        let name = &self.meta.name.value;
+        let (sync, policy) = (self.append_sync.as_ref(), self.policy.as_ref());
+        super::common::guarantees::describe(name, sync, policy, details);
+        let mut own = details.about(name, Kind::Durability);
+        own.ensures(&format!("replicas >= {}", self.replicas_or_default().value));
         vitals::describe(&self.meta.name.value, lowering, details);
         operations::automate(self, lowering, details);
     }

@@ -4,6 +4,7 @@ pub(super) mod changes;
 pub(super) mod copies;
 pub(super) mod directive;
 pub(super) mod eviction;
+pub(super) mod guarantees;
 pub(super) mod server;
 pub(super) mod tls;
 mod values;

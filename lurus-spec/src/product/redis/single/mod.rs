@@ -21,6 +21,7 @@ use crate::component::{
     Component, Data, Declaration, Endpoint, EndpointRef, Group, Login, Lowering, More, Part, Reach,
     SecretDeclaration, Site, Speaks, Survival, Transport, Value, place,
 };
+use crate::guarantees::Kind;
 use crate::literal::{Port, Size};
 use crate::model::{ChangeCosts, Described as _, Encryption, Meta, Refused, Setting, Upgrade};
 use crate::plan::{
@@ -312,6 +313,15 @@ impl Component for Redis {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        let name = &self.meta.name.value;
+        let (sync, policy) = (self.append_sync.as_ref(), self.policy.as_ref());
+        super::common::guarantees::describe(name, sync, policy, details);
+        if self.has_replicas() {
+            let mut own = details.about(name, Kind::Durability);
+            let needed = self.min_replicas_or_default().value;
+            own.ensures(&format!("replicas >= {}", self.meta.hosts().len() - 1));
+            own.ensures(&format!("replicas needed for writes >= {needed}"));
+        }
         lower::describe(self, lowering, details);
     }
 

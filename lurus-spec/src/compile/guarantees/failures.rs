@@ -1,0 +1,68 @@
+//! The failures that components survive, and what can be restored.
+
+use super::Deployed;
+use crate::check::loss::survival_table;
+use crate::component::Checked;
+use crate::guarantees::{CLUSTER, Fact, Kind, Writer};
+use crate::model::Recovery;
+
+/// Above this, only claims count: going from ten instances to nine is no news.
+const MOST_FAILURES: usize = 2;
+
+pub(super) fn survival(checked: &Checked<'_>, all: &[Deployed<'_>], facts: &mut Vec<Fact>) {
+    let cluster = checked.cluster;
+    if cluster.development {
+        Writer::new(facts, CLUSTER, Kind::Recovery).allows("the loss of all data");
+    }
+    if cluster.allows_one_member() {
+        Writer::new(facts, CLUSTER, Kind::Survival).allows("stores without failover");
+    }
+    for row in survival_table(checked) {
+        if !all.iter().any(|one| *one.name == row.component) {
+            continue;
+        }
+        let mut own = Writer::new(facts, &row.component, Kind::Survival);
+        for (domain, count) in [("host", Some(row.hosts)), ("zone", row.zones)] {
+            match count.map(|count| count.min(MOST_FAILURES)) {
+                None => {}
+                Some(0) => own.notes(&format!("one {domain} failure can stop it")),
+                Some(count) => own.ensures(&format!("tolerated {domain} failures >= {count}")),
+            }
+        }
+        let claims = cluster.survives.iter().map(|claim| &claim.value);
+        for claim in claims.filter(|claim| !claim.except.contains(&row.component)) {
+            let (domain, count) = (claim.domain, claim.count);
+            own.ensures(&match &claim.named {
+                Some(name) => format!("the claim to survive the failure of {domain} {name}"),
+                None => format!("the claim to survive {domain} failures >= {count}"),
+            });
+        }
+    }
+}
+
+/// The computed RTO is left out: it grows with the data, and the claim bounds it.
+pub(super) fn recovery(checked: &Checked<'_>, keeper: &Deployed<'_>, facts: &mut Vec<Fact>) {
+    let site = &checked.site;
+    for store in keeper.component.backs_up() {
+        let mut own = Writer::new(facts, store, Kind::Recovery);
+        own.ensures("backups");
+        if let Some(promise) = keeper.component.promises(site, store) {
+            own.ensures(&format!("RPO <= {}", promise.losing.value));
+            if promise.hosts.is_empty() {
+                own.ensures("backups outside the cluster");
+            }
+        }
+        if let Some(promise) = keeper.component.promises_after_break_in(site, store) {
+            own.ensures(&format!("RPO after a break-in <= {}", promise.losing.value));
+        }
+        let Some(claim) = Recovery::about(&checked.cluster.recovers, store, keeper.name) else {
+            continue;
+        };
+        if let Some(losing) = &claim.value.losing {
+            own.ensures(&format!("claimed RPO <= {}", losing.value));
+        }
+        if let Some(within) = &claim.value.within {
+            own.ensures(&format!("claimed RTO <= {}", within.value));
+        }
+    }
+}

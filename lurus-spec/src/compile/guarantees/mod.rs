@@ -1,0 +1,99 @@
+//! Derives the guarantees of a cluster from its checked plans. What only a product knows comes from the details of a plan.
+
+mod alerting;
+mod failures;
+mod privilege;
+mod reach;
+mod sites;
+mod warnings;
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+
+use crate::component::{Checked, Cluster, Component, Declaration, name_of};
+use crate::file_tree::{File, FileTree, TreePath, header};
+use crate::guarantees::{CLUSTER, Fact, Guarantees, NAME};
+use crate::literal::Name;
+use crate::plan::Workload;
+use crate::plan::ir::Plan;
+use crate::product::BUILT_IN;
+use crate::report::Report;
+
+/// A component in the first production plan that has it.
+struct Deployed<'a> {
+    name: &'a Name,
+    component: &'a dyn Component,
+    declaration: &'a Declaration,
+    is_application: bool,
+    plan: &'a Plan,
+}
+
+impl Deployed<'_> {
+    fn is_built_in(&self) -> bool {
+        let kind = self.component.kind();
+        BUILT_IN.iter().any(|product| product.manual.kind == kind)
+    }
+
+    fn workloads(&self) -> impl Iterator<Item = &Workload> {
+        let all = self.plan.workloads.iter();
+        all.filter(|workload| &workload.component == self.name)
+    }
+}
+
+/// `plans` are those for production, and `found` has the warnings before any is accepted.
+pub(super) fn derive(checked: &Checked<'_>, plans: &[&Plan], found: &Report) -> Guarantees {
+    let deployed = checked.components.iter().filter_map(|&component| {
+        let name = name_of(component);
+        let mut plans = plans.iter().copied();
+        Some(Deployed {
+            name,
+            component,
+            declaration: checked.declarations.get(name)?.as_ref(),
+            is_application: component.http_role().is_application,
+            plan: plans.find(|plan| plan.settings.contains_key(name))?,
+        })
+    });
+    let all: Vec<Deployed<'_>> = deployed.collect();
+    let mut facts = of_products(plans);
+    reach::of_cluster(checked.cluster, &mut facts);
+    failures::survival(checked, &all, &mut facts);
+    warnings::add(checked.cluster, found, &mut facts);
+    let is_monitored = all.iter().any(|one| one.component.collects());
+    for one in &all {
+        reach::add(one, &all, &mut facts);
+        sites::add(one, &all, &mut facts);
+        privilege::add(one, &mut facts);
+        failures::recovery(checked, one, &mut facts);
+        if is_monitored {
+            alerting::add(one, &mut facts);
+        }
+    }
+    facts.into_iter().collect()
+}
+
+/// A later target adds only what is about components that the earlier ones lack.
+fn of_products(plans: &[&Plan]) -> Vec<Fact> {
+    let mut facts = Vec::new();
+    let mut known: BTreeSet<&str> = BTreeSet::new();
+    for plan in plans {
+        for fact in &plan.details.facts {
+            let component = fact.subject().split('/').next().unwrap_or(CLUSTER);
+            if !known.contains(component) {
+                facts.push(fact.clone());
+            }
+        }
+        known.extend(plan.settings.keys().map(Name::as_str));
+    }
+    facts
+}
+
+pub(super) fn tree(cluster: &Cluster, guarantees: &Guarantees) -> FileTree {
+    let text = format!("# {}\n{guarantees}", header(&cluster.name.value));
+    let mut tree = FileTree::default();
+    TreePath::new(NAME)
+        .and_then(|path| tree.insert(path, File::text(text)))
+        .expect("the only file of a tree");
+    tree
+}

@@ -1,0 +1,89 @@
+//! What containers may do on their hosts, and which secrets they get.
+
+use std::collections::BTreeSet;
+
+use super::Deployed;
+use crate::guarantees::{Fact, Kind, Verb, Writer};
+use crate::literal::SecretName;
+use crate::plan::Workload;
+
+pub(super) fn add(one: &Deployed<'_>, facts: &mut Vec<Fact>) {
+    let mut own = Writer::new(facts, one.name, Kind::Privilege);
+    for workload in one.workloads() {
+        container(one, workload, &mut own);
+        mounts(one, workload, &mut own);
+    }
+    if one.declaration.groups.iter().any(|group| group.on_host) {
+        own.allows("a program outside any container");
+    }
+    secrets(one, &mut own);
+}
+
+fn container(one: &Deployed<'_>, workload: &Workload, own: &mut Writer<'_>) {
+    let user = workload.user.as_deref();
+    match user.and_then(|user| user.split(':').next()) {
+        Some("0" | "root") => own.allows("running as root"),
+        Some(_) if one.is_application => own.ensures("a user other than root"),
+        None if one.is_application => own.notes("its image chooses the user"),
+        Some(_) | None => {}
+    }
+    if one.is_application && workload.read_only {
+        own.ensures("a read-only root file system");
+    }
+    let container = &one.plan.details_of(workload).container;
+    for capability in container.capabilities() {
+        own.allows(&format!("capability {capability}"));
+    }
+    for group in &container.groups {
+        own.allows(&format!("supplementary group {group}"));
+    }
+    if container.allows_setuid {
+        own.allows("setuid programs");
+    }
+}
+
+fn mounts(one: &Deployed<'_>, workload: &Workload, own: &mut Writer<'_>) {
+    let container = &one.plan.details_of(workload).container;
+    for mount in &workload.host_paths {
+        own.allows(&format!("reading host path {}", mount.path));
+    }
+    for mount in &container.host_mounts {
+        let path = &mount.source;
+        // A read-only mount does not restrict a socket.
+        if path.as_str().ends_with(".sock") {
+            own.allows(&format!("using host socket {path}"));
+            continue;
+        }
+        own.allows(&format!("reading host path {path}"));
+        if mount.is_writable {
+            own.allows(&format!("writing host path {path}"));
+        }
+    }
+    for volume in &workload.shared_volumes {
+        let Some(owner) = one.plan.workload(&volume.group) else {
+            continue;
+        };
+        let owner = &owner.component;
+        if owner == one.name || one.component.backs_up().contains(&owner) {
+            continue;
+        }
+        own.allows(&format!("reading volume {} of {owner}", volume.name));
+        if !container.read_only_shares.contains(&volume.mount) {
+            own.allows(&format!("writing volume {} of {owner}", volume.name));
+        }
+    }
+}
+
+fn secrets(one: &Deployed<'_>, own: &mut Writer<'_>) {
+    let held = one.workloads().flat_map(Workload::secrets);
+    let held: BTreeSet<&SecretName> = held.map(|(name, _)| name).collect();
+    for secret in &one.plan.secrets {
+        if &secret.owner != one.name && !held.contains(&secret.name) {
+            continue;
+        }
+        // Products exchange secrets to do their job, as a store does with its backups.
+        let is_wiring = &secret.owner != one.name && !one.is_application && one.is_built_in();
+        let verb = if is_wiring { Verb::Notes } else { Verb::Holds };
+        own.add(verb, &format!("secret {}", secret.name), "");
+    }
+}

@@ -1,0 +1,142 @@
+//! Who can connect to which port, with which login and encryption.
+
+use super::Deployed;
+use crate::component::{Cluster, Endpoint, EndpointRef, Served, Transport};
+use crate::guarantees::{CLUSTER, Fact, HOST, Kind, Verb, Writer, source};
+use crate::model::public::public_addresses;
+use crate::plan::{Ingress, Outside};
+
+pub(super) fn of_cluster(cluster: &Cluster, facts: &mut Vec<Fact>) {
+    let mut own = Writer::new(facts, CLUSTER, Kind::Reach);
+    if cluster.operators.is_empty() {
+        own.allows("SSH from anyone");
+    }
+    for network in &cluster.operators {
+        own.allows(&format!("SSH from {}", source(network.value)));
+        if network.value.prefix() == 0 {
+            own.allows("the operators' ports from anyone");
+        }
+    }
+    for network in &cluster.trusted {
+        own.allows(&format!("plaintext on network {}", network.value.name()));
+    }
+    for network in &cluster.inventory.statements.trusts_public {
+        let name = network.value.name();
+        own.allows(&format!("plaintext between public addresses of {name}"));
+    }
+    for (target, namespace) in &cluster.monitors {
+        own.allows(&format!("scraping by {namespace} on {}", target.value));
+    }
+    for component in &cluster.without_tls {
+        Writer::new(facts, &component.value, Kind::Reach).allows("plaintext to its stores");
+    }
+    for host in cluster.inventory.hosts() {
+        let mut own = Writer::new(facts, format!("{HOST}{}", host.name), Kind::Reach);
+        own.notes(&format!("SSH port = {}", host.ssh_port()));
+        if !public_addresses(&cluster.inventory, &host.name).is_empty() {
+            own.allows("a public address");
+        }
+        for open in &host.open_ports {
+            let (port, protocol) = (open.value.port, open.value.protocol());
+            own.allows(&format!("port {port}/{protocol} from anyone"));
+        }
+    }
+}
+
+pub(super) fn add(one: &Deployed<'_>, all: &[Deployed<'_>], facts: &mut Vec<Fact>) {
+    let mut own = Writer::new(facts, one.name, Kind::Reach);
+    protections(one, &mut own);
+    connections(one, all, &mut own);
+    for workload in one.workloads() {
+        let openings = one.plan.ingress.iter();
+        for opening in openings.filter(|opening| opening.group == workload.name) {
+            opened(one, all, opening, &mut own);
+        }
+        if !one.plan.operators.is_empty() {
+            for port in &workload.published {
+                own.notes(&format!("operators reach port {port}"));
+            }
+        }
+    }
+}
+
+fn protections(one: &Deployed<'_>, own: &mut Writer<'_>) {
+    let encryption = one.plan.encryption(one.name);
+    if encryption.is_used() {
+        own.ensures("TLS");
+    }
+    if !encryption.allows_plain() {
+        own.ensures("that plaintext is refused");
+    }
+    for endpoint in &one.declaration.endpoints {
+        if endpoint.login.is_some() {
+            own.ensures(&format!("a password for {}", endpoint.protocol));
+        }
+        for login in endpoint.login.iter().chain(&endpoint.logins) {
+            own.notes(&format!(
+                "user {} has secret {}",
+                login.user, login.password
+            ));
+        }
+        if let Served::Outside(remote) = &endpoint.served {
+            own.notes(&format!("outside server {remote}"));
+            if !matches!(endpoint.transport, Transport::Plain) {
+                own.ensures("TLS");
+            }
+            if matches!(endpoint.transport, Transport::Verified { .. }) {
+                own.ensures("a verified certificate");
+            }
+        }
+    }
+}
+
+/// They stand with the client, so that a new service adds lines at one place only.
+fn connections(one: &Deployed<'_>, all: &[Deployed<'_>], own: &mut Writer<'_>) {
+    for need in &one.declaration.needs {
+        let Some((server, endpoint)) = find(all, &need.endpoint) else {
+            continue;
+        };
+        let text = format!("connections to {}", need.endpoint);
+        let is_store = server.workloads().any(|it| !it.volumes.is_empty());
+        // With a password, the secret is what weakens.
+        if one.is_application && is_store && !server.is_application && endpoint.login.is_none() {
+            own.add(Verb::Allows, &text, "no password");
+        } else if server.name != one.name {
+            own.notes(&text);
+        }
+    }
+}
+
+fn opened(one: &Deployed<'_>, all: &[Deployed<'_>], opening: &Ingress, own: &mut Writer<'_>) {
+    let Ingress { group, port, from } = opening;
+    let mut fronts = one.declaration.fronts.iter();
+    let endpoint = match fronts.find(|front| &front.group == group && &front.port == port) {
+        Some(front) => find(all, &front.endpoint).map(|(_, endpoint)| endpoint),
+        None => one.declaration.endpoints.iter().find(|endpoint| {
+            endpoint.group() == Some((group, port)) || endpoint.plain_port.as_ref() == Some(port)
+        }),
+    };
+    let from = match from {
+        Outside::Anyone => "anyone".to_owned(),
+        Outside::Network(network) => source(*network),
+    };
+    let first = one.plan.workload(group).and_then(|it| it.members.first());
+    let number = first.and_then(|member| member.port(port));
+    let number = number.map_or_else(String::new, |number| number.to_string());
+    let (what, login) = match endpoint.filter(|_| !one.is_application) {
+        // The port of a store changes its name with TLS.
+        Some(endpoint) if endpoint.login.is_some() => (endpoint.protocol.to_owned(), ", password"),
+        Some(_) => (format!("port {port}"), ", no known password"),
+        None => (format!("port {port}"), ""),
+    };
+    let text = format!("{what} from {from}");
+    own.add(Verb::Allows, &text, &format!("{number}{login}"));
+}
+
+fn find<'a>(
+    all: &'a [Deployed<'a>],
+    wanted: &EndpointRef,
+) -> Option<(&'a Deployed<'a>, &'a Endpoint)> {
+    let server = all.iter().find(|one| *one.name == wanted.component)?;
+    Some((server, server.declaration.endpoint(&wanted.endpoint)?))
+}

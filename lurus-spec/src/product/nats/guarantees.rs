@@ -1,0 +1,41 @@
+//! How durable messages are, and how long streams keep them.
+
+use super::Nats;
+use super::asset::{Asset, Expiry};
+use crate::guarantees::{Kind, Writer};
+use crate::literal::Duration;
+use crate::plan::Details;
+
+pub(super) fn describe(nats: &Nats, details: &mut Details) {
+    let name = &nats.meta.name.value;
+    let sync = nats.sync_interval_or_default().value.forgets();
+    let sync = sync.unwrap_or(Duration::secs(0));
+    let mut own = details.about(name, Kind::Durability);
+    own.ensures(&format!("fsync after <= {sync}"));
+    for stream in nats.streams.iter().map(|set| &set.value) {
+        let asset = stream.asset();
+        let mut own = details.about(format!("{name}/{}", asset.stream), Kind::Durability);
+        limits(&asset, stream.expiry, &mut own);
+        if !stream.is_queue() {
+            own.ensures("that consumed messages stay");
+        }
+    }
+    for bucket in nats.buckets.iter().map(|set| &set.value) {
+        let asset = bucket.asset();
+        let mut own = details.about(format!("{name}/{}", asset.stream), Kind::Durability);
+        limits(&asset, bucket.expiry, &mut own);
+        own.ensures(&format!("history >= {}", bucket.history.unwrap_or(1)));
+    }
+}
+
+fn limits(asset: &Asset, expiry: Option<Expiry>, own: &mut Writer<'_>) {
+    own.ensures(&format!("replicas >= {}", asset.replicas));
+    own.ensures(&format!("size limit >= {}", asset.size()));
+    match expiry.and_then(Expiry::limit) {
+        Some(age) => own.ensures(&format!("age limit >= {age}")),
+        None => own.ensures("age limit >= unlimited"),
+    }
+    if asset.refuses_when_full {
+        own.ensures("that nothing is dropped when it is full");
+    }
+}

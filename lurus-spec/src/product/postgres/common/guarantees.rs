@@ -1,0 +1,88 @@
+//! How durable commits are, and what each role may do.
+
+use super::{Contents, Server, SqlName};
+use crate::guarantees::{Kind, Writer};
+use crate::plan::Details;
+
+/// `members` is the size of one group of a primary and its standbys.
+pub(in crate::product) fn describe(
+    server: &Server<'_>,
+    members: usize,
+    is_strict: bool,
+    details: &mut Details,
+) {
+    let value = |name: &str| {
+        let mut all = server.parameters.iter().map(|set| &set.value);
+        let found = all.rfind(|parameter| parameter.name.as_str().eq_ignore_ascii_case(name));
+        found.map_or_else(String::new, |it| it.value.to_string().to_lowercase())
+    };
+    // PostgreSQL takes any unambiguous prefix of a Boolean.
+    let is_off =
+        |name: &str| value(name).starts_with(['f', 'n', '0']) || value(name).starts_with("of");
+    let mut own = details.about(&server.contents.meta.name.value, Kind::Durability);
+    for name in ["fsync", "full_page_writes", "synchronous_commit"] {
+        if !is_off(name) {
+            own.ensures(name);
+        }
+    }
+    if members > 1 {
+        own.ensures(&format!("standbys >= {}", members - 1));
+        let waits = !is_off("synchronous_commit") && value("synchronous_commit") != "local";
+        if server.synchronous && waits {
+            own.ensures("synchronous replication");
+            if is_strict {
+                own.ensures("that writes stop without a synchronous standby");
+            }
+        }
+    }
+    grants(&server.contents, details);
+}
+
+fn grants(contents: &Contents<'_>, details: &mut Details) {
+    let server = &contents.meta.name.value;
+    let grant = |role: &mut Writer<'_>, rights: &[&str], database: &SqlName| {
+        for right in rights {
+            role.holds(&format!(
+                "{right} access to database {database} of {server}"
+            ));
+        }
+    };
+    for database in contents.databases.iter().map(|set| &set.value) {
+        let owner = format!("{server}/{}", contents.owner(database));
+        let mut role = details.about(owner, Kind::Privilege);
+        grant(&mut role, &["read", "write", "owner"], &database.name);
+    }
+    for user in contents.users.iter().map(|set| &set.value) {
+        let mut role = details.about(format!("{server}/{}", user.name), Kind::Privilege);
+        match user.is_group {
+            true => role.ensures("that it cannot log in"),
+            false => role.notes("it can log in"),
+        }
+        for database in &user.reads {
+            grant(&mut role, &["read"], &database.value);
+        }
+        for database in &user.writes {
+            grant(&mut role, &["read", "write"], &database.value);
+        }
+        for right in &user.schemas {
+            let (schema, database) = (&right.schema, &right.database.value);
+            role.allows(&format!("reading schema {schema} of {database}"));
+            if right.writes {
+                role.allows(&format!("writing schema {schema} of {database}"));
+            }
+        }
+        let groups = user.member_of.iter().map(|set| set.value.to_string());
+        for group in groups.chain(user.predefined.iter().map(ToString::to_string)) {
+            role.allows(&format!("the rights of {group}"));
+        }
+        if user.replicates {
+            role.allows("replication");
+        }
+        if user.creates_databases {
+            role.allows("creating databases");
+        }
+        if let Some(day) = &user.until {
+            role.ensures(&format!("expiry date <= {}", day.as_str().replace('-', "")));
+        }
+    }
+}

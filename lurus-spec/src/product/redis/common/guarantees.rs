@@ -1,0 +1,31 @@
+//! How durable keys are.
+
+use super::{AppendSync, Eviction};
+use crate::guarantees::Kind;
+use crate::literal::Name;
+use crate::model::Setting;
+use crate::plan::Details;
+
+pub(in crate::product) fn describe(
+    name: &Name,
+    append_sync: Option<&Setting<AppendSync>>,
+    policy: Option<&Setting<Eviction>>,
+    details: &mut Details,
+) {
+    let mut own = details.about(name, Kind::Durability);
+    own.ensures("an append-only file");
+    own.ensures(match AppendSync::flushes(append_sync) {
+        true => "fsync after <= 0ms",
+        false => "fsync after <= 1s",
+    });
+    let policy = policy.map_or(Eviction::NoEviction, |set| set.value);
+    if matches!(policy, Eviction::NoEviction) {
+        own.ensures("that keys with a TTL are not evicted");
+    }
+    if !matches!(
+        policy,
+        Eviction::AllKeysLru | Eviction::AllKeysLfu | Eviction::AllKeysRandom
+    ) {
+        own.ensures("that keys without a TTL are not evicted");
+    }
+}
