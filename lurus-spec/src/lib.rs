@@ -110,9 +110,13 @@ pub mod __private {
     pub use crate::plan::past_server::PastServer;
     pub use crate::plan::removal_guard::RemovalGuard;
     pub use crate::plan::temporary_login::TemporaryLogin;
+    pub use crate::product::dangers::{
+        has_spare_members, is_disposable, is_fixed_key, manual_steps,
+    };
     pub use crate::product::text::hidden::without_secrets;
     pub use crate::record::complete::{LURUS_VERSION, leaf_changes};
     pub use crate::record::resized::recorded;
+    pub use crate::record::supposed::{current_values, supposed_changes};
     pub use crate::targets::compose::programs::LINKED_CONFIG;
     pub use crate::targets::hosts::differences::NEEDS_REBOOT;
     pub use crate::targets::hosts::journal::journal_tag;

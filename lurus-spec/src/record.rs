@@ -15,6 +15,7 @@ mod moved;
 mod order;
 mod renamed;
 pub(crate) mod resized;
+pub(crate) mod supposed;
 mod unused;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | observe | [`observe`], [`roles`] | what runs on described and former hosts; who leads among the members that restart |
 //! | plan | [`change`], [`plan`] | what has to change, and the stages that do it. Neither asks a host |
-//! | check | [`check`], [`safety`] | a refusal, or notes on outages |
+//! | check | [`dangers`], [`check`], [`safety`] | a refusal, or notes on outages |
 //! | run | [`Session`] | |
 //!
 //! What the hosts run is read from them and not from the last commit: they may be behind it, and not all equally. Steps may be repeated, so
@@ -15,6 +15,7 @@ mod certificates;
 mod change;
 mod check;
 mod compare;
+mod dangers;
 mod departures;
 mod encryption;
 mod exposure;
@@ -126,6 +127,7 @@ impl Rollout<'_> {
         self.check_commits(options, hosts)?;
         self.check_hosts(&observed, options)?;
         self.warn_of_hosts(options.on, hosts);
+        print(&self.check_dangers(options, &observed)?)?;
         let passes = self.plan_passes(options, hosts)?;
         if passes.is_empty() {
             return self.apply(options, &observed);

@@ -23,6 +23,7 @@ pub mod service;
 pub mod vip;
 
 mod balancer;
+pub(crate) mod dangers;
 mod edge;
 mod exposed;
 mod hidden;

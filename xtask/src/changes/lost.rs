@@ -2,14 +2,15 @@
 //! members that come or go, and a danger for all other data that would no longer be found. This module must not depend on any
 //! product.
 
+use lurus_spec::__private::{has_spare_members, is_disposable, recorded};
 use lurus_spec::ir::Compiled;
 use lurus_spec::plan::Workload;
-use lurus_spec::record::Record;
+use lurus_spec::record::{Record, Subject};
 use lurus_spec::targets::{Kept, Target};
 
 use super::effect::{Line, Severity};
 use super::relocated::{Transport, is_routine, relocations, transport};
-use super::resized::resized;
+use super::resized::{number, resized};
 use crate::sync::FileDiff;
 use lurus_spec::ir::Plan;
 use lurus_spec::plan::{Cost, Platform as _, Steps};
@@ -53,6 +54,22 @@ fn moves(plan: &Plan, record: &Record, now: &Record, before: &mut Kept, after: &
     lines.collect()
 }
 
+/// Whether nothing is lost with the volumes of a member of the earlier description.
+fn is_dispensable(plan: &Plan, record: &Record, member: &str) -> bool {
+    record.subjects().any(|subject| {
+        let Subject::Component(name) = subject else {
+            return false;
+        };
+        let kind = recorded(record, subject, "").concat();
+        let is_surplus = |group: &Workload| {
+            group.name.as_str() == name
+                && number(group, member).is_some_and(|number| number > group.members.len())
+        };
+        is_disposable(&kind, name, member)
+            || has_spare_members(&kind) && plan.workloads.iter().any(is_surplus)
+    })
+}
+
 /// The steps for members that come or go, and the data that would no longer be found, according to the target's own files.
 pub(super) fn lost(
     target: &dyn Target,
@@ -75,6 +92,12 @@ pub(super) fn lost(
         all
     };
     let (mut before, after) = (kept(|diff| &diff.before), kept(|diff| &diff.after));
+    // A member's first volume replaces none.
+    let Kept {
+        members, volumes, ..
+    } = &before;
+    let mut stateful = members.clone();
+    stateful.retain(|member| volumes.values().any(|users| users.contains(member)));
     let lines = earlier.and_then(|(record, compiled)| {
         let plan = compiled.plans.get(target.name())?;
         // Stacks of the development target share volumes, and the file of the owner may be unchanged.
@@ -91,9 +114,15 @@ pub(super) fn lost(
         if target.name() == Hosts.name() && !before.volumes.is_empty() {
             lines.extend(moves(plan, record, &compiled.record, &mut before, &after));
         }
+        before.volumes.retain(|volume, users| {
+            after.volumes.contains_key(volume)
+                || users.is_empty()
+                || !users.iter().all(|user| is_dispensable(plan, record, user))
+        });
         Some(lines)
     });
     let mut lines = lines.unwrap_or_default();
+    before.members = stateful;
     let lost = before.lost(&after).into_iter();
     lines.extend(lost.map(|text| Line::new(Severity::Danger, text)));
     lines

@@ -91,7 +91,7 @@ impl Objects {
     /// The steps that need a person.
     pub(crate) fn by_hand(&self, impact: &Impact) -> Vec<String> {
         let lines = self.lines(Some(impact)).into_iter();
-        let lines = lines.filter(|line| line.by_hand || line.severity == Severity::Danger);
+        let lines = lines.filter(|line| line.by_hand);
         lines.map(|line| line.text).collect()
     }
 

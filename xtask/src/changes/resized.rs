@@ -76,7 +76,7 @@ fn numbers(workload: &Workload, these: &Kept, others: &Kept) -> BTreeMap<String,
 }
 
 /// The number of a member, from its name: `store-3`, or `data-store-3` where the name is that of its claim.
-fn number(workload: &Workload, user: &str) -> Option<usize> {
+pub(super) fn number(workload: &Workload, user: &str) -> Option<usize> {
     let volumes = workload.volumes.iter();
     let claims = volumes.filter_map(|volume| user.strip_prefix(volume.name)?.strip_prefix('-'));
     let mut names = claims.chain([user]);

@@ -1,5 +1,6 @@
 //! `gen`: compiles every cluster of `spec/` and writes its files under `generated/`, all or nothing.
 
+mod allow;
 mod untouched;
 
 use std::collections::BTreeSet;
@@ -8,10 +9,10 @@ use std::time::Instant;
 use anstyle::Style;
 use clap::Args;
 use lurus_spec::file_tree::{FileTree, TreePath};
-use lurus_spec::report::{Diagnostic, nearest};
+use lurus_spec::report::nearest;
 
 use self::untouched::never_ran;
-use crate::changes::danger::{allow, dangers};
+use crate::changes::danger::{Consents, Endangered, Term, allow, endangered};
 use crate::changes::renamed::{Renamed, follow};
 use crate::description::{self, Description, Warnings};
 use crate::outcome::{Failure, Verdict};
@@ -29,7 +30,9 @@ Examples:
   cargo xtask gen --allow-danger=shop  also write changes that lose data of shop; read `cargo xtask diff` first
 
 gen writes nothing unless every check passes. It also refuses changes that would lose, empty or split the data of a cluster
-that was written before, for example another name for a volume. Files that gen did not write are kept.")]
+that was written before, for example another name for a volume. Files that gen did not write are kept.
+
+--allow-danger records each such change in consent/. Commit that folder too: rollout refuses a danger that it does not have.")]
 pub(crate) struct Arguments {
     /// Compile only this cluster, and leave the files of the others as they are
     #[arg(long, value_name = "NAME")]
@@ -48,6 +51,12 @@ pub(crate) struct Arguments {
         conflicts_with = "check"
     )]
     allow_danger: Option<Vec<String>>,
+    /// Why the danger is acceptable; reviewers and the rollout's plan see it
+    #[arg(long, value_name = "TEXT", requires = "allow_danger")]
+    reason: Option<String>,
+    /// Allow only this change, whose files are already written; copy it from rollout's refusal. May be repeated
+    #[arg(long, value_name = "CHANGE", requires = "allow_danger")]
+    change: Vec<Term>,
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
@@ -63,19 +72,23 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     })?;
     let tree = description.tree();
     let allowed = arguments.allow_danger.as_deref();
+    let allowed = allowed.filter(|_| arguments.change.is_empty());
+    let named = allow::cluster_of_changes(&description, arguments)?;
+    let consents = Consents::read(&workspace.generated)?;
     let check = arguments.check;
     let (known, renamed) = match check {
-        true => (Known::Safe, Vec::new()),
+        true => (Known::Safe(Vec::new()), Vec::new()),
         false => foresee(workspace, &description, &tree, allowed)?,
     };
     let mode = if check { Mode::Check } else { Mode::Write };
+    let mut endangered = Vec::new();
     let outcome = match known {
         Known::Fresh => {
             make_mounts_readable(&workspace.generated)?;
             Outcome::Fresh
         }
         Known::Danger(dangers) => {
-            let clusters = dangers.iter().map(|(cluster, _)| cluster.as_str());
+            let clusters = dangers.iter().map(|own| own.cluster.as_str());
             let allowed = allowed.unwrap_or_default().iter().map(String::as_str);
             let clusters: BTreeSet<&str> = clusters.chain(allowed).collect();
             let generated = workspace.shown(&workspace.generated);
@@ -83,12 +96,20 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             if clusters.len() > 1 {
                 text += &format!("; to allow all these changes:\n  {}", allow(clusters));
             }
-            workspace.draw(&dangers.into_iter().map(|(_, finding)| finding).collect());
+            workspace.draw(&dangers.into_iter().map(|own| own.finding).collect());
             print(&(text + "\n"))?;
             return Ok(Verdict::Findings);
         }
-        Known::Safe => sync(&tree, &workspace.generated, &description.scope, mode)?,
+        Known::Safe(allowed) => {
+            endangered = allowed;
+            sync(&tree, &workspace.generated, &description.scope, mode)?
+        }
     };
+    let mut consent = String::new();
+    if !check {
+        consent += &allow::withdraw(workspace, &description, &consents)?;
+        consent += &allow::record(workspace, arguments, &endangered, named)?;
+    }
     for renamed in renamed.iter().filter(|renamed| renamed.is_kept) {
         let (from, to, known_as) = (&renamed.from, &renamed.to, &renamed.known_as);
         let moved = Lock::exclusive(&workspace.generated)?.bring_along(from, to)?;
@@ -126,6 +147,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             )
         }
     })?;
+    print(&consent)?;
     Ok(Verdict::fine_if(!is_stale))
 }
 
@@ -133,14 +155,14 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
 enum Known {
     /// Nothing would change.
     Fresh,
-    /// All data would be kept.
-    Safe,
+    /// All data would be kept, except that of these clusters, which are allowed.
+    Safe(Vec<Endangered>),
     /// Data of these clusters would be in danger.
-    Danger(Vec<(String, Diagnostic)>),
+    Danger(Vec<Endangered>),
 }
 
 /// Finds out what writing the files would do to data, and which clusters were renamed. Dangers to the data of `allowed`
-/// clusters are not reported; an empty list allows all clusters.
+/// clusters are not refused; an empty list allows all clusters. Earlier consents do not count: they were given for other data.
 fn foresee(
     workspace: &Workspace,
     description: &Description,
@@ -174,15 +196,15 @@ fn foresee(
         return Ok((Known::Fresh, renamed));
     }
     // Files that are in the way are reported when the new files are written.
-    if of_all || !comparison.changes.in_the_way.is_empty() {
-        return Ok((Known::Safe, renamed));
+    if !comparison.changes.in_the_way.is_empty() {
+        return Ok((Known::Safe(Vec::new()), renamed));
     }
-    let mut dangers = dangers(description, tree, &comparison, &renamed);
-    dangers.retain(|(cluster, _)| {
-        !allowed.contains(cluster) && !never_ran(&workspace.generated.join(cluster))
-    });
+    let all = endangered(description, tree, &comparison, &renamed).into_iter();
+    let (allowed, mut dangers): (Vec<_>, Vec<_>) =
+        all.partition(|own| of_all || allowed.contains(&own.cluster));
+    dangers.retain(|own| !never_ran(&workspace.generated.join(&own.cluster)));
     let known = match dangers.is_empty() {
-        true => Known::Safe,
+        true => Known::Safe(allowed),
         false => Known::Danger(dangers),
     };
     Ok((known, renamed))

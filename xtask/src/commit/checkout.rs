@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-use camino::Utf8PathBuf;
+use camino::{Utf8Path, Utf8PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::{Git, uncommitted};
@@ -67,6 +67,11 @@ impl Checkout {
         };
         checkout.head = checkout.read_head();
         checkout
+    }
+
+    /// The generated files in the work tree.
+    pub(crate) fn generated(&self) -> &Utf8Path {
+        &self.generated
     }
 
     fn read_head(&self) -> Option<Revision> {

@@ -18,7 +18,6 @@ use super::lists::ListChange;
 use super::observe::Observed;
 use super::steps::FactsByHost;
 use super::{Rollout, certificates, former, outage, refuse};
-use crate::changes::danger::dangers;
 use crate::changes::relocated::relocations;
 use crate::changes::{
     Action, Round, Stale, by_hand, by_program, compose_files, forced_restarts, order,
@@ -161,14 +160,6 @@ impl Rollout<'_> {
 
     fn must_be_automatic(&self, comparison: &Comparison, anyway: bool) -> Result<(), Failure> {
         let tree = self.description.tree();
-        let lost = dangers(self.description, &tree, comparison, &[]);
-        if !lost.is_empty() {
-            self.workspace
-                .draw(&lost.into_iter().map(|(_, finding)| finding).collect());
-            return Err(Failure::Machine(
-                "the hosts have data that the new files would lose, so this change is only made by hand: `cargo xtask diff --base` with the commit that they run shows its steps".to_owned(),
-            ));
-        }
         let compose = compose_files(self.description, &tree, comparison);
         let steps = Vec::from_iter(by_hand(
             self.description,

@@ -30,7 +30,7 @@ use crate::deploy::watch::{Alerts, leaders};
 use crate::drift;
 use crate::outcome::Failure;
 use crate::remote::each;
-use crate::terminal::{WARNING, eprint};
+use crate::terminal::{WARNING, eprint, print};
 
 impl Rollout<'_> {
     /// Makes sure that `kubectl` reaches the Kubernetes of these hosts, if they have one. Returns how far its pods are encrypted.
@@ -134,7 +134,9 @@ impl Rollout<'_> {
         };
         let mut found = survey.refused.clone();
         if !self.pass.moves() {
-            found.extend(guards::of_data(self.compiled, self.plan, &survey));
+            let dangers = guards::dangers(self.compiled, self.plan, &survey);
+            print(&self.must_be_allowed(options, dangers)?)?;
+            found.extend(guards::of_data(self.plan, &survey));
         }
         if !survey.other_values.is_empty() {
             found.push(format!(

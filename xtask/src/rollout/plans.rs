@@ -193,16 +193,16 @@ impl<'d> Commit<'d> {
             pass: &Pass::default(),
         };
         rollout.check_members(observed)?;
+        let dangers = rollout.check_dangers(&options, observed)?;
+        let mut summary = Vec::from_iter(dangers.lines().map(str::to_owned));
         let missing = rollout.missing_hosts();
         rollout.without = &missing;
         let passes = rollout.plan_passes(&options, hosts).unwrap();
         rollout.pass = passes.last().unwrap_or(rollout.pass);
         let ordered = rollout.order_components(&options, hosts).unwrap();
         rollout.plan = &ordered;
-        Ok((
-            rollout.summary(&options, hosts)?,
-            rollout.change_hosts(&options, observed)?,
-        ))
+        summary.extend(rollout.summary(&options, hosts)?);
+        Ok((summary, rollout.change_hosts(&options, observed)?))
     }
 }
 

@@ -43,6 +43,8 @@ impl Place {
         let arguments = Arguments {
             cluster: None,
             check: false,
+            reason: None,
+            change: Vec::new(),
             allow_danger: allowed.map(|names| names.iter().map(ToString::to_string).collect()),
         };
         run(&self.workspace(clusters), &arguments).unwrap()
@@ -56,7 +58,7 @@ impl Place {
         let Known::Danger(dangers) = foreseen.0 else {
             return String::new();
         };
-        let report = dangers.into_iter().map(|(_, finding)| finding).collect();
+        let report = dangers.into_iter().map(|own| own.finding).collect();
         lurus_spec::report::render(&report, &|_| None, Style::Plain)
     }
 

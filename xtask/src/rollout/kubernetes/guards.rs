@@ -12,6 +12,7 @@ use lurus_spec::targets::k3s::{K3s, Node};
 
 use super::cluster::Cluster;
 use crate::changes::Objects;
+use crate::changes::danger::{Danger, of_image, of_step};
 use crate::drift::Survey;
 use crate::rollout::facts::HostFacts;
 
@@ -101,27 +102,31 @@ fn removal(host: &str, is_server: bool) -> String {
 }
 
 /// What the manifests would do to data that Kubernetes has.
-pub(super) fn of_data(compiled: &Compiled, plan: &Plan, survey: &Survey) -> Vec<String> {
-    let mut found = BTreeSet::new();
+pub(super) fn dangers(compiled: &Compiled, plan: &Plan, survey: &Survey) -> Vec<Danger> {
+    let mut found = Vec::new();
     for group in &plan.workloads {
         let pods = survey.of("Pod", group.name.as_str());
         let running = pods.filter_map(|pod| pod["spec"]["containers"][0]["image"].as_str());
-        let described = group.image.to_string();
-        for running in running.filter(|_| !group.volumes.is_empty()) {
-            let pins = plan.inventory.images().iter();
-            let mut pins = pins.filter(|pin| pin.image.repository() == group.image.repository());
-            let upgrade = pins.find_map(|pin| {
-                let record = &compiled.record;
-                record.too_far(pin.name.as_str(), running, &described)
-            });
-            found.extend(upgrade.map(|upgrade| {
-                format!(
-                    "{} runs {running}, and cannot go to {described}: {}",
-                    group.name, upgrade.instead
-                )
-            }));
-        }
+        found.extend(running.flat_map(|running| of_image(compiled, plan, group, running)));
     }
+    let place = format!("{}/k3s", compiled.name);
+    for (manifest, versions) in &survey.changes {
+        let path = TreePath::new(&format!("{place}/{manifest}"));
+        let file = path.ok().and_then(|path| compiled.tree.get(&path));
+        let steps = file.map(|file| Objects::between(versions).dangers(&file.impact));
+        found.extend(
+            steps
+                .iter()
+                .flatten()
+                .map(|step| of_step(compiled, &place, step)),
+        );
+    }
+    found
+}
+
+/// The stores that are not described. Applying manifests would leave them running.
+pub(super) fn of_data(plan: &Plan, survey: &Survey) -> Vec<String> {
+    let mut found = BTreeSet::new();
     for set in &survey.there {
         let name = set["metadata"]["name"].as_str().unwrap_or_default();
         let mut groups = plan.workloads.iter();
@@ -134,14 +139,6 @@ pub(super) fn of_data(compiled: &Compiled, plan: &Plan, survey: &Survey) -> Vec<
                 plan.identity().project()
             ));
         }
-    }
-    for (manifest, versions) in &survey.changes {
-        let path = TreePath::new(&format!("{}/k3s/{manifest}", compiled.name));
-        let file = path.ok().and_then(|path| compiled.tree.get(&path));
-        let dangers = file.map(|file| Objects::between(versions).dangers(&file.impact));
-        found.extend(dangers.into_iter().flatten().map(|danger| {
-            format!("{danger}; that endangers data, so it is only done by hand, as `cargo xtask diff` says")
-        }));
     }
     found.into_iter().collect()
 }

@@ -5,7 +5,7 @@ use lurus_spec::targets::hosts::Hosts;
 
 use super::orders;
 use crate::changes::compose_files;
-use crate::changes::danger::dangers;
+use crate::changes::danger::endangered;
 use crate::description::Description;
 use crate::sync::{Before, Scope};
 
@@ -166,7 +166,7 @@ fn a_change_of_encryption_is_left_to_a_rollout() {
     let comparison = Before::committed(files)
         .compared(&tree, &after.scope)
         .unwrap();
-    assert!(dangers(&after, &tree, &comparison, &[]).is_empty());
+    assert!(endangered(&after, &tree, &comparison, &[]).is_empty());
     let order = orders(
         &after,
         &compose_files(&after, &tree, &comparison),

@@ -244,18 +244,18 @@ fn what_nodes_would_not_survive_is_refused() {
 fn what_data_would_not_survive_is_refused() {
     let site = Site::started();
     let mut survey = running(site.plan());
-    assert_eq!(
-        guards::of_data(&site.compiled, site.plan(), &survey),
-        [""; 0]
-    );
+    assert_eq!(guards::of_data(site.plan(), &survey), [""; 0]);
     object(&mut survey, "Pod", "redis-2")["spec"]["containers"][0]["image"] = json!("redis:99.0");
     survey.there.push(json!({
         "metadata": {"name": "orders", "labels": {"app.kubernetes.io/managed-by": "lurus"}},
         "spec": {"volumeClaimTemplates": [{}]},
     }));
-    let found = guards::of_data(&site.compiled, site.plan(), &survey);
+    let found = guards::of_data(site.plan(), &survey);
     assert!(found[0].starts_with("orders has data"), "{found:?}");
-    assert!(found[1].starts_with("redis runs redis:99.0"), "{found:?}");
+    let found = guards::dangers(&site.compiled, site.plan(), &survey);
+    assert_eq!(found.len(), 1, "{found:?}");
+    assert!(found[0].text.starts_with("image redis redis:99.0 → "));
+    assert!(found[0].obstacle.is_some());
 }
 
 #[test]

@@ -1,0 +1,42 @@
+//! Compares two values of one setting, neither of which has to be the described one.
+
+use super::{Change, Record, Said, Subject};
+
+/// What would change if an option of `record` went from one value to the other. An empty value means that it is not set.
+pub fn supposed_changes(
+    record: &Record,
+    subject: &Subject,
+    option: &str,
+    values: [&str; 2],
+) -> Vec<Change> {
+    let key = record.key(subject, option);
+    let described = record.said.get(&key).and_then(|said| said.first());
+    let [before, after] = values.map(|value| {
+        let mut supposed = record.clone();
+        supposed.said.remove(&key);
+        if !value.is_empty() && record.defaults.get(&key) != Some(&value) {
+            supposed.say(subject.clone(), &key.1, value.to_owned(), None);
+        }
+        for Said { cost, .. } in supposed.said.get_mut(&key).into_iter().flatten() {
+            *cost = described.and_then(|said| said.cost);
+        }
+        supposed
+    });
+    before.changes(&after)
+}
+
+/// The values of an option, by the name that a [`Change`] has for it.
+pub fn current_values<'r>(record: &'r Record, subject: &Subject, option: &str) -> Vec<&'r str> {
+    super::resized::recorded(record, subject, &record.key(subject, option).1)
+}
+
+impl Record {
+    /// A renamed option is recorded under its former name.
+    fn key(&self, subject: &Subject, option: &str) -> (Subject, String) {
+        let mut names = self.current_names.iter();
+        match names.find(|(key, now)| key.0 == *subject && **now == option) {
+            Some((key, _)) => key.clone(),
+            None => (subject.clone(), option.to_owned()),
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! Records what `--allow-danger` allows, and withdraws consents whose changes were undone. Both return the text to print.
+
+use std::collections::BTreeSet;
+
+use fs_err as fs;
+use lurus_spec::ir::Compiled;
+
+use super::{Arguments, section};
+use crate::changes::danger::{Consents, Endangered};
+use crate::description::Description;
+use crate::outcome::Failure;
+use crate::terminal::{GOOD, WARNING};
+use crate::workspace::Workspace;
+
+/// The cluster that `--change` is about; `None` without that option.
+pub(super) fn cluster_of_changes<'d>(
+    description: &'d Description,
+    arguments: &Arguments,
+) -> Result<Option<&'d Compiled>, Failure> {
+    if arguments.change.is_empty() {
+        return Ok(None);
+    }
+    let names = arguments.allow_danger.as_deref().unwrap_or_default();
+    let mut all = description.compiled.iter();
+    match all.find(|compiled| names == [compiled.name.as_str()]) {
+        Some(compiled) => Ok(Some(compiled)),
+        None => Err(Failure::Usage(
+            "`--change` needs the name of one cluster of spec/: `--allow-danger=NAME`".to_owned(),
+        )),
+    }
+}
+
+pub(super) fn record(
+    workspace: &Workspace,
+    arguments: &Arguments,
+    endangered: &[Endangered],
+    named: Option<&Compiled>,
+) -> Result<String, Failure> {
+    let folder = Consents::folder(&workspace.generated);
+    let reason = arguments
+        .reason
+        .as_deref()
+        .filter(|text| !text.trim().is_empty());
+    let (mut files, mut allowed, mut notes) = (Vec::new(), Vec::new(), BTreeSet::new());
+    for own in endangered {
+        let mut terms = BTreeSet::new();
+        for danger in &own.dangers {
+            terms.extend(danger.terms.iter().cloned());
+            allowed.push(danger.text.clone());
+            notes.extend(danger.advice.clone());
+            notes.extend(danger.obstacle.iter().map(ToString::to_string));
+        }
+        notes.extend(own.cautions.iter().cloned());
+        files.extend(Consents::write(
+            &folder.join(&own.known_as),
+            &terms,
+            &own.causes,
+            reason,
+        )?);
+    }
+    if let Some(compiled) = named {
+        let terms = arguments.change.iter().cloned().collect();
+        allowed.extend(arguments.change.iter().map(ToString::to_string));
+        files.extend(Consents::write(
+            &folder.join(compiled.known_as()),
+            &terms,
+            &[],
+            reason,
+        )?);
+    }
+    let mut text = section("allowed", WARNING, &allowed);
+    for note in notes {
+        text += &format!("{WARNING}note:{WARNING:#} {note}\n");
+    }
+    for file in &files {
+        let file = workspace.shown(file);
+        text += &format!("{GOOD}recorded:{GOOD:#} {file}; commit it with the change\n");
+    }
+    Ok(text)
+}
+
+pub(super) fn withdraw(
+    workspace: &Workspace,
+    description: &Description,
+    consents: &Consents,
+) -> Result<String, Failure> {
+    let mut text = String::new();
+    for file in description
+        .compiled
+        .iter()
+        .flat_map(|own| consents.obsolete(own))
+    {
+        fs::remove_file(&file)?;
+        let file = workspace.shown(&file);
+        text += &format!("{GOOD}withdrawn:{GOOD:#} {file}, because its change was undone\n");
+    }
+    Ok(text)
+}
