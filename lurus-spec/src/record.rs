@@ -25,6 +25,7 @@ use crate::component::{Cluster, Leftover};
 use crate::file_tree::{File, FileTree, TreePath, header};
 use crate::model::leaves::{Leaf, Leaves, Nested as _};
 use crate::model::public::public_addresses;
+use crate::model::statements::Statements;
 use crate::model::{
     ChangeCosts, Encryption, Host, Inventory, Mirrors, Network, Omitted, OptionCost, OptionDoc,
     Prefix, Setting, Upgrade,
@@ -56,7 +57,9 @@ const LISTS: &[&str] = &[
     "operators",
     "recovers",
     "registry_login",
+    "require",
     "routed",
+    "rules",
     "secret",
     "shared_secret",
     "survives",
@@ -200,9 +203,18 @@ impl Record {
         record.say_all("book", languages);
         record.say_all("network", network);
         record.say_all("trusts", trusted);
-        let statements = &inventory.statements;
-        record.say_all("trusts_public", &statements.trusts_public);
-        record.say_all("journal", &statements.journal);
+        let Statements {
+            journal,
+            without_failover,
+            disposable,
+            trusts_public,
+            rules,
+            requirements,
+            // Commands set this, and no description.
+            skips_team_rules: _,
+        } = &inventory.statements;
+        record.say_all("trusts_public", trusts_public);
+        record.say_all("journal", journal);
         record.say_all("without_tls", without_tls);
         record.say_all("operators", operators);
         record.say_all("target", targets);
@@ -255,6 +267,12 @@ impl Record {
                 say("key", format!("{value}: {key}"), origin);
             }
         }
+        for rule in rules {
+            say("rules", rule.code.to_owned(), &name.origin);
+        }
+        for requirement in requirements {
+            say("require", requirement.name.clone(), &requirement.origin);
+        }
         for (target, collectors) in monitors {
             let value = format!("{} from {collectors}", target.value);
             say("monitors", value, &target.origin);
@@ -265,10 +283,10 @@ impl Record {
         if let Some(origin) = without_connection_files {
             say("without_connection_files", true.to_string(), origin);
         }
-        if let Some(origin) = &statements.without_failover {
+        if let Some(origin) = without_failover {
             say("without_failover", true.to_string(), origin);
         }
-        if let Some(origin) = &statements.disposable {
+        if let Some(origin) = disposable {
             say("disposable", true.to_string(), origin);
         } else if *development {
             say("development", true.to_string(), &name.origin);
