@@ -104,7 +104,8 @@ pub fn secret(input: TokenStream) -> TokenStream {
 /// | `streams: Vec<Setting<Stream>>` | any number of values | `.stream(value)`, which adds one |
 /// | `backend: Setting<PatroniRef>` | exactly one value | none: an argument of `new`, in the order of the fields |
 ///
-/// `T` of `Setting<T>` implements `Display`, which is how a setting is recorded.
+/// `T` of `Setting<T>` implements `Display`, which is how a setting is recorded. Print every field: `diff` cannot name a
+/// change that this text does not show.
 ///
 /// # Attributes
 ///

@@ -4,6 +4,8 @@ mod cause;
 pub(crate) mod danger;
 pub(crate) mod distinct;
 pub(crate) mod effect;
+#[cfg(test)]
+mod every_option;
 mod excerpt;
 pub(crate) mod key;
 mod lost;

@@ -1,0 +1,203 @@
+//! Changes every option, nested setter, cluster statement and inventory key, and expects to be told its old and its new value.
+//!
+//! All edits are compared by their records, which needs no compilation. A sample goes through the compiler and the comment:
+//! `EDIT_SEED` chooses it and the values, and `EDIT_SAMPLE` its size.
+
+mod case;
+mod components;
+mod inventory;
+mod statements;
+mod values;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lurus_spec::__private::leaf_changes;
+use lurus_spec::file_tree::digest;
+use lurus_spec::ir::compile;
+use lurus_spec::prelude::{Cluster, Key, Loss, Recovery};
+use lurus_spec::product::BUILT_IN;
+use lurus_spec::record::{Change, Record};
+
+use self::case::{Case, Text};
+use super::distinct;
+use super::report::Report;
+use crate::description::Description;
+use crate::sync::{Before, Scope};
+
+fn number(variable: &str, default: usize) -> usize {
+    std::env::var(variable).map_or(default, |text| text.parse().unwrap())
+}
+
+/// Sorts by this to shuffle.
+fn rank(text: &str) -> String {
+    digest(format!("{} {text}", number("EDIT_SEED", 1)).as_bytes())
+}
+
+fn cases() -> Vec<Case> {
+    let mut all = Vec::new();
+    components::add(&mut all);
+    values::add(&mut all);
+    statements::add(&mut all);
+    inventory::add(&mut all);
+    for Case { name, values, .. } in &mut all {
+        values.sort_by_cached_key(|value| rank(&format!("{name} {value}")));
+    }
+    all
+}
+
+struct Edit<'c> {
+    case: &'c Case,
+    /// The values with which the setter is called before the edit, and after it.
+    calls: [Vec<Text>; 2],
+}
+
+/// Adds a call, removes it, changes its value, and swaps two calls.
+fn edits(case: &Case) -> Vec<Edit<'_>> {
+    let one = case.values[0];
+    let mut all = vec![[vec![], vec![one]], [vec![one], vec![]]];
+    if let Some(&other) = case.values.get(1) {
+        all.push([vec![one], vec![other]]);
+        all.push([vec![one, other], vec![other, one]]);
+    }
+    all.into_iter().map(|calls| Edit { case, calls }).collect()
+}
+
+impl Edit<'_> {
+    fn title(&self) -> String {
+        format!("{} {:?}", self.case.name, self.calls)
+    }
+
+    fn clusters(&self) -> [Cluster; 2] {
+        self.calls
+            .each_ref()
+            .map(|calls| (self.case.describe)(calls))
+    }
+
+    /// `None` if a rule refuses one of the clusters.
+    fn compiled(&self) -> Option<[Description; 2]> {
+        let described = |cluster: &Cluster| {
+            Some(Description {
+                compiled: vec![compile(cluster).ok()?],
+                named: BTreeMap::new(),
+                scope: Scope::Whole,
+            })
+        };
+        let [old, new] = self.clusters();
+        Some([described(&old)?, described(&new)?])
+    }
+
+    fn changes(&self) -> Vec<Change> {
+        let [old, new] = self.clusters();
+        let header = lurus_spec::file_tree::header(&old.name.value);
+        let file = format!("# {header}\n{}", Record::of(&old));
+        leaf_changes(&Record::parse(&file), &Record::of(&new))
+    }
+
+    /// Whether the old value is among what went, and the new one among what came. A file has its digest instead.
+    fn is_named_by(&self, changes: &[Change]) -> bool {
+        self.calls.iter().enumerate().all(|(side, calls)| {
+            let [value] = calls[..] else {
+                return true;
+            };
+            changes.iter().any(|change| {
+                let shown = [&change.before, &change.after][side].as_ref();
+                shown.is_some_and(|shown| {
+                    let line = format!("{} {} {shown}", change.subject, change.option);
+                    line.contains(value) || (shown.starts_with("sha256:") && changes.len() == 1)
+                })
+            })
+        })
+    }
+}
+
+#[test]
+fn every_setter_and_key_has_a_case() {
+    let mut wanted = BTreeSet::from_iter(inventory::keys());
+    let mut types = vec![Cluster::MANUAL, Key::MANUAL, Loss::MANUAL, Recovery::MANUAL];
+    for manual in BUILT_IN.iter().map(|built_in| built_in.manual) {
+        wanted.extend(
+            manual
+                .all_options()
+                .map(|option| format!("{}::{}", manual.ty, option.name)),
+        );
+        types.extend(manual.values());
+    }
+    for ty in types {
+        let names = ty
+            .calls
+            .iter()
+            .filter_map(|doc| doc.call.split_once('(')?.0.rsplit([':', '.']).next());
+        // The others are variants of an enum.
+        let setters = names.filter(|name| name.starts_with(char::is_lowercase));
+        wanted.extend(setters.map(|setter| format!("{}::{setter}", ty.name)));
+    }
+    for case in cases() {
+        wanted.remove(&case.name);
+    }
+    assert!(wanted.is_empty(), "add these to every_option/: {wanted:#?}");
+}
+
+#[test]
+fn an_edit_is_named_with_its_values_or_changes_no_byte() {
+    let mut failures = Vec::new();
+    for edit in cases().iter().flat_map(edits) {
+        let changes = edit.changes();
+        // A value that is refused would pass for one without an effect, so both clusters have to compile.
+        let is_right = match changes.is_empty() {
+            true => edit
+                .compiled()
+                .is_some_and(|[old, new]| old.tree().digest() == new.tree().digest()),
+            false => edit.is_named_by(&changes),
+        };
+        if !is_right {
+            let shown = Vec::from_iter(changes.iter().map(ToString::to_string));
+            failures.push(format!("{}: {shown:?}", edit.title()));
+        }
+    }
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+fn comment(old: &Description, new: &Description) -> String {
+    let tree = new.tree();
+    let files = old
+        .tree()
+        .into_iter()
+        .map(|(path, file)| (path, file.text.into_bytes(), file.executable));
+    let comparison = Before::committed(files)
+        .compared(&tree, &new.scope)
+        .unwrap();
+    let report = Report::of(new, &tree, &comparison, &[], Vec::new());
+    report.comment(&distinct::edits(new, &comparison, &report), None)
+}
+
+#[test]
+fn the_comment_has_every_change_of_a_sample() {
+    let mut cases = cases();
+    // `diff` has to find the former folder of a renamed cluster first.
+    cases.retain(|case| case.name != "Cluster::new");
+    let mut all = Vec::from_iter(cases.iter().flat_map(edits));
+    all.sort_by_cached_key(|edit| rank(&edit.title()));
+    let valid = all.iter().filter_map(|edit| Some((edit, edit.compiled()?)));
+    let (mut failures, mut count) = (Vec::new(), 0);
+    for (edit, [old, new]) in valid.take(number("EDIT_SAMPLE", 16)) {
+        count += 1;
+        let comment = comment(&old, &new);
+        if comment.contains("No setting explains") {
+            failures.push(format!("{}: a file is unexplained", edit.title()));
+        }
+        for change in edit.changes() {
+            // Of a list, the comment has the items that differ.
+            let [before, after] = [&change.before, &change.after]
+                .map(|value| BTreeSet::from_iter(value.iter().flat_map(|value| value.split(", "))));
+            let is_shown = comment.lines().any(|line| {
+                let mut values = before.symmetric_difference(&after);
+                line.contains(&change.option) && values.all(|value| line.contains(value))
+            });
+            if !is_shown {
+                failures.push(format!("{}: the comment lacks {change}", edit.title()));
+            }
+        }
+    }
+    println!("{count} of {} edits in {} cases", all.len(), cases.len());
+    assert!(count > 0 && failures.is_empty(), "{}", failures.join("\n"));
+}
