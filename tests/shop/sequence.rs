@@ -89,6 +89,9 @@ fn production(settings: Settings) -> Cluster {
         }
         pg.on(hosts.iter().copied().take(4))
     });
+    if let Some(keep) = settings.get("keep") {
+        edit(&mut shop, |backups: Backups| backups.keep(keep));
+    }
     let database = Patroni::new("pg").reference().primary().dsn("app");
     edit(&mut shop, |_: Service| {
         application(settings, &hosts)

@@ -19,6 +19,8 @@ pub(crate) struct Description {
     pub(crate) is_bad_release: bool,
     /// How often the options have changed.
     pub(crate) options: usize,
+    /// The retention of the backups, unless it is the default.
+    pub(crate) backup_days: Option<usize>,
     /// A team that upgrades Lurus keeps the description that it has.
     pub(crate) has_released_template: bool,
     /// Whether it is the light cluster, and not the template's.
@@ -64,6 +66,7 @@ impl Description {
         for (name, value) in self.parameters() {
             text += &format!("parameter {name} {value}\n");
         }
+        text.extend(self.backup_days.map(|days| format!("keep {days}d\n")));
         if self.has_released_template {
             text += "template released\n";
         }

@@ -35,6 +35,7 @@ image_of() { docker inspect --format '{{.Config.Image}}' "lurus-shop-$1-1"; }
 etcd() { inside "$1" etcdctl "--endpoints=https://$(hostname -I | cut -d ' ' -f 1):2379" "${@:2}"; }
 patroni() { inside "$1" patronictl -c /etc/patroni/patroni.yml "${@:2}"; }
 newest_backup() { inside "$1" pgbackrest info --output=json | grep -oP '"stop":\K\d+' | sort -n | tail -n 1; }
+backup_retention() { inside backups-1 grep ^repo1-retention-full= /etc/backups/pgbackrest.conf; }
 secrets() { [ ! -e /opt/lurus/shop/.env ] || sed -n 's/^\([A-Z_]*\)=/\1\t/p' /opt/lurus/shop/.env; }
 
 # What etcd and Patroni count, as their members with this number say.

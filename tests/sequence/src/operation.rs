@@ -48,6 +48,7 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
             next.is_bad_release = *operation == Operation::BadRelease;
         }
         Operation::Options => next.options += 1,
+        Operation::ShorterBackups => return shorter_backups(site),
         Operation::Revert => next = site.previous.clone().context("nothing has changed yet")?,
         Operation::Grow => {
             ensure!(next.hosts.len() <= 3, "the cluster has grown already");
@@ -106,6 +107,30 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
     Ok(Intent {
         line: Some(ROLLOUT.to_owned()),
         named: Some(named_by_diff(&site.describe(next)?)),
+        ..Intent::default()
+    })
+}
+
+fn shorter_backups(site: &mut Site) -> Result<Intent> {
+    site.description.backup_days = Some(site.description.backup_days.unwrap_or(14) - 2);
+    site.write_description()?;
+    let diff = site.read("cargo xtask diff --cluster shop --summary")?.text;
+    let allow = "cargo xtask gen --allow-danger=shop";
+    let refusal = site.read("cargo xtask gen")?;
+    ensure!(
+        !refusal.succeeded() && refusal.text.contains(allow),
+        "`gen` has not refused the danger:\n{}",
+        refusal.text
+    );
+    site.must(allow)?;
+    site.commit()?;
+    // Neither another `gen` nor another commit may lose the consent.
+    site.must("cargo xtask gen")?;
+    fs::write(site.folder().join("notes.txt"), now().to_string())?;
+    site.commit()?;
+    Ok(Intent {
+        line: Some(ROLLOUT.to_owned()),
+        named: Some(named_by_diff(&diff)),
         ..Intent::default()
     })
 }

@@ -145,7 +145,7 @@ impl Site {
         Ok(outcome.text)
     }
 
-    fn write_description(&self) -> Result<()> {
+    pub(crate) fn write_description(&self) -> Result<()> {
         let mut text = self.description.text();
         for &host in self
             .description

@@ -30,6 +30,8 @@ pub(crate) enum Operation {
     BadRelease,
     /// Change options of PostgreSQL and Redis; limits fall and rise in turn
     Options,
+    /// Keep backups two days less: `gen` refuses, it is allowed, and another commit follows before the rollout
+    ShorterBackups,
     /// Revert the last change of the description
     Revert,
     /// Add two hosts, with members of etcd and PostgreSQL
@@ -163,13 +165,22 @@ impl Step {
     pub(crate) fn needs_template(&self) -> bool {
         use Disturbance::{EtcdRemoved, Frozen};
         use Operation::{
-            Backup, Copy, Grow, Options, Rebuild, Recall, Reclone, Restore, Rotate, Shrink,
-            Survive, Switchover, Upgrade,
+            Backup, Copy, Grow, Options, Rebuild, Recall, Reclone, Restore, Rotate, ShorterBackups,
+            Shrink, Survive, Switchover, Upgrade,
         };
         let mut disturbances = self.disturbances.iter();
         disturbances.any(|(what, _)| matches!(what, EtcdRemoved { .. } | Frozen { .. }))
             || [
-                Backup, Copy, Grow, Options, Rebuild, Recall, Shrink, Switchover, Upgrade,
+                Backup,
+                Copy,
+                Grow,
+                Options,
+                Rebuild,
+                Recall,
+                ShorterBackups,
+                Shrink,
+                Switchover,
+                Upgrade,
             ]
             .contains(&self.operation)
             || matches!(

@@ -46,6 +46,12 @@ impl Trial<'_> {
         let memory = site.cache_settings()?.remove("redis maxmemory");
         let described = description.cache_mebibytes() << 20;
         compare("cache", memory.unwrap_or_default(), described.to_string());
+        if let Some(days) = description.backup_days {
+            let mut hosts = description.hosts.iter().take(3);
+            let host = *hosts.next_back().context("there is no host")?;
+            let kept = site.machines.ask(host, &["backup_retention"])?;
+            compare("backups", kept, format!("repo1-retention-full={days}"));
+        }
         let migrated = site.sql("TABLE migrations")?;
         if !migrated
             .lines()
@@ -121,6 +127,12 @@ impl Trial<'_> {
             ensure!(
                 !log.contains(" missing"),
                 "the WAL archive has a gap:\n{log}"
+            );
+        } else if *operation == Operation::ShorterBackups {
+            let shown = "allowed danger to data: backups keep";
+            ensure!(
+                self.commands.iter().any(|own| own.text.contains(shown)),
+                "no plan has shown the danger"
             );
         } else if *operation == Operation::Switchover {
             ensure!(promotions > 0, "the primary is the same");
