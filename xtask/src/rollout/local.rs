@@ -5,6 +5,7 @@ mod migrations;
 mod rolling;
 mod settle;
 mod states;
+mod versions;
 
 use std::collections::BTreeMap;
 use std::io::{self, IsTerminal as _, Write as _};
@@ -174,6 +175,8 @@ fn start(
         .filter_map(|compiled| compiled.plans.get(Local.name()))
     {
         growth::check(plan, &project.answer("docker volume ls --quiet")?.out)?;
+        let running = project.answer(&versions::list(plan))?.out;
+        versions::check(&description.compiled[0], plan, &running)?;
         let mut shell = Shell::new(&workspace.root, plan);
         shell.prelude += &format!("time_limit={}\n", options.timeout);
         let present = containers(&files)?;
