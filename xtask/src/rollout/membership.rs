@@ -60,6 +60,15 @@ pub(super) fn leaves(
     all.collect()
 }
 
+/// Whether a standalone server gets peers that form a cluster without it. Its component cannot be healthy before it has restarted.
+pub(super) fn becomes_a_cluster(group: &Workload, members_before: usize) -> bool {
+    let admits_none = group
+        .membership
+        .as_ref()
+        .is_some_and(|own| own.joins.is_empty());
+    admits_none && group.switchover.is_none() && members_before == 1 && group.members.len() > 1
+}
+
 /// By component, the stage that switches over from members that leave: load balancers forget them before they stop.
 pub(super) fn switchovers(
     plan: &Plan,

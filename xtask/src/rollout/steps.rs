@@ -419,8 +419,11 @@ impl<'p> Builder<'p, '_> {
             .resumed
             .iter()
             .filter_map(|name| self.member(name));
-        rolling.is_resumed =
-            starts_replica || resumed.any(|(group, _)| group.component == *component);
+        let was_standalone = members.iter().any(|one| {
+            membership::becomes_a_cluster(one.workload, self.known.before.members_of(one.workload))
+        });
+        rolling.is_resumed = starts_replica
+            || !was_standalone && resumed.any(|(group, _)| group.component == *component);
         let stages = rolling.stages(members);
         self.stages.extend(stages);
         self.released

@@ -218,7 +218,8 @@ impl<'p> Pods<'p> {
             let members: Vec<Restart<'_>> = members.collect();
             let rolling = RollingRestart {
                 check: Some(when).filter(|_| !watches),
-                is_resumed: is_held || members.iter().any(|one| !one.is_running),
+                is_resumed: (is_held || members.iter().any(|one| !one.is_running))
+                    && !membership::becomes_a_cluster(group, self.size(group)),
                 ..self.rolling(&runtime, name)
             };
             stages.extend(rolling.stages(&members));

@@ -160,6 +160,19 @@ fn an_interrupted_change_goes_on_with_what_was_due() {
 }
 
 #[test]
+fn a_standalone_server_restarts_before_its_new_cluster_is_checked() {
+    let stages = stages(|survey| {
+        object(survey, "StatefulSet", "nats")["spec"]["replicas"] = json!(1);
+        for new in ["nats-2", "nats-3"] {
+            survey.there.retain(|own| own["metadata"]["name"] != new);
+        }
+        with_new_template(survey, "nats");
+    });
+    let expected = ["nats-2 on node-2", "nats-3 on node-3", "nats-1 on node-1"];
+    assert_eq!(said(&stages)[1..4], expected);
+}
+
+#[test]
 fn servers_leave_their_group_before_they_stop() {
     let stages = stages(|survey| {
         object(survey, "StatefulSet", "nats")["spec"]["replicas"] = json!(5);
