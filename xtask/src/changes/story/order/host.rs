@@ -87,8 +87,15 @@ impl<'c> Host<'c> {
         let files = files.filter(|(path, _)| !path.starts_with(SYSTEM) && !is_compose_file(path));
         let impacts = files.filter_map(|(_, diff)| Some((*diff, diff.impact.as_ref()?)));
         let own = impacts.filter(|(_, impact)| impact.workloads.contains(member));
-        own.flat_map(|(diff, impact)| costs(diff, impact).into_keys())
-            .collect()
+        let mut all = BTreeSet::new();
+        for (diff, impact) in own {
+            for cost in costs(diff, impact).into_keys() {
+                // An allowed danger takes effect like any other change of its file.
+                all.extend(matches!(cost, Cost::DataDanger(_)).then(|| impact.cost.clone()));
+                all.insert(cost);
+            }
+        }
+        all
     }
 
     /// Whether the host has had members, from files that did not know this folder of state: those of release 0.2 or older.
