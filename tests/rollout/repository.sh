@@ -45,5 +45,6 @@ describe() {
     local via=()
     lurus gen ${GEN_OPTIONS:+"$GEN_OPTIONS"} >"$work/gen.log" 2>&1 || fail "$(<"$work/gen.log")"
     git -C "$work" add .gitignore generated
+    [ ! -d "$work/consent" ] || git -C "$work" add consent
     git -C "$work" -c user.name=test -c user.email=test@example.com commit --quiet --allow-empty --message "Describe $*"
 }

@@ -14,7 +14,7 @@ use std::fmt;
 
 use lurus_spec::file_tree::FileTree;
 use lurus_spec::ir::Compiled;
-use lurus_spec::record::Record;
+use lurus_spec::record::{Record, Subject};
 use lurus_spec::report::Diagnostic;
 use lurus_spec::targets::hosts::quoted;
 
@@ -160,13 +160,21 @@ impl Endangered {
         }
         let causes = finding::causes(found, &changes);
         let finding = finding::endangered(compiled.name.as_str(), found, &causes, &dangers);
+        // An option that is usually cheap to change may be the only cause.
+        let edits = changes.iter().filter(|change| {
+            let is_own = matches!(&change.subject, Subject::Component(name) if found.components.contains(name));
+            is_own && change.before.is_some()
+        });
+        let edits = edits
+            .filter(|_| causes.is_empty())
+            .chain(causes.iter().copied());
         let cautions = before.map(|before| relocated::cautions(compiled, before));
         let cautions = cautions.unwrap_or_default();
         Some(Self {
             cluster: compiled.name.to_string(),
             known_as: compiled.known_as().to_owned(),
             dangers,
-            causes: causes.into_iter().map(Edit::of).collect(),
+            causes: edits.map(Edit::of).collect(),
             finding: cautions.iter().cloned().fold(finding, Diagnostic::note),
             cautions,
         })

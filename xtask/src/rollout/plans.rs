@@ -1,5 +1,6 @@
 //! The whole plans of rollouts, from fixed facts about the hosts.
 
+mod danger_tests;
 mod moves;
 mod random;
 
@@ -24,6 +25,8 @@ use crate::sync::{Mode, sync};
 struct Commit<'d> {
     description: &'d Description,
     workspace: Workspace,
+    /// Whether its rollout gets `--anyway`.
+    anyway: bool,
     _folder: TempDir,
 }
 
@@ -43,6 +46,7 @@ impl<'d> Commit<'d> {
         Self {
             description,
             workspace: Workspace::new(Spec::default(), Some(generated)).unwrap(),
+            anyway: false,
             _folder: folder,
         }
     }
@@ -164,7 +168,7 @@ impl<'d> Commit<'d> {
         let options = Options {
             on: On::Hosts,
             consent: Consent::GIVEN,
-            anyway: false,
+            anyway: self.anyway,
             checkout: Checkout::of(&self.workspace, "shop"),
             from: None,
             rolls_back: false,
