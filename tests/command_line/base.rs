@@ -73,6 +73,20 @@ fn a_branch_is_compared_with_what_it_left_whatever_gen_wrote_since() {
 }
 
 #[test]
+fn a_danger_is_shown_with_its_consent() {
+    let place = Place::fresh();
+    as_if_said(&place, "component clickhouse retention", "90d");
+    place.commit();
+    let comment = || place.run("diff --base main --markdown", 0);
+    comment().says("Data is in danger").says("  not allowed: ");
+    place.run("gen --allow-danger=minimal --reason=full", 0);
+    comment().says("  allowed: full\n").hides("other dangers");
+    // A pull request may have nothing but the consent.
+    place.git(&["commit", "--quiet", "--all", "--message", "x"]);
+    comment().says("Consent to other dangers").says("(full)\n");
+}
+
+#[test]
 fn a_review_shows_changed_readers_and_sealed_files() {
     let place = Place::fresh();
     let write = |name: &str, text: &str| place.write(&format!("../secrets/small/{name}"), text);

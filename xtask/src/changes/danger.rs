@@ -12,7 +12,7 @@ mod term;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use lurus_spec::file_tree::FileTree;
+use lurus_spec::file_tree::{FileTree, TreePath};
 use lurus_spec::ir::Compiled;
 use lurus_spec::record::{Record, Subject};
 use lurus_spec::report::Diagnostic;
@@ -21,11 +21,11 @@ use lurus_spec::targets::hosts::quoted;
 pub(crate) use self::consent::Consents;
 use self::files::Effects;
 pub(crate) use self::files::of_step;
-pub(crate) use self::setting::{gives_room, is_danger, of_image, of_settings};
+pub(crate) use self::setting::{is_danger, of_image, of_settings};
 pub(crate) use self::term::{Edit, Term};
 use super::renamed::Renamed;
 use super::resized::earlier;
-use super::{compose_files, relocated};
+use super::{Compose, compose_files, relocated};
 use crate::description::Description;
 use crate::sync::{Comparison, FileDiff};
 
@@ -96,8 +96,17 @@ pub(crate) fn dangers(
     renamed: &[Renamed],
     consents: &Consents,
 ) -> Vec<Danger> {
+    let found = endangered(description, tree, comparison, renamed);
+    with_consents(description, found, consents)
+}
+
+pub(super) fn with_consents(
+    description: &Description,
+    found: Vec<Endangered>,
+    consents: &Consents,
+) -> Vec<Danger> {
     let (mut all, none) = (Vec::new(), Record::default());
-    for mut own in endangered(description, tree, comparison, renamed) {
+    for mut own in found {
         let record = described(description, &own.cluster).map_or(&none, |own| &own.record);
         consents.apply(&own.known_as, record, &mut own.dangers);
         all.extend(own.dangers);
@@ -105,7 +114,7 @@ pub(crate) fn dangers(
     all
 }
 
-/// The same by cluster, regardless of consents.
+/// The dangers by cluster, regardless of consents.
 pub(crate) fn endangered(
     description: &Description,
     tree: &FileTree,
@@ -113,6 +122,17 @@ pub(crate) fn endangered(
     renamed: &[Renamed],
 ) -> Vec<Endangered> {
     let compose = compose_files(description, tree, comparison);
+    endangered_in(description, comparison, renamed, &compose, &BTreeSet::new())
+}
+
+/// The same for a caller that has read the compose files, and has found no dangerous step in the clusters `cleared`.
+pub(super) fn endangered_in(
+    description: &Description,
+    comparison: &Comparison,
+    renamed: &[Renamed],
+    compose: &BTreeMap<TreePath, Compose>,
+    cleared: &BTreeSet<&str>,
+) -> Vec<Endangered> {
     let earlier = earlier(description, comparison);
     let mut by_cluster: BTreeMap<&str, Vec<&FileDiff>> = BTreeMap::new();
     for diff in &comparison.diffs {
@@ -122,7 +142,10 @@ pub(crate) fn endangered(
     by_cluster.retain(|cluster, _| comparison.had(cluster));
     let all = by_cluster.into_iter().filter_map(|(cluster, diffs)| {
         let compiled = described(description, cluster);
-        let found = Effects::of(compiled, &compose, &diffs, &earlier);
+        let found = match cleared.contains(cluster) {
+            true => Effects::default(),
+            false => Effects::of(compiled, compose, &diffs, &earlier),
+        };
         let has_data = !found.steps.is_empty();
         let Some(compiled) = compiled else {
             let finding = finding::removed(cluster, &found);

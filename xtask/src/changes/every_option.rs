@@ -166,7 +166,14 @@ fn comment(old: &Description, new: &Description) -> String {
     let comparison = Before::committed(files)
         .compared(&tree, &new.scope)
         .unwrap();
-    let report = Report::of(new, &tree, &comparison, &[], Vec::new());
+    let report = Report::of(
+        new,
+        &tree,
+        &comparison,
+        &[],
+        &Default::default(),
+        Vec::new(),
+    );
     report.comment(&distinct::edits(new, &comparison, &report), None)
 }
 

@@ -18,6 +18,7 @@ use serde::Serialize;
 
 pub(crate) use self::comment::LONGEST_COMMENT;
 use super::cause::unexplained;
+use super::danger::{Consents, Danger, endangered_in, with_consents};
 use super::effect::Severity;
 use super::renamed::Renamed;
 use super::resized::earlier;
@@ -30,7 +31,9 @@ use crate::sync::{Comparison, FileDiff};
 pub(crate) struct Report {
     /// Only those whose files change.
     clusters: Vec<ClusterReport>,
-    dangers: Vec<String>,
+    dangers: Vec<Danger>,
+    /// New consents to changes that this comparison does not have.
+    other_consents: Vec<String>,
     /// The [changes of sealed secrets](super::sealed::changes).
     sealed: Vec<String>,
     prices: Vec<Price>,
@@ -75,6 +78,7 @@ impl Report {
         tree: &FileTree,
         comparison: &Comparison,
         renamed: &[Renamed],
+        consents: &Consents,
         sealed: Vec<String>,
     ) -> Self {
         let compose = compose_files(description, tree, comparison);
@@ -89,6 +93,7 @@ impl Report {
                 by_cluster.entry(cluster).or_default().push(diff);
             }
         }
+        let mut cleared = BTreeSet::from_iter(by_cluster.keys().copied());
         let clusters = by_cluster.into_iter().map(|(name, diffs)| {
             let renamed = renamed.iter().find(|renamed| renamed.to == name);
             let mut cluster = ClusterReport {
@@ -112,19 +117,28 @@ impl Report {
             &comparison.diffs,
             &earlier(description, comparison),
         );
-        let dangers = prices.iter().flat_map(|price| {
-            let lines = price.lines.iter().flatten();
-            let dangers = lines.filter(|line| line.severity == Severity::Danger);
-            dangers.map(|line| format!("{}: {}", price.place, line.text))
-        });
+        for price in &prices {
+            let mut lines = price.lines.iter().flatten();
+            if lines.any(|line| line.severity == Severity::Danger) {
+                cleared.remove(price.place.split('/').next().unwrap_or_default());
+            }
+        }
+        let found = endangered_in(description, comparison, renamed, &compose, &cleared);
+        let dangers = with_consents(description, found, consents);
         Self {
             clusters: clusters.collect(),
-            dangers: dangers.collect(),
+            other_consents: consents.beyond(&dangers),
+            dangers,
             sealed,
             prices,
             orders: orders(description, &compose, comparison),
             fresh: fresh.map(str::to_owned).collect(),
         }
+    }
+
+    /// Whether something changes outside the generated files: a consent, or a sealed secret.
+    pub(crate) fn has_other_changes(&self) -> bool {
+        !self.sealed.is_empty() || !self.other_consents.is_empty()
     }
 
     /// Whether another version of Lurus wrote the earlier files of a cluster.

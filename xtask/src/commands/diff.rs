@@ -5,6 +5,7 @@ use anstyle::{AnsiColor, Style};
 use clap::{Args, ValueEnum};
 use lurus_spec::ir::Compiled;
 
+use crate::changes::danger::Consents;
 use crate::changes::distinct::{self, Edit};
 use crate::changes::report::{LONGEST_COMMENT, Report};
 use crate::changes::{fits, renamed, sealed};
@@ -102,8 +103,16 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let only = arguments.cluster.as_ref().map(|_| &names[..]);
     let sealed = revision.map(|base| sealed::changes(&folder, base, only));
     let sealed = sealed.transpose()?.unwrap_or_default();
-    let is_unchanged = comparison.changes.is_empty() && sealed.is_empty();
-    let report = Report::of(&description, &tree, &comparison, &renamed, sealed);
+    let consents = Consents::since(&workspace.generated, commit.as_ref())?;
+    let report = Report::of(
+        &description,
+        &tree,
+        &comparison,
+        &renamed,
+        &consents,
+        sealed,
+    );
+    let is_unchanged = comparison.changes.is_empty() && !report.has_other_changes();
     let edits = || distinct::edits(&description, &comparison, &report);
     let out = if arguments.message_format == Format::Json {
         report.json(&edits(), commit.as_ref())

@@ -139,6 +139,31 @@ impl Consents {
         }
     }
 
+    /// What the files allow beyond these dangers, each after its folder and with its reason.
+    pub(crate) fn beyond(&self, dangers: &[Danger]) -> Vec<String> {
+        let allowed = dangers.iter().filter(|danger| danger.allowed.is_some());
+        let used = BTreeSet::from_iter(allowed.flat_map(|danger| {
+            danger
+                .terms
+                .iter()
+                .map(|term| (danger.cluster.as_str(), term))
+        }));
+        let mut lines = Vec::new();
+        for (path, consent) in &self.0 {
+            let cluster = path
+                .parent()
+                .and_then(Utf8Path::file_name)
+                .unwrap_or_default();
+            let reason = consent.reason.as_deref().unwrap_or("no reason given");
+            for term in &consent.terms {
+                if !used.contains(&(cluster, term)) {
+                    lines.push(format!("{cluster}: {term} ({reason})"));
+                }
+            }
+        }
+        lines
+    }
+
     /// The files whose changes the description has undone.
     pub(crate) fn obsolete(&self, compiled: &Compiled) -> Vec<Utf8PathBuf> {
         let own = self.of(compiled.known_as());

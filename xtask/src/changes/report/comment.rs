@@ -38,10 +38,10 @@ impl Report {
         }
         let against = commit.map_or_else(|| Markdown::text("the files on disk"), Markdown::code);
         if self.prices.is_empty() {
-            let none = if self.sealed.is_empty() {
-                "None"
-            } else {
+            let none = if self.has_other_changes() {
                 "Nothing else"
+            } else {
+                "None"
             };
             return format!("{head}\n{none}: the generated files match {against}.\n");
         }

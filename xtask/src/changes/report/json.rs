@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::sections::kind_and_name;
 use super::{ClusterReport, Report};
+use crate::changes::danger::Danger;
 use crate::changes::distinct::Edit;
 use crate::changes::story::Price;
 use crate::commit::Commit;
@@ -15,7 +16,8 @@ impl Report {
         let report = json!({
             "base": commit.map(|commit| &commit.revision),
             "clusters": Vec::from_iter(self.clusters.iter().map(cluster)),
-            "dangers": self.dangers,
+            "dangers": Vec::from_iter(self.dangers.iter().map(danger)),
+            "other_consents": self.other_consents,
             "sealed_secrets": self.sealed,
             "configuration": edits,
             "steps": Vec::from_iter(self.prices.iter().flat_map(steps)),
@@ -45,6 +47,17 @@ fn cluster(cluster: &ClusterReport) -> Value {
         "settings": Vec::from_iter(cluster.settings.iter().map(setting)),
         "files": cluster.files,
         "unexplained": cluster.unexplained,
+    })
+}
+
+fn danger(danger: &Danger) -> Value {
+    json!({
+        "cluster": danger.cluster,
+        "text": danger.text,
+        "allowed": danger.allowed.is_some(),
+        "reason": danger.allowed.as_ref().map(|allowed| &allowed.reason),
+        "advice": danger.advice,
+        "obstacle": danger.obstacle.as_ref().map(ToString::to_string),
     })
 }
 

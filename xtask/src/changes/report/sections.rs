@@ -56,10 +56,38 @@ impl Report {
         let irreversible =
             irreversible.map(|(line, clusters)| format!("{}: {line}", listed(clusters)));
         let mut sections = self.guarantees(true);
-        sections.extend(Section::new("Data is in danger", self.dangers.clone()));
+        sections.extend(Section::new("Data is in danger", self.danger_lines()));
+        sections.extend(Section::new(
+            "Consent to other dangers",
+            self.other_consents.clone(),
+        ));
         sections.extend(Section::new("No way back", irreversible));
         sections.extend(Section::new("Sealed secrets change", self.sealed.clone()));
         sections
+    }
+
+    /// Dangers with the same consent and advice stand together, above these.
+    fn danger_lines(&self) -> Vec<String> {
+        let dangers = self.dangers.iter().map(|danger| {
+            let cluster = danger.cluster.as_str();
+            let consent = match danger.allowed.as_ref().map(|allowed| &allowed.reason) {
+                Some(Some(reason)) => format!("allowed: {reason}"),
+                Some(None) => "allowed, without a reason".to_owned(),
+                None => "not allowed: this change comes with no consent".to_owned(),
+            };
+            let obstacle = danger.obstacle.as_ref().map(ToString::to_string);
+            let text = match danger.text.starts_with(&format!("{cluster}/")) {
+                true => danger.text.clone(),
+                false => format!("{cluster}: {}", danger.text),
+            };
+            ([Some(consent), danger.advice.clone(), obstacle], text)
+        });
+        let mut lines = Vec::new();
+        for (notes, texts) in grouped(dangers) {
+            lines.extend(texts);
+            lines.extend(notes.iter().flatten().map(|note| format!("  {note}")));
+        }
+        lines
     }
 
     /// The guarantees that weaken, or the other changed ones.

@@ -46,7 +46,14 @@ fn comment(old: &Description, new: &Description, hand_edited: Option<&str>) -> S
     let comparison = Before::committed(files)
         .compared(&tree, &new.scope)
         .unwrap();
-    let report = Report::of(new, &tree, &comparison, &[], Vec::new());
+    let report = Report::of(
+        new,
+        &tree,
+        &comparison,
+        &[],
+        &Consents::default(),
+        Vec::new(),
+    );
     report.comment(&edits(new, &comparison, &report), None)
 }
 
