@@ -171,6 +171,9 @@ join() {
         mkdir -p "$group"
         echo "$BASHPID" >"$group/cgroup.procs"
     done
+    # Health checks and monitoring alone need a fifth of a core. Beside builds, a host with the default share gets no more than
+    # that: its checks pile up, and `status` never gets an answer.
+    [ ! -d "$cpu_v1-$1" ] || echo 2048 >"$cpu_v1-$1/cpu.shares"
 }
 
 is_populated() { grep -qsx 'populated 1' "$cgroup/$1/cgroup.events"; }
