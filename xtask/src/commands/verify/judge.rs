@@ -15,6 +15,7 @@ mod patroni;
 mod pgbouncer;
 mod prometheus;
 mod redis;
+mod rule_tests;
 
 use std::collections::BTreeMap;
 
@@ -59,6 +60,7 @@ const PLAIN: Program = Program {
     rights: Rights::Any,
     checks: Checks::Files(|_| false),
     asks: |_| Vec::new(),
+    input: |_| None,
     until: None,
     reads: |_, end| succeeded(end),
 };
@@ -128,6 +130,8 @@ pub(super) struct Program {
     checks: Checks,
     /// Returns the command that runs the check, with the arguments that make the program check its files instead of serving.
     pub(super) asks: fn(&Setting<'_>) -> Vec<String>,
+    /// What that command reads from its standard input.
+    pub(super) input: fn(&Setting<'_>) -> Option<String>,
     /// For a program that has no check of its own: it is started, and stopped as soon as it prints this text.
     pub(super) until: Option<&'static str>,
     /// Evaluates the end of the program; the error is the program's message.
@@ -181,7 +185,7 @@ pub(super) struct Case<'a> {
 }
 
 impl Case<'_> {
-    /// Cases with equal values have the same answer. Only tests of alerts have a value: they take minutes, read only the
+    /// Cases with equal values have the same answer. Only tests of alerts have a value: they are slow, read only the
     /// files next to them, and are the same for every Prometheus of a cluster.
     pub(super) fn same_answer(&self) -> Option<SameAnswer> {
         if self.by.judge != prometheus::TESTS.judge {

@@ -1,7 +1,7 @@
 //! Runs one check. Input: a case, and where its program is. Output: how the program ended, and its messages. A check has a
 //! time limit, and no network if it runs in a container.
 
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Child, Command, ExitStatus};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
@@ -12,7 +12,7 @@ use super::judge::{Case, Setting};
 use super::place::{Places, Source};
 use super::service::Service;
 
-/// The time limit of a check. Most take a second; the tests of a hundred alerts take some minutes on a small, busy machine.
+/// The time limit of a check. Most take a second; the tests of a hundred alerts may take minutes on a small, busy machine.
 const LIMIT: Duration = Duration::from_secs(900);
 /// How often the state of a running program is checked.
 const GLANCE: Duration = Duration::from_millis(20);
@@ -51,11 +51,11 @@ pub(super) fn run(case: &Case, source: &Source, places: &Places) -> Result<End, 
     let text = |error: std::io::Error| error.to_string();
     fs::create_dir(&scratch).map_err(text)?;
     let container = format!("lurus-verify-{}-{number}", std::process::id());
-    let mut command = command(case, source, places, &scratch, &container);
+    let mut command = command(case, source, places, &scratch, &container).map_err(text)?;
     let words = scratch.join("words");
     let out = fs::File::create(&words).map_err(text)?.into_parts().0;
     let err = out.try_clone().map_err(text)?;
-    command.stdin(Stdio::null()).stdout(out).stderr(err);
+    command.stdout(out).stderr(err);
     let name = command.get_program().to_string_lossy().into_owned();
     let mut child = command
         .spawn()
@@ -109,18 +109,21 @@ fn command(
     places: &Places,
     scratch: &Utf8Path,
     container: &str,
-) -> Command {
+) -> Result<Command, std::io::Error> {
+    let input = scratch.join("input");
     let (config, scratch) = match source {
         Source::Image(_) => (case.inside.clone().unwrap_or_default(), "/tmp".into()),
         Source::Path => (case.file.to_string(), scratch.to_owned()),
     };
-    let words = (case.by.asks)(&Setting {
+    let setting = Setting {
         case,
         config,
         scratch,
         env_file: places.env_file(),
-    });
-    match (source, case.service) {
+    };
+    let words = (case.by.asks)(&setting);
+    fs::write(&input, (case.by.input)(&setting).unwrap_or_default())?;
+    let mut command = match (source, case.service) {
         (Source::Image(image), Some(service)) => in_image(service, image, &words, container),
         (Source::Image(_) | Source::Path, service) => {
             let mut command = Command::new(&words[0]);
@@ -128,13 +131,15 @@ fn command(
             command.envs(service.iter().flat_map(|service| &service.environment));
             command
         }
-    }
+    };
+    command.stdin(fs::File::open(input)?.into_parts().0);
+    Ok(command)
 }
 
 /// Runs the service's container as compose would, but with another command, without a network and read-only.
 fn in_image(service: &Service, image: &str, words: &[String], container: &str) -> Command {
     let mut command = Command::new("docker");
-    command.args(["run", "--rm", "--pull", "never", "--name", container]);
+    command.args(["run", "--rm", "-i", "--pull", "never", "--name", container]);
     command.args(["--network", "none", "--read-only", "--tmpfs", "/tmp"]);
     // In place of the volume that members have there. `nginx -t` creates its buffer folders in it.
     command.args(["--tmpfs", "/var/tmp:mode=1777"]);

@@ -1,7 +1,10 @@
 //! `promtool` checks the configuration of Prometheus with all rule files, and runs the tests of the rules. `amtool` checks
 //! the configuration of Alertmanager.
 
-use super::{Checks, PLAIN, Program, Service, Subject, words};
+use camino::absolute_utf8;
+use fs_err as fs;
+
+use super::{Checks, PLAIN, Program, Service, Subject, rule_tests, words};
 
 /// The configuration, and the rule files that it names.
 pub(super) const CONFIGURATION: Program = Program {
@@ -27,7 +30,17 @@ pub(super) const TESTS: Program = Program {
     programs: &["promtool"],
     get: "promtool, which comes with Prometheus",
     checks: Checks::Services(|service| service.mounted("promtool.tests.yml").map(Subject::File)),
-    asks: |setting| words(&["promtool", "test", "rules", &setting.config]).collect(),
+    asks: |setting| {
+        words(&["/bin/sh", "-c", include_str!("rule_tests.sh"), "sh"])
+            .chain(words(&[setting.scratch.as_str(), &setting.config]))
+            .collect()
+    },
+    input: |setting| {
+        let file = &setting.case.file;
+        let read = |name: &str| fs::read_to_string(file.with_file_name(name)).ok();
+        let seen = absolute_utf8(&setting.config).ok()?;
+        rule_tests::split(&read(file.file_name()?)?, read, seen.parent()?)
+    },
     ..PLAIN
 };
 
