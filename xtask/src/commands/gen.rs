@@ -73,7 +73,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let tree = description.tree();
     let allowed = arguments.allow_danger.as_deref();
     let allowed = allowed.filter(|_| arguments.change.is_empty());
-    let named = allow::cluster_of_changes(&description, arguments)?;
+    let of_changes = allow::cluster_of_changes(&description, arguments)?;
     let consents = Consents::read(&workspace.generated)?;
     let check = arguments.check;
     let (known, renamed) = match check {
@@ -108,7 +108,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let mut consent = String::new();
     if !check {
         consent += &allow::withdraw(workspace, &description, &consents)?;
-        consent += &allow::record(workspace, arguments, &endangered, named)?;
+        consent += &allow::record(workspace, arguments, &endangered, of_changes)?;
     }
     for renamed in renamed.iter().filter(|renamed| renamed.is_kept) {
         let (from, to, known_as) = (&renamed.from, &renamed.to, &renamed.known_as);
