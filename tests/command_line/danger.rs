@@ -168,6 +168,7 @@ fn a_version_is_not_moved_farther_than_its_data() {
             .run("gen --cluster minimal", 1)
             .says(&format!("image {image} {before} → {now}"))
             .says("--> spec/images.toml:")
+            .says("`rollout` refuses this even if it is allowed")
             .says(refused);
         as_if_said(&place, &format!("image {image}"), &now);
     }
@@ -283,5 +284,34 @@ fn another_debian_release_under_postgresql_is_refused_with_its_steps() {
             .read("minimal/book/hosts/components/pg.md")
             .contains(steps)
     );
-    place.run("gen --allow-danger=minimal", 0);
+    place.run("gen --allow-danger=minimal", 0).says(steps);
+}
+
+#[test]
+fn consent_counts_only_for_the_branch_that_gives_it() {
+    let place = Place::fresh();
+    let danger = || {
+        let json = place
+            .run("diff --cluster minimal --base main --json", 0)
+            .out;
+        serde_json::from_str::<serde_json::Value>(&json).unwrap()["dangers"][0].take()
+    };
+    // The second time, main has the consent of the first.
+    for reason in ["first", "second"] {
+        as_if_said(&place, "component clickhouse retention", "90d");
+        place.commit();
+        assert_eq!(danger()["allowed"], false);
+        place.run("gen --cluster minimal", 1);
+        place
+            .run(
+                &format!("gen --cluster minimal --allow-danger --reason {reason}"),
+                0,
+            )
+            .says("consent/minimal/clickhouse-retention-");
+        assert_eq!(danger()["reason"], reason);
+    }
+    place.run("gen --check", 0);
+    fs::write(place.path("../consent/minimal/mine.allow"), "allow all\n").unwrap();
+    let end = place.command("gen --cluster minimal").output().unwrap();
+    assert!(String::from_utf8_lossy(&end.stderr).contains("mine.allow:1: "));
 }

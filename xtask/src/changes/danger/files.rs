@@ -100,13 +100,15 @@ pub(crate) fn of_step(compiled: &Compiled, place: &str, step: &str) -> Danger {
     let is_impossible = causes == "no longer described"
         || what.starts_with("PersistentVolume ")
         || keys.iter().any(|key| is_fixed_key(key));
-    let (text, obstacle) = match causes {
-        _ if is_impossible => (what, Some(Obstacle::Impossible(why.to_owned()))),
-        "new" => (what, Some(Obstacle::Manual(why.to_owned()))),
-        _ => (
+    let (text, obstacle) = if is_impossible {
+        (what, Some(Obstacle::Impossible(why.to_owned())))
+    } else if causes == "new" || what.contains(" becomes ") {
+        (what, Some(Obstacle::Manual(why.to_owned())))
+    } else {
+        (
             step,
             volume.and_then(|volume| unsafe_move(compiled, host, volume)),
-        ),
+        )
     };
     let advice = "on K3S, `rollout` does not delete the StatefulSet of a removed store, but prints the command";
     let terms = terms.iter().map(|term| term.replace(char::is_control, " "));

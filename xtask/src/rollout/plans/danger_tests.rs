@@ -102,6 +102,10 @@ fn cluster((option, value): (Text, Text)) -> dsl::Cluster {
                 .leads_to(&edge);
             cluster.add(vip.interface("eth0").router(value.parse().unwrap()));
         }
+        "etcd on" => {
+            let hosts = value.split(' ').map(dsl::HostRef::new);
+            cluster.add(dsl::Etcd::new("etcd").on(hosts));
+        }
         "name" => _ = cluster.add(dsl::Etcd::new(value).on(last)),
         "databases" => {
             _ = cluster.add(
@@ -330,6 +334,14 @@ fn no_consent_deploys_a_version_that_cannot_read_the_data() {
     let values = ["postgres:17.6-bookworm", "postgres:18.1-bookworm!"];
     let refusal = Repository::after("image postgres", &values).plan(&values[..1], values[1], true);
     assert!(refusal.unwrap_err().contains("describe a second component"));
+}
+
+#[test]
+fn no_consent_moves_most_members_of_a_store_at_once() {
+    let values = ["node-1 node-2 node-3", "node-2 node-3 node-1!"];
+    let refusal = Repository::after("etcd on", &values).plan(&values[..1], values[1], true);
+    let refusal = refusal.unwrap_err();
+    assert!(refusal.contains("keep the order of the hosts"), "{refusal}");
 }
 
 #[test]
