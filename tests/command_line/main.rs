@@ -81,6 +81,16 @@ fn a_good_description_has_no_finding() {
 }
 
 #[test]
+fn warnings_fail_on_request_unless_they_are_accepted() {
+    let place = Place::empty();
+    let run = |how, typed, code| End::of(place.command(typed).env("OPEN", how), code);
+    run("plain", "check", 0).says("L0114");
+    run("plain", "check --deny-warnings", 1).says("--deny-warnings refuses 1 warning");
+    run("plain", "check --deny-warnings --message-format json", 1).says("L0114");
+    run("accepted", "check --deny-warnings --accepted", 0).says("a public demo");
+}
+
+#[test]
 fn rules_are_explained() {
     let place = Place::empty();
     let list = place.run("explain", 0).out;

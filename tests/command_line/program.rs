@@ -17,12 +17,23 @@ fn clusters() -> Vec<Cluster> {
     match std::env::var("TEAM") {
         Ok(name) => vec![team(&name)],
         Err(_) if std::env::var("LARGE").is_ok() => vec![stores().without_target("local"), cache()],
+        Err(_) if std::env::var("OPEN").is_ok() => vec![open_cache()],
         Err(_) if std::env::var("KEYS").is_ok() => vec![keys()],
         Err(_) if std::env::var("LEDGER").is_ok() => {
             vec![bank("bank"), bank("bank-staging").development()]
         }
         Err(_) => vec![stores(), cache()],
     }
+}
+
+/// A cluster with one warning.
+fn open_cache() -> Cluster {
+    let mut cluster = empty("open").disposable();
+    cluster.add(Redis::new("cache").on([hosts::NODE_1]).open_to("0.0.0.0/0"));
+    if std::env::var("OPEN").is_ok_and(|how| how == "accepted") {
+        cluster.accept("L0114", "a public demo");
+    }
+    cluster
 }
 
 /// `shop`, or the same under a new name, with one secret of each kind.

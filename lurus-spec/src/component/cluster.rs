@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;
 
 use crate::component::{Check, Component, Rule, Speaks, Value, name_of};
-use crate::guarantees::Guarantees;
+use crate::guarantees::Violations;
 use crate::literal::{Cidr, Input, Name, Registry, SecretName, Size};
 use crate::model::team_rules::{Requirement, TeamRule};
 use crate::model::{
@@ -618,7 +618,7 @@ impl Cluster {
     ///
     /// Can be called more than once.
     #[track_caller]
-    pub fn require(&mut self, name: &str, violations: fn(&Guarantees) -> Vec<String>) -> &mut Self {
+    pub fn require(&mut self, name: &str, violations: Violations) -> &mut Self {
         self.inventory.statements.requirements.push(Requirement {
             name: name.to_owned(),
             violations,

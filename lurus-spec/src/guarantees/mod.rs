@@ -34,6 +34,9 @@ pub(crate) fn source(network: Cidr) -> String {
     }
 }
 
+/// A function that returns a line for each violation of a requirement.
+pub type Violations = fn(&Guarantees) -> Vec<String>;
+
 /// The facts of one cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Guarantees {

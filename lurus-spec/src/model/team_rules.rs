@@ -4,7 +4,7 @@ use std::any::Any;
 use std::fmt;
 use std::panic::RefUnwindSafe;
 
-use crate::guarantees::Guarantees;
+use crate::guarantees::Violations;
 use crate::report::Origin;
 
 /// A `Rule`. That type sees whole clusters and plans, so the model cannot name it.
@@ -18,7 +18,7 @@ pub(crate) struct TeamRule {
 #[derive(Clone, Debug)]
 pub(crate) struct Requirement {
     pub(crate) name: String,
-    pub(crate) violations: fn(&Guarantees) -> Vec<String>,
+    pub(crate) violations: Violations,
     pub(crate) origin: Origin,
 }
 
