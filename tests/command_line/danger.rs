@@ -292,7 +292,10 @@ fn consent_counts_only_for_the_branch_that_gives_it() {
     let place = Place::fresh();
     let danger = || {
         let json = place
-            .run("diff --cluster minimal --base main --json", 0)
+            .run(
+                "diff --cluster minimal --base main --message-format json",
+                0,
+            )
             .out;
         serde_json::from_str::<serde_json::Value>(&json).unwrap()["dangers"][0].take()
     };
