@@ -173,7 +173,7 @@ fn service(all: &mut Vec<Case>) {
         NAMES => probe_with(ProbeTool::command([v])),
         PATHS => metrics(v),
         NAMES => series(v, "orders_total\tcounter\t"),
-        NAMES => series("shop 1.0", v),
+        NAMES => series("shop 1.0", format!("{v}\tcounter\tcountry").leak()),
         NUMBERS => pool(pg().reference().primary(), parsed(v)),
         NAMES => pool(Patroni::new(v).reference().primary(), 9),
         DOMAINS => reaches(v, 443),

@@ -5,7 +5,7 @@ use lurus_spec::model::Described as _;
 use lurus_spec::prelude::*;
 
 use super::case::*;
-use super::components::{backups, cache, web};
+use super::components::{ONE, backups, cache, web};
 use super::inventory::{inventory, small};
 
 /// The components of [`small`].
@@ -58,7 +58,7 @@ pub(super) fn add(all: &mut Vec<Case>) {
         NAMES => require(v, |_| Vec::new()),
         "L9001" => rules(RULES),
         "k3s" => keep(&web().reference(), v),
-        "caddy|nginx" => add(Service::new(v, ImageRef::new("app"))),
+        NAMES => add(Service::new(v, ImageRef::new("app")).on(ONE)),
     }
     of.add("new", NAMES, |mut it, v| {
         it.name.value = parsed(v);
