@@ -9,7 +9,7 @@ mod syntax;
 use std::collections::{BTreeMap, BTreeSet};
 
 use proc_macro2::{Span, TokenStream};
-use quote::ToTokens as _;
+use quote::{ToTokens as _, quote_spanned};
 use syn::spanned::Spanned as _;
 use syn::visit_mut::{self, VisitMut};
 use syn::{Block, Expr, Ident, ItemFn, PatIdent, Stmt, parse_quote};
@@ -155,12 +155,13 @@ fn check_discarded(statement: &Stmt, later: &[Stmt]) -> Option<Stmt> {
     if !is_call || is_add(value) || may_store_closure || mentions(statement, "#") {
         return None;
     }
-    let check = Ident::new("check", root(value).span());
+    let span = root(value).span();
+    let check = quote_spanned!(span=> ::lurus_spec::__private::Discarded(#value).check());
     Some(parse_quote! {
         #[allow(unused, clippy::all)]
         if false {
             use ::lurus_spec::__private::Harmless as _;
-            ::lurus_spec::__private::Discarded(#value).#check();
+            #check;
             ::core::unreachable!();
         }
     })

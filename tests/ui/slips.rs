@@ -76,7 +76,7 @@ fn the_first_error_of_a_slip_has_its_line_and_its_fix() {
 fn fixed_slips_and_sound_lines_get_no_message() {
     let fixed = SLIPS.iter().map(|(slip, _, fix)| edited(slip, &[*fix]));
     let lines = fixed.chain(SOUND.iter().map(ToString::to_string));
-    let code: String = lines.map(|line| format!("{{ {line} }}\n")).collect();
+    let code: String = lines.map(|line| format!("{{\n{line}\n}}\n")).collect();
     assert_eq!(rendered(&code), "");
 }
 
