@@ -8,6 +8,7 @@ mod source;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use lurus_spec::__private::line_without_secrets;
 use serde::Serialize;
 
 use self::hunk::Hunk;
@@ -138,7 +139,11 @@ fn merged(sources: &[Source<'_>]) -> Vec<Edit> {
         });
         edit.varies |= one.varies;
         if !one.hunk.lines.is_empty() {
-            edit.hunks.push(one.hunk.clone());
+            let mut hunk = one.hunk.clone();
+            for line in &mut hunk.lines {
+                *line = line[..1].to_owned() + &line_without_secrets(&line[1..]);
+            }
+            edit.hunks.push(hunk);
         }
     }
     let mut edits: Vec<Edit> = by_sources.into_values().collect();

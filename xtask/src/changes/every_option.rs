@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lurus_spec::__private::leaf_changes;
 use lurus_spec::file_tree::digest;
 use lurus_spec::ir::compile;
-use lurus_spec::prelude::{Cluster, Key, Loss, Recovery};
+use lurus_spec::prelude::{Alertmanager, Cluster, Key, Loss, Receiver, Recovery};
 use lurus_spec::product::BUILT_IN;
 use lurus_spec::record::{Change, Record};
 
@@ -207,4 +207,37 @@ fn the_comment_has_every_change_of_a_sample() {
     }
     println!("{count} of {} edits in {} cases", all.len(), cases.len());
     assert!(count > 0 && failures.is_empty(), "{}", failures.join("\n"));
+}
+
+#[test]
+fn the_comment_repeats_no_secret_of_the_description() {
+    let describe = |calls: &[Text]| {
+        let secret = calls[0];
+        let web = components::web().env("STRIPE_KEY", secret);
+        let mut cluster =
+            components::around(web.file("/app/a.ini", format!("password = {secret}\n")));
+        let pager = Receiver::webhook("pager", format!("https://example.com/hook/{secret}"));
+        cluster.add(
+            Alertmanager::new("alerts")
+                .on(components::ONE)
+                .receiver(pager),
+        );
+        cluster
+    };
+    let case = Case {
+        name: String::new(),
+        values: Vec::new(),
+        describe: Box::new(describe),
+    };
+    let calls = [vec!["s3cr3tA"], vec!["s3cr3tB"]];
+    let [old, new] = Edit { case: &case, calls }.compiled().unwrap();
+    let comment = comment(&old, &new);
+    for shown in [
+        "env[STRIPE_KEY]",
+        "+password = <hidden-",
+        "https://example.com/hook/<hidden-",
+    ] {
+        assert!(comment.contains(shown), "{comment}");
+    }
+    assert!(!comment.contains("s3cr3t"), "{comment}");
 }

@@ -1,10 +1,10 @@
 //! Hides the words of a text that may be secrets. The rest stays readable.
 
 use super::secret::{evidence, has_private_key};
-use crate::product::hidden::{hidden, in_url};
+use crate::product::hidden::{hidden, in_url, without_tokens};
 
 /// The text without what looks like a password or a token. `variable` is the name that the text is assigned to.
-pub fn without_secrets(variable: Option<&str>, text: &str) -> String {
+pub(crate) fn without_secrets(variable: Option<&str>, text: &str) -> String {
     let is_suspect = evidence(None, text).is_some();
     // Braces refer to a secret, as in `Bearer {secret mail-token}`.
     let variable = variable.filter(|_| !text.contains('{'));
@@ -32,4 +32,24 @@ pub fn without_secrets(variable: Option<&str>, text: &str) -> String {
         Some(_) => hidden(text),
         None => shown,
     }
+}
+
+/// The same for a line of a generated file, which may set a variable or the URL of a webhook.
+pub fn line_without_secrets(line: &str) -> String {
+    let Some(at) = line.find([':', '=']) else {
+        return without_secrets(None, line);
+    };
+    let name = line[..at].trim_matches([' ', '-']);
+    let value = line[at + 1..].trim_start();
+    let is_variable = !name.is_empty()
+        && name
+            .chars()
+            .all(|c| matches!(c, 'A'..='Z' | '0'..='9' | '_'));
+    let bare = value.trim_matches(['"', '\'']);
+    let shown = match name {
+        "url" if bare.starts_with("http") => without_secrets(None, &without_tokens(bare)),
+        _ if is_variable => without_secrets(Some(name), bare),
+        _ => return without_secrets(None, line),
+    };
+    line[..line.len() - value.len()].to_owned() + &value.replacen(bare, &shown, 1)
 }
