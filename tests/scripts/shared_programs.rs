@@ -9,10 +9,10 @@ use lurus_spec::prelude::*;
 use lurus_spec::targets::compose::ComposeFile;
 
 use crate::compiled::{compiled, read};
-use crate::rules::site::{NODES, empty};
+use crate::rules::site::{NODES, ready_for_backups};
 
 pub(super) fn cluster(change: impl Fn(Patroni) -> Patroni) -> Cluster {
-    let mut cluster = empty();
+    let mut cluster = ready_for_backups([]);
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     let pg = Patroni::new("pg").on(NODES).etcd(&etcd).database("shop");
     let pg = cluster.add(change(pg));

@@ -210,7 +210,7 @@ pub struct WorkloadDetails {
     /// Files that an earlier release read only at start, and that a reload now replaces. They are not written, but stay in the digest
     /// that labels a container: another label would mean a new container.
     pub(crate) former_files: Vec<super::ConfigFile>,
-    /// Tells by its name whether a file is a program that no description changes. The members of a Docker host share these.
+    /// Tells by its name whether a file is a program that no description changes. The members of a host share these.
     pub(crate) is_program: Option<fn(&str) -> bool>,
     /// The headers of its HTTP probes, by name.
     pub(crate) probe_headers: BTreeMap<String, String>,
