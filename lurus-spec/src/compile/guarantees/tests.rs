@@ -75,9 +75,13 @@ fn site(edit: &str) -> Cluster {
     if edit == "open port" {
         hosts[0] = hosts[0].clone().open_port(checked("9999/tcp"));
     }
+    for host in &mut hosts {
+        host.disk = Size::gib(500);
+    }
+    let patroni = ("patroni", "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1");
     let pins = match edit {
-        "image" => inventory_with(&[("app", "example/app:1.0.1")]),
-        _ => inventory_with(&[]),
+        "image" => inventory_with(&[patroni, ("app", "example/app:1.0.1")]),
+        _ => inventory_with(&[patroni]),
     };
     let inventory = Inventory::new(all.networks().into(), hosts, pins.images().into());
     let cluster = Cluster::new("test", inventory).network(DATA);
@@ -236,7 +240,7 @@ fn described(edit: &str) -> Cluster {
     if edit == "no backups" {
         return cluster.survives(loss);
     }
-    let backups = Backups::new("backups").on([NODES[2]]).of(&pg).disk("36GiB");
+    let backups = Backups::new("backups").on([NODES[2]]).of(&pg).disk("99GiB");
     let backups = backups.passphrase_stored("the safe");
     let bucket = Bucket::new("https://s3.example.com", "offsite");
     let backups = cluster.add(match edit {
