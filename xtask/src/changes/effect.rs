@@ -342,6 +342,7 @@ pub(super) fn effects(
         let because = format!(" ({})", causes.join(", "));
         lines.push(line(&cost, &ranges(&services), &because));
     }
+    applied.retain(|service, _| !new.recreates(old, service));
     lines.extend(without_restart(applied));
     if !unread.is_empty() {
         let paths: Vec<String> = unread.into_iter().collect();

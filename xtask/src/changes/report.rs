@@ -11,7 +11,6 @@ use lurus_spec::__private::{LURUS_VERSION, leaf_changes};
 use lurus_spec::file_tree::FileTree;
 use lurus_spec::guarantees::{self, Guarantees};
 use lurus_spec::ir::Compiled;
-use lurus_spec::model::OptionCost;
 use lurus_spec::record::{self, Change, Record, Subject};
 use lurus_spec::targets::TARGETS;
 use serde::Serialize;
@@ -169,12 +168,6 @@ impl ClusterReport {
             &compiled.record,
         );
         self.settings = leaf_changes(&old, new);
-        for change in &mut self.settings {
-            // These two depend on more than the option: the dangers and the steps tell.
-            change
-                .cost
-                .take_if(|cost| matches!(cost, OptionCost::Nothing | OptionCost::DataDanger));
-        }
         let [before, after] =
             [&old, new].map(|record| BTreeSet::from_iter(record.subjects().cloned()));
         self.added_or_removed = &before ^ &after;

@@ -30,7 +30,7 @@ Examples:
 
 After the files, diff lists the guarantees that weaken, the dangers to data, and every changed setting:
   Settings of minimal
-      nats memory 512MiB → 1GiB (spec/minimal.rs:61); costs a new container
+      nats memory 512MiB → 1GiB (spec/minimal.rs:61)
 
 Then the steps that each target and host needs:
   minimal/local

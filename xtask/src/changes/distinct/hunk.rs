@@ -1,5 +1,6 @@
 //! Splits a unified diff into runs of changed lines, and finds the section that each is in.
 
+use lurus_spec::__private::line_without_secrets;
 use serde::Serialize;
 use similar::TextDiff;
 
@@ -121,7 +122,10 @@ impl<'t> Outline<'t> {
         let depth = line.len() - line.trim_ascii_start().len();
         let open = self.0.iter().filter(|(open, _)| *open < depth);
         let names = open.map(|(_, text)| text.trim_end_matches([' ', '{', '[', ',']));
-        let names = names.map(|name| &name[..name.floor_char_boundary(WIDTH)]);
+        let names = names.map(|name| {
+            let name = line_without_secrets(name);
+            name[..name.floor_char_boundary(WIDTH)].to_owned()
+        });
         let names = Vec::from_iter(names.filter(|name| !name.is_empty()));
         names[names.len().saturating_sub(DEPTH)..].join(" › ")
     }

@@ -174,8 +174,9 @@ impl<'a> Target<'a, '_> {
         let name = path.rsplit('/').next().unwrap_or(path);
         let is_own = settings.any(|set| set.option == "file" && set.value.contains(name));
         let extension = name.rsplit('.').next();
-        let is_script =
-            text.starts_with("#!") || matches!(extension, Some("sh" | "py" | "lua" | "sql"));
+        // The firewall rules begin with `#!` too.
+        let is_script = (text.starts_with("#!") && extension != Some("conf"))
+            || matches!(extension, Some("sh" | "py" | "lua" | "sql"));
         // With the same Lurus, a member's script changes only by the values in it.
         let has_values = member.is_some()
             && diff.before.is_some()

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use lurus_spec::record::{Change, NAME, Subject};
 
 use super::{ClusterReport, Report, State, is_lurus_version};
-use crate::changes::cost;
 use crate::changes::effect::ranges;
 use crate::changes::excerpt::{abridged, visible};
 use crate::terminal::count;
@@ -169,7 +168,7 @@ struct Words {
     kind: &'static str,
     /// ` memory 8GiB → 16GiB`
     difference: String,
-    /// `; costs a reload`
+    /// `; anna can still log in`. The option's own cost is only its worst case, so the steps have the costs.
     effect: String,
 }
 
@@ -191,15 +190,8 @@ impl Words {
             }
             _ => change.said_of(""),
         };
-        let effect = match (
-            change.cost.filter(|_| !is_detail).map(cost),
-            &change.instead,
-        ) {
-            (Some(cost), Some(note)) => format!("; costs {cost}: {note}"),
-            (Some(cost), None) => format!("; costs {cost}"),
-            (None, Some(note)) => format!("; {note}"),
-            (None, None) => String::new(),
-        };
+        let note = change.instead.as_ref();
+        let effect = note.map_or_else(String::new, |note| format!("; {note}"));
         let kind = match change.subject {
             Subject::Cluster if is_lurus_version(change) => "Lurus",
             Subject::Cluster => "cluster",
@@ -215,7 +207,7 @@ impl Words {
         }
     }
 
-    /// `redis max_memory 768MiB → 1GiB (spec/minimal.rs:61); costs a new container`
+    /// `redis max_memory 768MiB → 1GiB (spec/minimal.rs:61)`
     fn line(&self, changes: &[&Change]) -> String {
         let names = listed(
             changes

@@ -94,7 +94,7 @@ fn a_new_host_comes_with_its_settings_and_without_its_files() {
     let text = comment(&placed(&HOSTS[..3], 1), &placed(&HOSTS, 1), None);
     check(
         &text,
-        &["host node-4 address = 10.0.0.14", " on: node-4 added"],
+        &["host node-4 address[lan] = 10.0.0.14", " on: node-4 added"],
         &["⚠️", "No setting", "daemon.json"],
     );
 }
@@ -171,6 +171,7 @@ fn weaker_guarantees_come_first_and_dangers_next() {
         "Settings of shop",
     ];
     check(&text, &titles, &["No setting"]);
+    assert!(text.contains("# /etc/nftables.conf, changed for node-1"));
     assert!(titles.map(|title| text.find(title)).is_sorted());
 }
 
