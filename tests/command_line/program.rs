@@ -29,6 +29,7 @@ fn clusters() -> Vec<Cluster> {
 /// A cluster with one warning.
 fn open_cache() -> Cluster {
     let mut cluster = empty("open").disposable();
+    cluster.accept("L0804", "the images of the first release");
     cluster.add(Redis::new("cache").on([hosts::NODE_1]).open_to("0.0.0.0/0"));
     if std::env::var("OPEN").is_ok_and(|how| how == "accepted") {
         cluster.accept("L0114", "a public demo");
