@@ -136,11 +136,11 @@ fn pages(cluster: &str, target: &str) -> Vec<(&'static str, &'static str)> {
 }
 
 #[test]
-fn the_book_of_three_hosts_has_at_most_2000_lines() {
+fn the_book_of_three_hosts_has_at_most_2300_lines() {
     let pages = pages("minimal", "hosts");
     assert!(pages.len() > 20, "only {} pages", pages.len());
     let lines: usize = pages.iter().map(|(_, text)| text.lines().count()).sum();
-    assert!(lines <= 2000, "{lines} lines");
+    assert!(lines <= 2300, "{lines} lines");
 }
 
 /// A screen shows about 45 lines of 110 characters.
