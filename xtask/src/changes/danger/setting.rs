@@ -6,6 +6,8 @@ use lurus_spec::literal::{Duration, Size};
 use lurus_spec::model::{OptionCost, Upgrade, VersionStep};
 use lurus_spec::plan::Workload;
 use lurus_spec::record::{Change, Record, Subject};
+use lurus_spec::targets::Target as _;
+use lurus_spec::targets::k3s::K3s;
 
 use super::{Danger, Edit, Obstacle, Term};
 
@@ -69,8 +71,9 @@ fn obstacle(record: &Record, edit: &Edit) -> Option<Obstacle> {
             ..*upgrade
         };
         // Stores have ways to take back a supported upgrade, and only the operator knows whether one was followed.
-        let is_way_back =
-            forwards.refuses(before, after) && record.too_far(name, after, before).is_none();
+        let is_way_back = forwards.refuses(before, after)
+            && record.too_far(name, after, before).is_none()
+            && !K3s.upgrades().contains(upgrade);
         return Some(match is_way_back {
             true => Obstacle::Manual(upgrade.instead.to_owned()),
             false => Obstacle::Impossible(upgrade.instead.to_owned()),
