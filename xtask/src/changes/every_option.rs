@@ -192,7 +192,7 @@ fn the_comment_has_every_change_of_a_sample() {
         if comment.contains("No setting explains") {
             failures.push(format!("{}: a file is unexplained", edit.title()));
         }
-        for change in edit.changes() {
+        for change in leaf_changes(&old.compiled[0].record, &new.compiled[0].record) {
             // Of a list, the comment has the items that differ.
             let [before, after] = [&change.before, &change.after]
                 .map(|value| BTreeSet::from_iter(value.iter().flat_map(|value| value.split(", "))));
