@@ -1,8 +1,8 @@
 use std::any::Any;
 
 use lurus_spec::prelude::{
-    Alertmanager, Backups, Check, Cluster, Etcd, HostRef, ImageRef, Patroni, Receiver, Service,
-    SqlUser,
+    Alertmanager, Backups, Check, Cluster, Etcd, HostRef, ImageRef, Inventory, NetworkRef, Patroni,
+    Receiver, Service, SqlUser,
 };
 
 use super::*;
@@ -87,6 +87,38 @@ fn a_release_is_one_change_and_is_not_blamed_for_a_hand_edit() {
         "-by hand",
     ];
     check(&comment(&old, &new, Some("/redis.conf")), &once, &[]);
+}
+
+#[test]
+fn a_change_on_two_hundred_hosts_stands_once() {
+    let template = shop::inventory::production::inventory();
+    let (mut hosts, mut on) = (Vec::new(), Vec::new());
+    for number in 1..=200 {
+        let name: &'static str = format!("node-{number}").leak();
+        let mut host = template.hosts()[0].clone();
+        host.name = name.parse().unwrap();
+        host.addresses[0].ip = format!("10.0.0.{}", number + 10).parse().unwrap();
+        hosts.push(host);
+        on.push(HostRef::new(name));
+    }
+    let [old, new] = ["info", "debug"].map(|level| {
+        let (networks, images) = (template.networks().to_vec(), template.images().to_vec());
+        let cluster = Cluster::new("shop", Inventory::new(networks, hosts.clone(), images));
+        let mut cluster = cluster.network(NetworkRef::new("lan")).development();
+        let web = Service::new("web", ImageRef::new("web")).on(on.clone());
+        cluster.add(web.env("LOG", level));
+        edited(|_| cluster)
+    });
+    let text = comment(&old, &new, None);
+    check(
+        &text,
+        &[
+            "for web-1..web-200 of shop",
+            "LOG: debug",
+            "node-1 and 199 more",
+        ],
+        &["Too long"],
+    );
 }
 
 #[test]
