@@ -290,6 +290,8 @@ fn another_debian_release_under_postgresql_is_refused_with_its_steps() {
 #[test]
 fn consent_counts_only_for_the_branch_that_gives_it() {
     let place = Place::fresh();
+    // With secrets, it may have run.
+    place.write("minimal/.env", "");
     let danger = || {
         let json = place
             .run(
