@@ -17,6 +17,15 @@ pub(super) fn add(one: &Deployed<'_>, facts: &mut Vec<Fact>) {
         own.allows("a program outside any container");
     }
     secrets(one, &mut own);
+    // In a diff, another account's image looks like a new tag. A subject of its own lets an exporter go without a weakening.
+    for workload in one.workloads().filter(|workload| workload.build.is_none()) {
+        let subject = match &workload.name == one.name {
+            true => one.name.to_string(),
+            false => format!("{}/{}", one.name, workload.name),
+        };
+        let repository = format!("image repository = {}", workload.image.repository());
+        Writer::new(facts, subject, Kind::Privilege).ensures(&repository);
+    }
 }
 
 fn container(one: &Deployed<'_>, workload: &Workload, own: &mut Writer<'_>) {

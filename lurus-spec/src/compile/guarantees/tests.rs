@@ -25,6 +25,7 @@ public | tools now allows port http from anyone | yes
 socket | tools now allows using host socket /var/run/docker.sock | yes
 socket | tools now allows warning L1271 as accepted | yes
 dsn | tools now holds secret pg-app-password | yes
+account | web ensures image repository = stranger/app | no
 root | web now allows running as root | yes
 writable | web no longer ensures a read-only root file system | yes
 no deny | no longer ensures denied requests under /admin | yes
@@ -81,6 +82,7 @@ fn site(edit: &str) -> Cluster {
     let patroni = ("patroni", "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1");
     let pins = match edit {
         "image" => inventory_with(&[patroni, ("app", "example/app:1.0.1")]),
+        "account" => inventory_with(&[patroni, ("app", "stranger/app:1.0.1")]),
         _ => inventory_with(&[patroni]),
     };
     let inventory = Inventory::new(all.networks().into(), hosts, pins.images().into());
