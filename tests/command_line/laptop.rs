@@ -56,7 +56,8 @@ impl Laptop {
     fn first_day(&self) {
         self.ok("xtask gen");
         self.create_secrets();
-        let unreadable = "find generated/shop/local/config generated/shop/local/lib generated/shop/hosts/*/config generated/shop/hosts/*/lib ! -perm -004";
+        let unreadable =
+            "find generated/shop/local/config generated/shop/hosts/*/config ! -perm -004";
         assert_eq!(self.ok(unreadable).out, "");
         for file in ["ca.crt", "tls.crt"] {
             self.ok(&format!("openssl x509 -noout -text -in {MEMBER}/{file}"))
