@@ -53,3 +53,27 @@ pub fn line_without_secrets(line: &str) -> String {
     };
     line[..line.len() - value.len()].to_owned() + &value.replacen(bare, &shown, 1)
 }
+
+/// The line without its value, if the line before shows that this is a secret: an option in a YAML list, the name of a
+/// Kubernetes variable, or a part of a PEM file.
+pub fn secret_after(previous: &str, line: &str) -> Option<String> {
+    fn after<'t>(prefix: &str, line: &'t str) -> Option<&'t str> {
+        Some(line.trim().strip_prefix(prefix)?.trim_matches('"'))
+    }
+    let is_base64 = |line: &str| {
+        let mut all = line.trim().bytes();
+        all.all(|c| c.is_ascii_alphanumeric() || b"+/=".contains(&c))
+    };
+    let secret = if let Some(name) = after("- name: ", previous) {
+        after("value: ", line).filter(|value| evidence(Some(name), value).is_some())
+    } else if let Some(option) = after("- ", previous).filter(|word| word.starts_with('-')) {
+        let is_secret = |value: &&str| evidence(None, &format!("{option} {value}")).is_some();
+        after("- ", line).filter(|value| is_secret(value) && evidence(None, option).is_none())
+    } else {
+        // A diff may begin below the header of a key.
+        let is_full = |line: &str| line.trim().len() >= 64 && is_base64(line);
+        (is_full(line) || is_full(previous) && is_base64(line)).then(|| line.trim())
+    };
+    let secret = secret.filter(|secret| !secret.is_empty())?;
+    Some(line.replace(secret, &hidden(secret)))
+}

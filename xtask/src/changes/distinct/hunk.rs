@@ -1,6 +1,6 @@
 //! Splits a unified diff into runs of changed lines, and finds the section that each is in.
 
-use lurus_spec::__private::line_without_secrets;
+use lurus_spec::__private::{line_without_secrets, secret_after};
 use serde::Serialize;
 use similar::TextDiff;
 
@@ -35,11 +35,23 @@ pub(super) fn between(before: &str, after: &str) -> Vec<Hunk> {
 }
 
 /// The lines after the header. Like the diff, this takes a lone carriage return for the end of a line.
-fn body(unified: &str) -> impl Iterator<Item = &str> {
+/// Secrets that span lines are hidden here, where their context is known.
+fn body(unified: &str) -> impl Iterator<Item = String> {
     let lines = unified
         .split(['\n', '\r'])
         .skip_while(|line| !line.starts_with("@@"));
-    lines.filter(|line| line.starts_with(['@', '+', '-', ' ']))
+    let lines = lines.filter(|line| line.starts_with(['@', '+', '-', ' ']));
+    let (mut old, mut new) = ("", "");
+    lines.map(move |line| {
+        let (sign, text) = line.split_at(1);
+        let hidden = secret_after(if sign == "-" { old } else { new }, text);
+        match sign {
+            "-" => old = text,
+            "+" => new = text,
+            _ => (old, new) = (text, text),
+        }
+        sign.to_owned() + hidden.as_deref().unwrap_or(text)
+    })
 }
 
 /// The whole diff as one hunk, with its unchanged lines.
@@ -47,7 +59,7 @@ pub(super) fn whole(unified: &str, after: &str) -> Hunk {
     let first = runs(unified, after).into_iter().next();
     Hunk {
         within: first.unwrap_or_default().within,
-        lines: body(unified).skip(1).map(str::to_owned).collect(),
+        lines: body(unified).skip(1).collect(),
     }
 }
 
@@ -72,11 +84,11 @@ pub(super) fn runs(unified: &str, after: &str) -> Vec<Hunk> {
             });
         }
         if is_changed && let Some(hunk) = hunks.last_mut() {
-            hunk.lines.push(line.to_owned());
+            hunk.lines.push(line.clone());
         }
         is_in_run = is_changed;
         if line.starts_with('@') {
-            above = first_line(line).unwrap_or(1).saturating_sub(1);
+            above = first_line(&line).unwrap_or(1).saturating_sub(1);
         } else if !line.starts_with('-') {
             above += 1;
         }
@@ -128,5 +140,25 @@ impl<'t> Outline<'t> {
         });
         let names = Vec::from_iter(names.filter(|name| !name.is_empty()));
         names[names.len().saturating_sub(DEPTH)..].join(" › ")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_secret_on_a_line_of_its_own_is_hidden() {
+        let key = "A".repeat(64);
+        for (start, is_hidden) in [
+            ("- \"--password\"\n- ", true),
+            ("- name: SMTP_PASS\n  value: ", true),
+            (&key, true),
+            (&format!("{key}\n"), true),
+            ("- \"--queue\"\n- ", false),
+        ] {
+            let [old, new] = ["1", "2"].map(|end| format!("{start}q8Zr4LmX2vTk9PwB{end}\n"));
+            let lines = super::between(&old, &new).remove(0).lines;
+            let shown = lines.iter().filter(|line| line.contains("q8Zr4")).count();
+            assert_eq!(shown, if is_hidden { 0 } else { 2 }, "{lines:?}");
+        }
     }
 }
