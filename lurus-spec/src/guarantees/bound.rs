@@ -56,5 +56,7 @@ fn quantity(text: &str) -> Option<u64> {
     }
     let duration = || text.parse::<Duration>().ok().map(Duration::as_millis);
     let size = || text.parse::<Size>().ok().map(Size::bytes);
-    text.parse().ok().or_else(duration).or_else(size)
+    // A date such as 2027-12-31 has the order of its digits.
+    let number = text.replace('-', "").parse().ok();
+    number.or_else(duration).or_else(size)
 }

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 use crate::component::{Checked, Cluster, Component, Declaration, name_of};
 use crate::file_tree::{File, FileTree, TreePath, header};
-use crate::guarantees::{CLUSTER, Fact, Guarantees, NAME};
+use crate::guarantees::{CLUSTER, Fact, Guarantees, Kind, NAME, Writer};
 use crate::literal::Name;
 use crate::plan::Workload;
 use crate::plan::ir::Plan;
@@ -58,6 +58,10 @@ pub(super) fn derive(checked: &Checked<'_>, plans: &[&Plan], found: &Report) -> 
     let all: Vec<Deployed<'_>> = deployed.collect();
     let mut facts = of_products(plans);
     reach::of_cluster(checked.cluster, &mut facts);
+    if let Some(size) = &checked.cluster.inventory.statements.journal {
+        let text = format!("journal size >= {}", size.value);
+        Writer::new(&mut facts, CLUSTER, Kind::Durability).ensures(&text);
+    }
     failures::survival(checked, &all, &mut facts);
     warnings::add(checked.cluster, found, &mut facts);
     let is_monitored = all.iter().any(|one| one.component.collects());

@@ -12,10 +12,9 @@ pub(super) fn of_cluster(cluster: &Cluster, facts: &mut Vec<Fact>) {
         own.allows("SSH from anyone");
     }
     for network in &cluster.operators {
-        own.allows(&format!("SSH from {}", source(network.value)));
-        if network.value.prefix() == 0 {
-            own.allows("the operators' ports from anyone");
-        }
+        let from = source(network.value);
+        own.allows(&format!("SSH from {from}"));
+        own.allows(&format!("access to stores and monitoring from {from}"));
     }
     for network in &cluster.trusted {
         own.allows(&format!("plaintext on network {}", network.value.name()));

@@ -39,7 +39,8 @@ open etcd | etcd now allows warning L0114 | yes
 open pg | pg now allows postgresql from anyone | yes
 open port | host:node-1 now allows port 9999/tcp from anyone | yes
 more operators | allows SSH from 10.8.0.0/15 | yes
-no operators | allows SSH from anyone | yes
+no operators | allows SSH from anyone | no
+small journal | cluster ensures journal size >= 1GiB (was 2GiB) | yes
 no fsync | pg no longer ensures fsync | yes
 no fsync | pg now allows warning L1412 | yes
 asynchronous | pg no longer ensures synchronous replication | yes
@@ -88,6 +89,10 @@ fn site(edit: &str) -> Cluster {
     let inventory = Inventory::new(all.networks().into(), hosts, pins.images().into());
     let cluster = Cluster::new("test", inventory).network(DATA);
     let cluster = cluster.trusts(APP).trusts(DATA);
+    let cluster = match edit {
+        "small journal" => cluster.journal("1GiB"),
+        _ => cluster.journal("2GiB"),
+    };
     let cluster = match edit {
         "no operators" => cluster,
         "more operators" => cluster.operators("10.8.0.0/15"),

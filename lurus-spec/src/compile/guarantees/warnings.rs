@@ -25,8 +25,9 @@ pub(super) fn add(cluster: &Cluster, found: &Report, facts: &mut Vec<Fact>) {
         let rule = rules.iter().find(|rule| rule.code == code);
         let subject = component.map_or(CLUSTER, Name::as_str);
         let purpose = rule.map_or("", |rule| rule.ensures);
+        let remark = format!("`check` has the details. The rule: {purpose}");
         let text = format!("warning {code}");
-        Writer::new(facts, subject, Kind::Warning).add(Verb::Allows, &text, purpose);
+        Writer::new(facts, subject, Kind::Warning).add(Verb::Allows, &text, &remark);
     }
     for acceptance in accept(cluster, found.clone()).1 {
         for (component, code) in concerned(cluster, &acceptance.warnings) {

@@ -82,7 +82,7 @@ fn grants(contents: &Contents<'_>, details: &mut Details) {
             role.allows("creating databases");
         }
         if let Some(day) = &user.until {
-            role.ensures(&format!("expiry date <= {}", day.as_str().replace('-', "")));
+            role.ensures(&format!("expiry date <= {}", day.as_str()));
         }
     }
 }
