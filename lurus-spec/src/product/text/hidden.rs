@@ -55,7 +55,7 @@ pub fn line_without_secrets(line: &str) -> String {
 }
 
 /// The line without its value, if the line before shows that this is a secret: an option in a YAML list, the name of a
-/// Kubernetes variable, or a part of a PEM file.
+/// variable, or a part of a PEM file.
 pub fn secret_after(previous: &str, line: &str) -> Option<String> {
     fn after<'t>(prefix: &str, line: &'t str) -> Option<&'t str> {
         Some(line.trim().strip_prefix(prefix)?.trim_matches('"'))
