@@ -94,9 +94,9 @@ fn the_places_that_it_shows_are_still_there() {
     for number in [mistaken, claimed] {
         assert!(readme.contains(&format!(" spec/lib.rs:{number}:")));
     }
-    // `cache max_memory 1GiB, previously not set (spec/lib.rs:35)`
+    // `cache max_memory added: 1GiB (spec/lib.rs:35)`
     let (_, rest) = readme
-        .split_once("previously not set (spec/lib.rs:")
+        .split_once("max_memory added: 1GiB (spec/lib.rs:")
         .expect("a change");
     let (number, _) = rest.split_once(')').expect("a place");
     assert!(line(number).contains("Redis::new(\"cache\")"));
