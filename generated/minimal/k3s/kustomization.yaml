@@ -6,7 +6,9 @@ resources:
   - storage.yaml
   - network.yaml
   - edge.yaml
+  - configmaps/alertmanager.yaml
   - groups/alertmanager.yaml
+  - configmaps/backups.yaml
   - groups/backups.yaml
   - groups/backups-nats.yaml
   - groups/backups-nats-try.yaml
@@ -14,25 +16,42 @@ resources:
   - groups/backups-pg-try.yaml
   - groups/backups-redis.yaml
   - groups/backups-redis-try.yaml
+  - configmaps/billing.yaml
   - groups/billing.yaml
+  - configmaps/clickhouse.yaml
   - groups/clickhouse.yaml
+  - configmaps/clickhouse-schema.yaml
   - groups/clickhouse-schema.yaml
+  - configmaps/federation.yaml
   - groups/federation.yaml
+  - configmaps/gateway.yaml
   - groups/gateway.yaml
+  - configmaps/grafana.yaml
   - groups/grafana.yaml
+  - configmaps/log.yaml
   - groups/log.yaml
+  - configmaps/nats.yaml
   - groups/nats.yaml
   - groups/nats-exporter.yaml
+  - configmaps/nats-streams.yaml
   - groups/nats-streams.yaml
   - groups/new-api.yaml
   - groups/node-exporter.yaml
+  - configmaps/pg.yaml
   - groups/pg.yaml
+  - configmaps/pg-exporter.yaml
   - groups/pg-exporter.yaml
+  - configmaps/pgbouncer.yaml
   - groups/pgbouncer.yaml
   - groups/pgbouncer-exporter.yaml
+  - configmaps/prometheus.yaml
   - groups/prometheus.yaml
+  - configmaps/provider.yaml
   - groups/provider.yaml
+  - configmaps/redis.yaml
   - groups/redis.yaml
   - groups/redis-exporter.yaml
+  - configmaps/redis-form.yaml
   - groups/redis-form.yaml
+  - configmaps/sync.yaml
   - groups/sync.yaml

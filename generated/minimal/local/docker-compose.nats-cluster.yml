@@ -58,7 +58,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-1
-      lurus.config: "debb651d11950856"
+      lurus.config: "2d4778f033b5aa20"
   nats-2:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"
@@ -116,7 +116,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-2
-      lurus.config: "bab2fbe8279ae55b"
+      lurus.config: "6208cd254533d3ec"
   nats-3:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"
@@ -174,7 +174,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-3
-      lurus.config: "e395941aa56efbb8"
+      lurus.config: "4d7fff071eda57c4"
   nats-exporter-1:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"

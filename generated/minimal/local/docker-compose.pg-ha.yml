@@ -340,6 +340,11 @@ services:
       context: "./build/patroni"
     pull_policy: never
     user: postgres
+    entrypoint:
+      - sh
+      - /mnt/config/etc/patroni/entrypoint.sh
+      - sh
+      - /mnt/config/etc/pgbackrest/entrypoint.sh
     command:
       - sh
       - /etc/pgbackrest/start.sh
@@ -361,8 +366,10 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       USER_PROVIDER_PASSWORD: "${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
-      - "./config/pg-1/patroni:/etc/patroni:ro"
-      - "./config/pg-1/pgbackrest:/etc/pgbackrest:ro"
+      - "./config/pg-1/patroni:/mnt/config/etc/patroni:ro"
+      - "./lib/patroni:/mnt/lib/etc/patroni:ro"
+      - "./config/pg-1/pgbackrest:/mnt/config/etc/pgbackrest:ro"
+      - "./lib/pgbackrest:/mnt/lib/etc/pgbackrest:ro"
       - "pg-1-data:/var/lib/postgresql/data"
     hostname: pg-1
     networks:
@@ -387,6 +394,8 @@ services:
     tmpfs:
       - "/tmp:size=512m"
       - "/var/run/postgresql:size=512m"
+      - "/etc/patroni:size=1m,mode=777,uid=999"
+      - "/etc/pgbackrest:size=1m,mode=777,uid=999"
     cap_drop:
       - ALL
     security_opt:
@@ -404,11 +413,16 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "9fa20fa9b3a1746e"
+      lurus.config: "24f883e095199156"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
     user: postgres
+    entrypoint:
+      - sh
+      - /mnt/config/etc/patroni/entrypoint.sh
+      - sh
+      - /mnt/config/etc/pgbackrest/entrypoint.sh
     command:
       - sh
       - /etc/pgbackrest/start.sh
@@ -430,8 +444,10 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       USER_PROVIDER_PASSWORD: "${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
-      - "./config/pg-2/patroni:/etc/patroni:ro"
-      - "./config/pg-2/pgbackrest:/etc/pgbackrest:ro"
+      - "./config/pg-2/patroni:/mnt/config/etc/patroni:ro"
+      - "./lib/patroni:/mnt/lib/etc/patroni:ro"
+      - "./config/pg-2/pgbackrest:/mnt/config/etc/pgbackrest:ro"
+      - "./lib/pgbackrest:/mnt/lib/etc/pgbackrest:ro"
       - "pg-2-data:/var/lib/postgresql/data"
     hostname: pg-2
     networks:
@@ -456,6 +472,8 @@ services:
     tmpfs:
       - "/tmp:size=512m"
       - "/var/run/postgresql:size=512m"
+      - "/etc/patroni:size=1m,mode=777,uid=999"
+      - "/etc/pgbackrest:size=1m,mode=777,uid=999"
     cap_drop:
       - ALL
     security_opt:
@@ -473,11 +491,16 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "a3192229a2300a15"
+      lurus.config: "713fbfd6e44a449a"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
     user: postgres
+    entrypoint:
+      - sh
+      - /mnt/config/etc/patroni/entrypoint.sh
+      - sh
+      - /mnt/config/etc/pgbackrest/entrypoint.sh
     command:
       - sh
       - /etc/pgbackrest/start.sh
@@ -499,8 +522,10 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       USER_PROVIDER_PASSWORD: "${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
-      - "./config/pg-3/patroni:/etc/patroni:ro"
-      - "./config/pg-3/pgbackrest:/etc/pgbackrest:ro"
+      - "./config/pg-3/patroni:/mnt/config/etc/patroni:ro"
+      - "./lib/patroni:/mnt/lib/etc/patroni:ro"
+      - "./config/pg-3/pgbackrest:/mnt/config/etc/pgbackrest:ro"
+      - "./lib/pgbackrest:/mnt/lib/etc/pgbackrest:ro"
       - "pg-3-data:/var/lib/postgresql/data"
     hostname: pg-3
     networks:
@@ -525,6 +550,8 @@ services:
     tmpfs:
       - "/tmp:size=512m"
       - "/var/run/postgresql:size=512m"
+      - "/etc/patroni:size=1m,mode=777,uid=999"
+      - "/etc/pgbackrest:size=1m,mode=777,uid=999"
     cap_drop:
       - ALL
     security_opt:
@@ -542,7 +569,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "d0610a1e987016a6"
+      lurus.config: "30ed941d7752d818"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
@@ -990,8 +1017,10 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       USER_PROVIDER_PASSWORD: "${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
-      - "./config/pg-1/patroni:/etc/patroni:ro"
-      - "./config/pg-1/pgbackrest:/etc/pgbackrest:ro"
+      - "./config/pg-1/patroni:/mnt/config/etc/patroni:ro"
+      - "./lib/patroni:/mnt/lib/etc/patroni:ro"
+      - "./config/pg-1/pgbackrest:/mnt/config/etc/pgbackrest:ro"
+      - "./lib/pgbackrest:/mnt/lib/etc/pgbackrest:ro"
     networks:
       - data
     init: true
@@ -1000,6 +1029,8 @@ services:
       - "/tmp:size=349524k"
       - "/var/run/postgresql:size=349524k"
       - "/var/lib/postgresql/data:size=349524k"
+      - "/etc/patroni:size=1m,mode=777,uid=999"
+      - "/etc/pgbackrest:size=1m,mode=777,uid=999"
     cap_drop:
       - ALL
     security_opt:

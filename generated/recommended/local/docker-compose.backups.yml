@@ -7,6 +7,9 @@ services:
       context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
+    entrypoint:
+      - sh
+      - /mnt/config/etc/backups/entrypoint.sh
     command:
       - python3
       - /etc/backups/backups.py
@@ -16,7 +19,8 @@ services:
       LINK_SECRET: "${BACKUPS_LINK:?run sh generated/recommended/local/secrets.sh}"
       PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run sh generated/recommended/local/secrets.sh}"
     volumes:
-      - "./config/backups-1/backups:/etc/backups:ro"
+      - "./config/backups-1/backups:/mnt/config/etc/backups:ro"
+      - "./lib/backups:/mnt/lib/etc/backups:ro"
       - "backups-1-repository:/var/lib/postgresql/data"
     hostname: backups-1
     networks:
@@ -40,6 +44,7 @@ services:
     read_only: true
     tmpfs:
       - "/tmp:size=128m"
+      - "/etc/backups:size=1m,mode=777,uid=999"
     cap_drop:
       - ALL
     security_opt:
@@ -56,7 +61,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: mon-1
-      lurus.config: "8ee67806b277e374"
+      lurus.config: "8ba036e00c76d985"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     pull_policy: never

@@ -58,7 +58,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: nats-1
-      lurus.config: "bd24584e685b140e"
+      lurus.config: "bd7ae21aa09820b3"
   nats-2:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"
@@ -116,7 +116,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: nats-2
-      lurus.config: "8a1f0c0c9a6b1bd6"
+      lurus.config: "f033d517586d022d"
   nats-3:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"
@@ -174,7 +174,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: nats-3
-      lurus.config: "4e60151b4b55fb67"
+      lurus.config: "e5688cb4478a7018"
   nats-exporter-1:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"

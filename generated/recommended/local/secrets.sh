@@ -203,7 +203,9 @@ to delete the data instead: docker compose -p lurus-recommended down; docker vol
 fi
 
 # Git writes files with this user's umask, and containers have other users.
-[ ! -d config ] || find config ! -perm -044 -exec chmod a+rX {} +
+for mounted in config lib; do
+    [ ! -d $mounted ] || find $mounted ! -perm -044 -exec chmod a+rX {} +
+done
 
 mkdir -p provided secrets
 chmod 700 provided

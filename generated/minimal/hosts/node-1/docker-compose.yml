@@ -558,7 +558,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-1
-      lurus.config: "80682811817d1320"
+      lurus.config: "802a9a74c1fb44f4"
   nats-exporter-1:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"
@@ -814,6 +814,11 @@ services:
       context: "./build/patroni"
     pull_policy: never
     user: postgres
+    entrypoint:
+      - sh
+      - /mnt/config/etc/patroni/entrypoint.sh
+      - sh
+      - /mnt/config/etc/pgbackrest/entrypoint.sh
     command:
       - sh
       - /etc/pgbackrest/start.sh
@@ -835,8 +840,10 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
       USER_PROVIDER_PASSWORD: "${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
-      - "./config/pg-1/patroni:/etc/patroni:ro"
-      - "./config/pg-1/pgbackrest:/etc/pgbackrest:ro"
+      - "./config/pg-1/patroni:/mnt/config/etc/patroni:ro"
+      - "./lib/patroni:/mnt/lib/etc/patroni:ro"
+      - "./config/pg-1/pgbackrest:/mnt/config/etc/pgbackrest:ro"
+      - "./lib/pgbackrest:/mnt/lib/etc/pgbackrest:ro"
       - "pg-1-data:/var/lib/postgresql/data"
     network_mode: host
     healthcheck:
@@ -859,6 +866,8 @@ services:
     tmpfs:
       - "/tmp:size=512m"
       - "/var/run/postgresql:size=512m"
+      - "/etc/patroni:size=1m,mode=777,uid=999"
+      - "/etc/pgbackrest:size=1m,mode=777,uid=999"
     cap_drop:
       - ALL
     security_opt:
@@ -876,7 +885,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "dfe6fc909d5a2764"
+      lurus.config: "d83fce216828c385"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:

@@ -56,6 +56,9 @@ services:
       context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
+    entrypoint:
+      - sh
+      - /mnt/config/etc/backups/entrypoint.sh
     command:
       - python3
       - /etc/backups/backups.py
@@ -65,7 +68,8 @@ services:
       LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets minimal}"
       PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run cargo xtask secrets minimal}"
     volumes:
-      - "./config/backups-1/backups:/etc/backups:ro"
+      - "./config/backups-1/backups:/mnt/config/etc/backups:ro"
+      - "./lib/backups:/mnt/lib/etc/backups:ro"
       - "backups-1-repository:/var/lib/postgresql/data"
     network_mode: host
     healthcheck:
@@ -87,6 +91,7 @@ services:
     read_only: true
     tmpfs:
       - "/tmp:size=128m"
+      - "/etc/backups:size=1m,mode=777,uid=999"
     cap_drop:
       - ALL
     security_opt:
@@ -103,7 +108,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: node-2
-      lurus.config: "e920de0e7db5fd81"
+      lurus.config: "a2b9db011de1d413"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     pull_policy: never
@@ -854,7 +859,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-2
-      lurus.config: "4915d2b4d89c0a4b"
+      lurus.config: "4e9e723cbf672c4e"
   nats-exporter-2:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"
@@ -1072,6 +1077,11 @@ services:
       context: "./build/patroni"
     pull_policy: never
     user: postgres
+    entrypoint:
+      - sh
+      - /mnt/config/etc/patroni/entrypoint.sh
+      - sh
+      - /mnt/config/etc/pgbackrest/entrypoint.sh
     command:
       - sh
       - /etc/pgbackrest/start.sh
@@ -1093,8 +1103,10 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
       USER_PROVIDER_PASSWORD: "${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
-      - "./config/pg-2/patroni:/etc/patroni:ro"
-      - "./config/pg-2/pgbackrest:/etc/pgbackrest:ro"
+      - "./config/pg-2/patroni:/mnt/config/etc/patroni:ro"
+      - "./lib/patroni:/mnt/lib/etc/patroni:ro"
+      - "./config/pg-2/pgbackrest:/mnt/config/etc/pgbackrest:ro"
+      - "./lib/pgbackrest:/mnt/lib/etc/pgbackrest:ro"
       - "pg-2-data:/var/lib/postgresql/data"
     network_mode: host
     healthcheck:
@@ -1117,6 +1129,8 @@ services:
     tmpfs:
       - "/tmp:size=512m"
       - "/var/run/postgresql:size=512m"
+      - "/etc/patroni:size=1m,mode=777,uid=999"
+      - "/etc/pgbackrest:size=1m,mode=777,uid=999"
     cap_drop:
       - ALL
     security_opt:
@@ -1134,7 +1148,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "094b7a89c23554ba"
+      lurus.config: "f45520be634f5bbd"
   pg-exporter-2:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:

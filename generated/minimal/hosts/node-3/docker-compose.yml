@@ -755,7 +755,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-3
-      lurus.config: "bf81cc9871dec9aa"
+      lurus.config: "f72da2d6a39042d2"
   nats-exporter-3:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"
@@ -973,6 +973,11 @@ services:
       context: "./build/patroni"
     pull_policy: never
     user: postgres
+    entrypoint:
+      - sh
+      - /mnt/config/etc/patroni/entrypoint.sh
+      - sh
+      - /mnt/config/etc/pgbackrest/entrypoint.sh
     command:
       - sh
       - /etc/pgbackrest/start.sh
@@ -994,8 +999,10 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
       USER_PROVIDER_PASSWORD: "${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
-      - "./config/pg-3/patroni:/etc/patroni:ro"
-      - "./config/pg-3/pgbackrest:/etc/pgbackrest:ro"
+      - "./config/pg-3/patroni:/mnt/config/etc/patroni:ro"
+      - "./lib/patroni:/mnt/lib/etc/patroni:ro"
+      - "./config/pg-3/pgbackrest:/mnt/config/etc/pgbackrest:ro"
+      - "./lib/pgbackrest:/mnt/lib/etc/pgbackrest:ro"
       - "pg-3-data:/var/lib/postgresql/data"
     network_mode: host
     healthcheck:
@@ -1018,6 +1025,8 @@ services:
     tmpfs:
       - "/tmp:size=512m"
       - "/var/run/postgresql:size=512m"
+      - "/etc/patroni:size=1m,mode=777,uid=999"
+      - "/etc/pgbackrest:size=1m,mode=777,uid=999"
     cap_drop:
       - ALL
     security_opt:
@@ -1035,7 +1044,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "ff703104b771e357"
+      lurus.config: "c168488223997783"
   pg-exporter-3:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:

@@ -480,7 +480,7 @@ set_up() {
 own_files() {
     if [ "$1" = $home ] && [ -e "$state/brought" ]; then cat "$state/brought" && return; fi
     [ -d "$1" ] || return 0
-    (cd "$1" && find .env docker-compose.yml settings.txt ./*.sh build config connections provided system -type f 2> /dev/null || true) |
+    (cd "$1" && find .env docker-compose.yml settings.txt ./*.sh build config connections lib provided system -type f 2> /dev/null || true) |
         sed 's|^\./||' | while IFS= read -r file; do
         case $file in
             .env | settings.txt | provided/tls.d/* | provided/*/tls.crt | provided/*/tls.key | config/*.json | "system$daemon") echo "$file" ;;
@@ -580,6 +580,26 @@ keep_attempt() {
     done
 }
 
+# A container of release 0.5 or older does not mount lib/. Until `done`, it gets copies of the programs beside its configuration.
+copy_programs() {
+    touch "$state/programs"
+    for script in config/*/*/entrypoint.sh; do
+        mounted=${script%/*}
+        if [ ! -d "lib/${mounted##*/}" ] || [ ! -d "$state/before/$mounted" ] || [ -e "$state/before/$script" ]; then continue; fi
+        sed -n 's|^  /mnt/lib/.*/\([^ ]*\) .$|\1|p' "$script" | while IFS= read -r name; do
+            echo "$mounted/$name" >> "$state/programs"
+            install -p -m 644 "lib/${mounted##*/}/$name" "$state/file"
+            mv "$state/file" "$home/$mounted/$name"
+        done
+    done
+}
+
+delete_program_copies() {
+    [ -e "$state/programs" ] || return 0
+    while IFS= read -r file; do [ -e "$file" ] || rm -f "$home/$file"; done < "$state/programs"
+    rm "$state/programs"
+}
+
 take() {
     find_folder
     make_state
@@ -602,6 +622,7 @@ take() {
     # Containers have folders mounted, so these stay the same ones.
     find . -type d -exec mkdir -p "$home/{}" ';'
     [ ! -d $home/provided ] || chmod 700 $home/provided
+    copy_programs
     # The compose file comes last: with it, the folder counts as the cluster's.
     { find . -type f ! -path ./docker-compose.yml | cut -c 3-; echo docker-compose.yml; } | while IFS= read -r file; do
         if [ ! -e "$file" ] || cmp -s "$file" "$home/$file"; then continue; fi
@@ -610,9 +631,11 @@ take() {
         mv "$state/file" "$home/$file"
     done
     repair_modes
-    # Members that still run may need their secrets and keys until the end.
-    grep -v -e '^\.env$' -e '^provided/' "$state/brought" | while IFS= read -r file; do [ -e "$file" ] || rm -f "$home/$file"; done
+    # Members that still run may need their secrets, keys and programs until the end.
+    grep -v -e '^\.env$' -e '^provided/' -e '^lib/' -e '/entrypoint\.sh$' "$state/brought" | grep -vxFf "$state/programs" |
+        while IFS= read -r file; do [ -e "$file" ] || rm -f "$home/$file"; done
     rm "$state/had"
+    [ -s "$state/programs" ] || rm "$state/programs"
 }
 
 # The next rollout finds that the member is not as described, and installs its new files again.
@@ -655,7 +678,7 @@ clear_former() {
 finish() {
     # Keys stay only where a member needs them.
     { cat "$state/brought"; (cd $home && find provided/tls.d -type f 2> /dev/null); } | while IFS= read -r file; do
-        [ -e "$file" ] || [ "$file" = .env ] || echo "$file"
+        [ -e "$file" ] || [ "$file" = .env ] || grep -qsxF "$file" "$state/programs" || echo "$file"
     done | delete $home
     find . -type f | cut -c 3- | sort > "$state/list" && mv "$state/list" "$state/brought"
     clear_former
@@ -691,6 +714,7 @@ leave() {
     systemctl daemon-reload
     # Members write keys there too.
     rm -rf $home/provided
+    [ ! -e "$state/programs" ] || { delete $home < "$state/programs" && rm "$state/programs"; }
     [ ! -d "$folder" ] || { own_files "$folder" && echo .env; } | delete "$folder"
     rmdir "$folder" 2> /dev/null || true
     rm -rf "$state/attempted" "$state/copied" "$state/put" "$state/renewed" "$state/first" "$state/former-settings" "$state/maintenance"
@@ -849,7 +873,7 @@ case $word in
     healthy) for member; do { are_healthy "$member" && echo "$member"; } & done; wait ;;
     wait) ready "$@" ;;
     revert) revert "$1" ;;
-    done) finish ;;
+    done) delete_program_copies; finish ;;
     put) take; finish ;;
     adopt) adopt "$@" ;;
     log-in-as) log_in_as "$@" ;;

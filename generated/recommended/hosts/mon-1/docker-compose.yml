@@ -55,6 +55,9 @@ services:
       context: "./build/patroni-backups"
     pull_policy: never
     user: postgres
+    entrypoint:
+      - sh
+      - /mnt/config/etc/backups/entrypoint.sh
     command:
       - python3
       - /etc/backups/backups.py
@@ -64,7 +67,8 @@ services:
       LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets recommended}"
       PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run cargo xtask secrets recommended}"
     volumes:
-      - "./config/backups-1/backups:/etc/backups:ro"
+      - "./config/backups-1/backups:/mnt/config/etc/backups:ro"
+      - "./lib/backups:/mnt/lib/etc/backups:ro"
       - "backups-1-repository:/var/lib/postgresql/data"
     network_mode: host
     healthcheck:
@@ -86,6 +90,7 @@ services:
     read_only: true
     tmpfs:
       - "/tmp:size=128m"
+      - "/etc/backups:size=1m,mode=777,uid=999"
     cap_drop:
       - ALL
     security_opt:
@@ -102,7 +107,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: mon-1
-      lurus.config: "c567af6e3e254bcf"
+      lurus.config: "a019ced96b14108a"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     pull_policy: never

@@ -152,6 +152,11 @@ services:
       context: "./build/patroni"
     pull_policy: never
     user: postgres
+    entrypoint:
+      - sh
+      - /mnt/config/etc/patroni/entrypoint.sh
+      - sh
+      - /mnt/config/etc/pgbackrest/entrypoint.sh
     command:
       - sh
       - /etc/pgbackrest/start.sh
@@ -173,8 +178,10 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets recommended}"
       USER_PROVIDER_PASSWORD: "${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}"
     volumes:
-      - "./config/pg-2/patroni:/etc/patroni:ro"
-      - "./config/pg-2/pgbackrest:/etc/pgbackrest:ro"
+      - "./config/pg-2/patroni:/mnt/config/etc/patroni:ro"
+      - "./lib/patroni:/mnt/lib/etc/patroni:ro"
+      - "./config/pg-2/pgbackrest:/mnt/config/etc/pgbackrest:ro"
+      - "./lib/pgbackrest:/mnt/lib/etc/pgbackrest:ro"
       - "pg-2-data:/var/lib/postgresql/data"
     network_mode: host
     healthcheck:
@@ -197,6 +204,8 @@ services:
     tmpfs:
       - "/tmp:size=512m"
       - "/var/run/postgresql:size=512m"
+      - "/etc/patroni:size=1m,mode=777,uid=999"
+      - "/etc/pgbackrest:size=1m,mode=777,uid=999"
     cap_drop:
       - ALL
     security_opt:
@@ -214,7 +223,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: pg-2
-      lurus.config: "2aab79c0b6371d88"
+      lurus.config: "d9b9b36276710ef3"
   pg-exporter-2:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
