@@ -31,7 +31,7 @@ if [[ ${PUSH_TOKEN:-} ]]; then
 fi
 git() { command git "${options[@]}" "$@"; }
 
-[[ -z $(git status --porcelain -- spec generated) ]] || fail "spec/ or generated/ has uncommitted changes: commit or stash them"
+[[ -z $(git status --porcelain -- spec generated consent) ]] || fail "consent/, spec/ or generated/ has uncommitted changes: commit or stash them"
 
 base=
 while true; do
@@ -50,11 +50,14 @@ while true; do
         done
     fi
     cargo xtask gen
-    git add --all -- spec generated
-    if git diff --cached --quiet -- spec generated; then
+    changed=(spec generated)
+    # `gen` withdraws the consent to a change that was undone.
+    [[ -z $(git ls-files -- consent) ]] || changed+=(consent)
+    git add --all -- "${changed[@]}"
+    if git diff --cached --quiet -- "${changed[@]}"; then
         echo "$1 is up to date"
         exit
     fi
-    git commit --quiet --message "${message%,}" -- spec generated
+    git commit --quiet --message "${message%,}" -- "${changed[@]}"
     if git push "$remote" "HEAD:$branch"; then exit; fi
 done
