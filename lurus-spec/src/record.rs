@@ -74,7 +74,7 @@ const LISTS: &[&str] = &[
 const ORDERS: [&str; 2] = ["hosts.order", "networks.order"];
 
 // The starts of the lines that earlier releases skip.
-const OF_LURUS: &str = "lurus ";
+const OF_LURUS: &str = "compiler ";
 const OF_INVENTORY: &str = "inventory ";
 const OF_SETTING: &str = "  ";
 

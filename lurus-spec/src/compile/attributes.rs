@@ -42,7 +42,7 @@ pub(super) fn file(cluster: &Cluster, plans: &BTreeMap<&'static str, Plan>) -> F
     let hosts = plans.get("hosts");
     let mut lines = vec![
         format!("# {}", header(&cluster.name.value)),
-        "# Pull requests show every file, except copies and Lurus's own programs.".to_owned(),
+        "# Pull requests show every file, except copies and built-in programs.".to_owned(),
         format!("* {OPEN}"),
     ];
     let root = hosts.map_or("/local", |_| "/hosts/*");

@@ -140,7 +140,7 @@ fn a_record_without_leaves_shows_what_its_lines_have() {
     let text = with(SqlUser::new("anna").reads("app")).to_string();
     let lines = text.split_inclusive('\n');
     let is_new = |line: &str| {
-        [" ", "lurus ", "inventory "]
+        [" ", "compiler ", "inventory "]
             .iter()
             .any(|start| line.starts_with(start))
     };
