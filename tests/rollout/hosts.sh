@@ -107,10 +107,12 @@ each() {
 
 # eventually COMMAND…: repeats it until it succeeds. The limit only keeps a failure from hanging.
 eventually() {
-    local end=$((SECONDS + 400)) said
+    local end=$((SECONDS + 400)) began=$SECONDS said
     until said=$("$@" 2>&1); do
         [ "$SECONDS" -lt "$end" ] || fail "\`$*\` does not succeed: $said"
-        sleep 2
+        # The checks of a `status` that timed out still run on the hosts. Repeating it at once would pile them up.
+        sleep $((SECONDS - began < 60 ? 2 : 45))
+        began=$SECONDS
     done
 }
 

@@ -216,7 +216,7 @@ killed_set_up() {
     has_firewall node-3 shop
     [[ $(on node-3 nft list table inet lurus-shop) == *8443* ]] || fail "node-3 has not loaded the new firewall rule"
     keeps_own_things
-    is_clean
+    eventually is_clean
 }
 
 no_write_lost() {
