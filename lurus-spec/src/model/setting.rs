@@ -326,8 +326,7 @@ pub trait Settings {
     /// Every setting that the author made: first the component's own options in the order of its option table, then the
     /// common ones in the order of [`COMMON_OPTIONS`].
     fn settings(&self) -> Vec<SettingRecord>;
-    /// One for each setting of the component's own options, in the same order.
-    #[doc(hidden)]
+    /// One for each setting of the component's own options, in the same order. `#[derive(Component)]` writes this method.
     fn setting_shapes(&self) -> Vec<Shape<'_>> {
         Vec::new()
     }
