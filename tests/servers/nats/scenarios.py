@@ -92,6 +92,8 @@ async def cluster(deployment):
     eventually(servers.failing_gates, [])
     servers.stop("nats-2", "nats-3")
     eventually(lambda: servers.inline("probe.sh", "ORDERS")[0], 1)
+    # A leader answers for some seconds, until it notices that its quorum is gone.
+    eventually(lambda: servers.run(*deployment["compare"])[0], 1)
     status, said = servers.run(*deployment["compare"])
     assert status == 1 and said.startswith("some streams are unavailable"), said
 
