@@ -82,12 +82,12 @@ check_skips() {
 # step NAME COMMAND...: runs it if it is chosen, and says how long it took, what it counted and what it skipped. All else that it prints
 # is shown if it fails.
 step() {
-    local name=$1 begin=$SECONDS code
+    local name=$1 begin=$SECONDS code user system TIMEFORMAT='%0U %0S'
     shift
     is_chosen "$name" || return 0
     # As a condition, a function would go on after a failure.
     set +e
-    (set -e; "$@") >"$logs/$name.log" 2>&1 </dev/null
+    { time { (set -e; "$@") >"$logs/$name.log" 2>&1 </dev/null; }; } 2>"$logs/$name.cpu"
     code=$?
     set -e
     check_skips "$name" >"$logs/$name.skips" || code=1
@@ -100,7 +100,9 @@ step() {
         exit 1
     fi
     echo "$name" >>"$logs/passed"
-    printf '==> %s: passed after %d s, at %d s\n' "$name" $((SECONDS - begin)) "$SECONDS"
+    # Without that of containers and hosts, which are not its children.
+    read -r user system <"$logs/$name.cpu"
+    printf '==> %s: passed after %d s, at %d s, with %d s of CPU time\n' "$name" $((SECONDS - begin)) "$SECONDS" $((user + system))
     sed -En 's/^((\w+: )?[0-9]+ (passed|confirmed writes), |figures: |(scenario|case) \S+ passed |test result: ok. [1-9])/    &/p' "$logs/$name.log"
     cat "$logs/$name.skips"
 }
