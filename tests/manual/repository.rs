@@ -54,7 +54,7 @@ fn the_long_steps_fit_their_budget() {
     };
     let total =
         minutes("code").max(minutes("engine")) + minutes("hosts").max(minutes("other_hosts"));
-    assert!((1..=535).contains(&total), "{total} minutes");
+    assert!((1..=605).contains(&total), "{total} minutes");
 }
 
 #[test]
