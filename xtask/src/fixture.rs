@@ -2,11 +2,30 @@
 
 pub(crate) mod template;
 
+use std::sync::LazyLock;
+
 use lurus_spec::file_tree::{Impact, TreePath};
+use lurus_spec::ir::Compiled;
 use lurus_spec::prelude::*;
 use released::inventory::minimal::{hosts, inventory, networks};
 
 use crate::sync::{FileDiff, Kind};
+
+/// The example of release 0.1. Tests share it, because it takes a second to compile.
+pub(crate) fn minimal() -> &'static Compiled {
+    static COMPILED: LazyLock<Compiled> =
+        LazyLock::new(|| lurus_spec::ir::compile(&released::clusters()[0]).unwrap());
+    &COMPILED
+}
+
+/// The same with TLS required.
+pub(crate) fn minimal_with_tls() -> &'static Compiled {
+    static COMPILED: LazyLock<Compiled> = LazyLock::new(|| {
+        let cluster = released::clusters().remove(0);
+        lurus_spec::ir::compile(&cluster.encryption(Encryption::Required)).unwrap()
+    });
+    &COMPILED
+}
 
 /// A database and a cache.
 pub(crate) fn cluster(name: &str) -> Cluster {
@@ -28,7 +47,7 @@ pub(crate) fn cluster(name: &str) -> Cluster {
 }
 
 /// A cluster for every target, whose database `shop` is moving in. The services `shop` and `blog` migrate the databases of their names.
-pub(crate) fn moving_in() -> lurus_spec::ir::Compiled {
+pub(crate) fn moving_in() -> Compiled {
     let mut cluster = Cluster::new("moving", inventory())
         .network(networks::DATA)
         .trusts(networks::DATA)

@@ -166,7 +166,7 @@ mod tests {
 
     #[test]
     fn calls_share_a_connection_unless_they_test_a_login_or_the_user_has_one() {
-        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
+        let compiled = crate::fixture::minimal();
         let functions = ssh_function(&compiled.plans["hosts"]);
         let double = r#"command() { case $* in *'-G bastion') echo controlpath /x ;; *lurus-login*) ;; *) echo "$@" ;; esac; }"#;
         let socket = |line: &str| {
@@ -210,10 +210,7 @@ mod tests {
 
     #[test]
     fn a_host_is_reached_as_the_inventory_says_and_is_not_waited_for() {
-        let mut plan = lurus_spec::ir::compile(&released::clusters()[0])
-            .unwrap()
-            .plans["hosts"]
-            .clone();
+        let mut plan = crate::fixture::minimal().plans["hosts"].clone();
         let mut hosts = plan.inventory.hosts().to_vec();
         hosts[0] = hosts[0].clone().with_ssh_port(lurus_spec::port!(2222));
         plan.inventory = Inventory::new(Vec::new(), hosts, Vec::new());

@@ -112,9 +112,7 @@ mod tests {
 
     /// The steps where the earlier description of `minimal` said something else, and the volumes that are still missed.
     fn steps(said: &[(&str, &str)], before: &[&str], after: &[&str]) -> (Vec<String>, usize) {
-        let mut clusters = released::clusters();
-        clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-        let compiled = lurus_spec::ir::compile(&clusters[0]).unwrap();
+        let compiled = crate::fixture::minimal();
         let text = said
             .iter()
             .fold(compiled.record.to_string(), |text, (now, before)| {

@@ -171,7 +171,7 @@ mod tests {
 
     #[test]
     fn a_check_says_in_words_what_it_waits_for() {
-        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
+        let compiled = crate::fixture::minimal();
         let lines = health_check(
             &Hosts,
             &compiled.plans["hosts"],
@@ -188,7 +188,7 @@ mod tests {
 
     #[test]
     fn a_wait_shows_what_it_expected_and_what_it_got() {
-        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
+        let compiled = crate::fixture::minimal();
         let expected = super::ExpectedOutput::of(&compiled.plans["hosts"]);
         let typed = "echo pg-1 [up]; echo pg-2 down";
         let line = expected.awaits("pg", "20", typed, "pg-1 … [up]\npg-2 … [up]");
@@ -233,7 +233,7 @@ mod tests {
 
     #[test]
     fn an_older_member_need_not_tell_its_lag() {
-        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
+        let compiled = crate::fixture::minimal();
         let (plan, pg) = (&compiled.plans["hosts"], "pg".parse().unwrap());
         let table = "pg-1 Leader running lag unknown\npg-2 Sync Standby streaming lag unknown\npg-3 Replica streaming lag 0";
         let is_whole = |lines: Vec<String>| {
@@ -250,7 +250,7 @@ mod tests {
 
     #[test]
     fn a_pending_restart_does_not_stop_the_restarts_that_clear_it() {
-        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
+        let compiled = crate::fixture::minimal();
         let (plan, pg) = (&compiled.plans["hosts"], "pg".parse().unwrap());
         let pending = When {
             settings_pending: true,

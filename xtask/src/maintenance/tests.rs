@@ -2,9 +2,7 @@ use super::*;
 use crate::deploy::{runtime, safety};
 
 fn plan(on: On) -> Plan {
-    let mut clusters = released::clusters();
-    clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-    lurus_spec::ir::compile(&clusters[0]).unwrap().plans[on.name()].clone()
+    crate::fixture::minimal().plans[on.name()].clone()
 }
 
 /// The stages that reboot three hosts which answer this, while `pg-1` is the primary.

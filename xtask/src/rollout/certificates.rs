@@ -136,11 +136,8 @@ mod tests {
 
     #[test]
     fn a_newer_certificate_is_tried_and_read_and_another_authority_refused() {
-        let mut clusters = released::clusters();
-        clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-        let compiled =
-            lurus_spec::ir::compile(&clusters.remove(0).encryption(Encryption::Required));
-        let plan = &compiled.unwrap().plans["hosts"];
+        let compiled = crate::fixture::minimal_with_tls();
+        let plan = &compiled.plans["hosts"];
         let (workload, member) = plan.member(&"pgbouncer-1".parse().unwrap()).unwrap();
         let folder = tempfile::tempdir().unwrap();
         let folder = Utf8Path::from_path(folder.path()).unwrap();

@@ -141,7 +141,7 @@ mod tests {
 
     #[test]
     fn a_member_that_leaves_gives_up_the_lead_unless_its_host_is_dead() {
-        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
+        let compiled = crate::fixture::minimal();
         let before = Record::parse(
             "component pg on = \"node-1, node-2, node-3, old\"\nhost old address = \"10.0.1.99 on data\"",
         );

@@ -132,7 +132,7 @@ mod tests {
 
     #[test]
     fn the_monitoring_forgets_members_before_the_others_change() {
-        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
+        let compiled = crate::fixture::minimal();
         let [pg, prometheus]: [Name; 2] = ["pg", "prometheus"].map(|name| name.parse().unwrap());
         let reload = |component| Action::Reload(component, Vec::new());
         let mut actions = [&pg, &prometheus].map(reload);
@@ -152,9 +152,7 @@ mod tests {
 
     #[test]
     fn one_running_member_gets_every_changed_setting() {
-        let mut clusters = released::clusters();
-        clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-        let compiled = lurus_spec::ir::compile(&clusters[0]).unwrap();
+        let compiled = crate::fixture::minimal();
         let set = |command: &str| Steps {
             first: Some(command.to_owned()),
             ..Steps::renewed("all".into())

@@ -76,9 +76,7 @@ mod tests {
     use crate::rollout::facts::HostFacts;
 
     fn plan() -> Plan {
-        let mut clusters = released::clusters();
-        clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-        lurus_spec::ir::compile(&clusters[0]).unwrap().plans["hosts"].clone()
+        crate::fixture::minimal().plans["hosts"].clone()
     }
 
     #[test]

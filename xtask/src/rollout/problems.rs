@@ -182,9 +182,7 @@ mod tests {
 
     #[track_caller]
     fn check(change: impl Fn(&mut HostFacts), expected: &[&str]) {
-        let mut clusters = released::clusters();
-        clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-        let compiled = lurus_spec::ir::compile(&clusters[0]).unwrap();
+        let compiled = crate::fixture::minimal();
         let plan = &compiled.plans[Hosts.name()];
         let mut facts = HostFacts {
             addresses: vec!["10.0.1.11".to_owned()],
@@ -228,9 +226,7 @@ mod tests {
 
     #[test]
     fn a_firewall_that_would_lock_this_machine_out_is_refused() {
-        let mut clusters = released::clusters();
-        clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-        let mut plan = lurus_spec::ir::compile(&clusters[0]).unwrap().plans[Hosts.name()].clone();
+        let mut plan = crate::fixture::minimal().plans[Hosts.name()].clone();
         let mut found = |operators: &[&str], from: &str, port| {
             plan.operators = operators.iter().map(|one| one.parse().unwrap()).collect();
             let facts = HostFacts {
@@ -249,7 +245,7 @@ mod tests {
 
     #[test]
     fn images_of_an_arm_laptop_are_not_brought_to_other_hosts() {
-        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
+        let compiled = crate::fixture::minimal();
         let facts = HostFacts {
             machine: "x86_64".to_owned(),
             ..HostFacts::default()

@@ -29,7 +29,7 @@ primary; lag: pg-2 0 bytes
 
 #[test]
 fn causes_come_before_effects_and_silence_is_no_answer() {
-    let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
+    let compiled = crate::fixture::minimal();
     let plan = &compiled.plans["hosts"];
     let answer = NODE_1.replace("10.0.1.100", &plan.floating[0].ip.to_string());
     let vitals = Vitals::read(
@@ -74,7 +74,7 @@ fn causes_come_before_effects_and_silence_is_no_answer() {
 
 #[test]
 fn a_store_that_is_down_keeps_its_row() {
-    let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
+    let compiled = crate::fixture::minimal();
     let vitals = Vitals::read(
         &compiled.plans["hosts"],
         [(

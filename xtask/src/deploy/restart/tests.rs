@@ -2,16 +2,11 @@ use lurus_spec::ir::Compiled;
 
 use super::*;
 use crate::deploy::runtime;
+use crate::fixture::minimal;
 use crate::target::On;
 
 const TARGETS: [On; 3] = [On::Hosts, On::K3s, On::Local];
 const REASONS: [Reason; 3] = [Reason::Changed, Reason::Secrets, Reason::Certificates];
-
-fn compiled() -> Compiled {
-    let mut clusters = released::clusters();
-    clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-    lurus_spec::ir::compile(&clusters[0]).unwrap()
-}
 
 /// A restart of all members of a group.
 struct Case<'a> {
@@ -66,7 +61,7 @@ fn order(stages: &[Stage]) -> Vec<String> {
 
 #[test]
 fn every_reason_has_the_same_safeguards_on_every_target() {
-    let compiled = compiled();
+    let compiled = minimal();
     for (on, reason) in TARGETS
         .into_iter()
         .flat_map(|on| REASONS.map(|reason| (on, reason)))
@@ -91,7 +86,7 @@ fn members_that_are_down_start_first_and_a_resumed_restart_begins_with_the_check
         is_resumed: true,
         ..PG
     };
-    let stages = case.stages(&compiled(), On::Hosts, Reason::Secrets);
+    let stages = case.stages(minimal(), On::Hosts, Reason::Secrets);
     assert_eq!(order(&stages), ["pg-2 pg-3", "check", "pg-1"]);
 }
 
@@ -102,21 +97,21 @@ fn two_members_of_a_group_on_one_host_never_restart_together() {
         leaders: &["redis-1", "redis-2", "redis-3"],
         ..PG
     };
-    let mut order = order(&case.stages(&compiled(), On::Hosts, Reason::Changed));
+    let mut order = order(&case.stages(minimal(), On::Hosts, Reason::Changed));
     order.retain(|names| names != "check");
     assert_eq!(order, [5, 6, 4, 1, 2, 3].map(|at| format!("redis-{at}")));
 }
 
 #[test]
 fn with_expired_certificates_nobody_takes_over_or_is_waited_for() {
-    let stages = PG.stages(&compiled(), On::Local, Reason::ExpiredCertificates);
+    let stages = PG.stages(minimal(), On::Local, Reason::ExpiredCertificates);
     let first = &stages[0].steps[0].lines;
     assert_eq!(*first, ["docker compose -p lurus-minimal restart pg-1"]);
 }
 
 #[test]
 fn an_instance_is_drained_for_every_reason_and_only_a_release_is_rolled_back() {
-    let compiled = compiled();
+    let compiled = minimal();
     let gateway = Case {
         group: "gateway",
         leaders: &[],
@@ -147,7 +142,7 @@ fn an_intended_master_leads_again_after_its_restart() {
         ..PG
     };
     for on in TARGETS {
-        let stages = case.stages(&compiled(), on, Reason::Secrets);
+        let stages = case.stages(minimal(), on, Reason::Secrets);
         let steps = stages.iter().flat_map(|stage| &stage.steps);
         let back = steps.filter(|step| step.lines.concat().contains("has not become the master"));
         let back: Vec<&str> = back.map(|step| &step.title[..7]).collect();

@@ -33,7 +33,7 @@ mod tests {
 
     #[test]
     fn certificates_are_reported_in_their_last_90_days() {
-        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
+        let compiled = crate::fixture::minimal();
         let found = |kubectl: &str| {
             let ask = |line: &str, input: Option<&Utf8Path>| {
                 let line = format!("kubectl() {{ {kubectl}; }}; {line}");

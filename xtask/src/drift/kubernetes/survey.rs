@@ -150,7 +150,7 @@ mod tests {
 
     #[test]
     fn a_broken_member_is_on_the_node_that_has_its_pod() {
-        let compiled = lurus_spec::ir::compile(&released::clusters()[0]).unwrap();
+        let compiled = crate::fixture::minimal();
         let host = |spec: Value| {
             let metadata = json!({"name": "pgbouncer-1", "labels": {GROUP: "pgbouncer"}});
             let pod = json!({"metadata": metadata, "spec": spec, "status": {"phase": "Failed"}});

@@ -6,11 +6,7 @@ use std::time::Duration;
 use serde_json::json;
 
 use super::*;
-
-static COMPILED: LazyLock<Compiled> = LazyLock::new(|| {
-    let clusters = released::clusters();
-    lurus_spec::ir::compile(&clusters[0]).unwrap()
-});
+use crate::fixture::minimal;
 
 /// A server and a task.
 const GROUPS: [&str; 2] = ["grafana", "nats-streams"];
@@ -36,14 +32,14 @@ diff -N -U1000000 /tmp/LIVE-33/apps.v1.StatefulSet.lurus-minimal.grafana /tmp/ME
 const APPLY: &str = "kubectl apply -k generated/minimal/k3s";
 
 fn plan() -> Plan {
-    let mut plan = COMPILED.plans[K3s.name()].clone();
+    let mut plan = minimal().plans[K3s.name()].clone();
     let is_known = |group: &Workload| GROUPS.contains(&group.name.as_str());
     plan.workloads.retain(is_known);
     plan
 }
 
 fn cluster(plan: &Plan) -> Cluster<'_> {
-    let mut cluster = Cluster::of(Utf8Path::new("/generated"), &COMPILED, plan).unwrap();
+    let mut cluster = Cluster::of(Utf8Path::new("/generated"), minimal(), plan).unwrap();
     let paths = GROUPS.map(|group| format!("groups/{group}.yaml"));
     let is_known = |manifest: &Manifest| paths.contains(&manifest.path);
     cluster.manifests.retain(is_known);
@@ -206,8 +202,8 @@ fn a_schedule_that_failed_waits_or_is_paused_is_found() {
 /// With all of them at once, a busy server answered none in time.
 #[test]
 fn few_manifests_are_compared_at_the_same_time() {
-    let plan = &COMPILED.plans[K3s.name()];
-    let cluster = Cluster::of(Utf8Path::new("/generated"), &COMPILED, plan).unwrap();
+    let plan = minimal().plans[K3s.name()];
+    let cluster = Cluster::of(Utf8Path::new("/generated"), minimal(), plan).unwrap();
     assert!(cluster.manifests.len() > 10);
     let list = json!({"items": there(&cluster)}).to_string();
     let (now, most) = (AtomicUsize::new(0), AtomicUsize::new(0));

@@ -9,13 +9,8 @@ use serde_json::{Value, json};
 use super::*;
 use crate::deploy::stage::Stage;
 use crate::drift::Survey;
+use crate::fixture::minimal;
 use crate::rollout::encryption::Pass;
-
-fn compiled() -> Compiled {
-    let mut clusters = released::clusters();
-    clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-    lurus_spec::ir::compile(&clusters[0]).unwrap()
-}
 
 /// What each stage with a line says. A shell has to understand every line.
 fn said(stages: &[Stage]) -> Vec<String> {
@@ -68,7 +63,7 @@ fn object<'s>(survey: &'s mut Survey, kind: &str, name: &str) -> &'s mut Value {
 
 /// The stages for a running cluster with this difference, in which `pg-1` leads.
 fn stages(differs: impl Fn(&mut Survey)) -> Vec<Stage> {
-    stages_of(&compiled(), differs)
+    stages_of(minimal(), differs)
 }
 
 fn stages_of(compiled: &Compiled, differs: impl Fn(&mut Survey)) -> Vec<Stage> {

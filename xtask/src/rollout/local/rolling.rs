@@ -144,8 +144,7 @@ mod tests {
 
     #[test]
     fn running_members_with_older_files_are_replaced_in_the_order_of_the_plan() {
-        let clusters = released::clusters();
-        let compiled = lurus_spec::ir::compile(&clusters[0]).unwrap();
+        let compiled = crate::fixture::minimal();
         let plan = &compiled.plans[Local.name()];
         let mut files = ComposeFile::default();
         for (path, file) in compiled.tree.iter() {

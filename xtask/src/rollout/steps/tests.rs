@@ -4,12 +4,7 @@ use lurus_spec::targets::compose::ObservedContainer;
 
 use super::*;
 use crate::changes::Round;
-
-fn compiled() -> Compiled {
-    let mut clusters = released::clusters();
-    clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-    lurus_spec::ir::compile(&clusters[0]).unwrap()
-}
+use crate::fixture::minimal;
 
 fn known<'t>(leaders: &[&str], images: &'t SavedImages) -> Known<'t> {
     Known {
@@ -64,7 +59,7 @@ fn started(component: &str, running: &[&str], leader: &str) -> Vec<Vec<String>> 
 
 /// The same as stages. Members that are resumed have had their turn.
 fn staged(component: &str, running: &[&str], known: &Known<'_>) -> Vec<Stage> {
-    let compiled = compiled();
+    let compiled = minimal();
     let plan = &compiled.plans[Hosts.name()];
     let component: Name = component.parse().unwrap();
     let placed = plan.placed(&component).into_iter().map(|(host, members)| {
@@ -167,7 +162,7 @@ fn new_members_start_together_because_they_wait_for_one_another() {
 
 #[test]
 fn members_join_a_group_that_runs_one_after_the_other() {
-    let compiled = compiled();
+    let compiled = minimal();
     let plan = &compiled.plans[Hosts.name()];
     let etcd = "etcd".parse().unwrap();
     let hosts = [2, 3].map(|at| (format!("node-{at}"), vec![format!("etcd-{at}")]));
@@ -238,7 +233,7 @@ fn a_component_is_whole_before_its_next_member_changes() {
 
 /// The lines that bring images to three hosts for a member of `pg` on each, where the first has the image already.
 fn images(is_new: bool, had_engine: bool, kept: &SavedImages) -> Vec<String> {
-    let compiled = compiled();
+    let compiled = minimal();
     let plan = &compiled.plans[Hosts.name()];
     let (component, image) = ("pg".parse().unwrap(), image(plan));
     let hosts = [1, 2, 3].map(|at| (format!("node-{at}"), vec![format!("pg-{at}")]));
@@ -287,7 +282,7 @@ fn an_image_with_a_recipe_is_built_once() {
 
 #[test]
 fn a_member_whose_image_was_replaced_is_recreated_by_force() {
-    let (compiled, saved) = (compiled(), SavedImages::default());
+    let (compiled, saved) = (minimal(), SavedImages::default());
     let component: Name = "pg".parse().unwrap();
     let round = Round {
         component: component.to_string(),
@@ -305,7 +300,7 @@ fn a_member_whose_image_was_replaced_is_recreated_by_force() {
 
 #[test]
 fn a_saved_image_comes_from_its_file() {
-    let compiled = compiled();
+    let compiled = minimal();
     let image = image(&compiled.plans[Hosts.name()]);
     let [arm, x86] = ["arm64", "amd64"].map(|name| crate::images::file_name(&image, "1f", name));
     let expected = noted(&format!("loaded IMAGE 1f {x86}"));
@@ -315,9 +310,7 @@ fn a_saved_image_comes_from_its_file() {
 
 #[test]
 fn a_host_is_done_only_after_its_renewed_certificates_are_verified() {
-    let cluster = released::clusters().remove(0);
-    let cluster = cluster.encryption(lurus_spec::model::Encryption::Required);
-    let compiled = lurus_spec::ir::compile(&cluster).unwrap();
+    let compiled = crate::fixture::minimal_with_tls();
     let plan = &compiled.plans[Hosts.name()];
     let directory = tempfile::tempdir().unwrap();
     let folder = camino::Utf8Path::from_path(directory.path()).unwrap();
@@ -463,7 +456,7 @@ fn only_the_migration_of_a_moving_database_asks_its_members_first() {
 
 #[test]
 fn an_image_is_copied_only_between_hosts_of_one_architecture() {
-    let compiled = compiled();
+    let compiled = minimal();
     let (plan, pg) = (&compiled.plans[Hosts.name()], "pg".parse().unwrap());
     let image = plan.workload(&pg).unwrap().image.to_string();
     let x86 = facts(&["pg-1"], &image);

@@ -61,8 +61,7 @@ mod tests {
     /// An interruption before the last member would else give all others new pods again, and PostgreSQL another primary.
     #[test]
     fn a_pod_that_is_newer_than_the_secret_is_left_alone() {
-        let clusters = released::clusters();
-        let compiled = lurus_spec::ir::compile(&clusters[0]).unwrap();
+        let compiled = crate::fixture::minimal();
         let plan = &compiled.plans[K3s.name()];
         let (workload, member) = plan.member(&"pg-2".parse().unwrap()).unwrap();
         let has_values = |made: &str, metadata: &str| {
@@ -87,8 +86,7 @@ mod tests {
 
     #[test]
     fn a_task_runs_again_and_nothing_else_is_applied() {
-        let clusters = released::clusters();
-        let compiled = lurus_spec::ir::compile(&clusters[0]).unwrap();
+        let compiled = crate::fixture::minimal();
         let plan = &compiled.plans[K3s.name()];
         let mut tasks = plan.workloads.iter();
         let task = tasks.find(|workload| workload.name.as_str() == "nats-streams");

@@ -105,10 +105,7 @@ fn a_port_that_still_serves_the_old_certificate_is_named_with_both_serial_number
 
 #[test]
 fn every_server_is_verified_on_every_target() {
-    let mut clusters = released::clusters();
-    clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-    let compiled =
-        lurus_spec::ir::compile(&clusters.remove(0).encryption(Encryption::Required)).unwrap();
+    let compiled = crate::fixture::minimal_with_tls();
     for (on, from) in [
         (
             On::Local,

@@ -20,7 +20,7 @@ use crate::rollout::kubernetes::{guards, images};
 
 /// The hosts of `minimal`, and their Kubernetes.
 struct Site {
-    compiled: Compiled,
+    compiled: &'static Compiled,
     hosts: BTreeMap<String, HostFacts>,
     cluster: Cluster,
     due: BTreeMap<String, String>,
@@ -30,7 +30,7 @@ impl Site {
     fn fresh() -> Self {
         let hosts = ["node-1", "node-2", "node-3"].map(|host| (host.to_owned(), blank()));
         Self {
-            compiled: compiled(),
+            compiled: minimal(),
             hosts: hosts.into(),
             cluster: Cluster::default(),
             due: BTreeMap::new(),
