@@ -104,7 +104,8 @@ pub mod __private {
     };
     pub use crate::model::statements::Statements;
     pub use crate::plan::details::{
-        Derived, derived, member_list, past_server, removal_guard, temporary_login,
+        Condition, Derived, conditions, derived, member_list, past_server, removal_guard,
+        temporary_login,
     };
     pub use crate::plan::member_list::{Entry, Listed, MemberList};
     pub use crate::plan::past_server::PastServer;

@@ -9,6 +9,7 @@ use crate::compile::unsupported;
 use crate::component::{Checked, Declarations, Group, Lowering, Speaks, Survival, declaration_of};
 use crate::literal::{Name, SecretName};
 use crate::model::{RegistryLogin, Setting};
+use crate::plan::details::Condition;
 use crate::plan::{
     self, About, ClientAccess, Comparison, Declared, Details, Edge, Encrypted, Floating,
     HostService, Plan, Platform, PlatformService, Rotation, Scrape, Secret, StartStep, Workload,
@@ -57,6 +58,7 @@ pub fn lower_ir(checked: &Checked<'_>, target: &dyn Platform) -> ir::Plan {
         rotations.extend(turned.map(|rotation| (rotation.secret.clone(), rotation)));
     }
     workloads.sort_by(|a, b| a.name.cmp(&b.name));
+    details.conditions = conditions(checked);
     details.probes.sort_by(|a, b| a.component.cmp(&b.component));
     details.served = lowering.served_details();
     for workload in &workloads {
@@ -206,6 +208,19 @@ fn scrapes(checked: &Checked<'_>) -> Vec<Scrape> {
         .collect();
     scrapes.sort_by(|a, b| a.job.cmp(&b.job));
     scrapes
+}
+
+fn conditions(checked: &Checked<'_>) -> Vec<Condition> {
+    let mut conditions = Vec::new();
+    for (component, declaration) in checked.declarations.iter() {
+        conditions.extend(declaration.survival.iter().map(|survival| Condition {
+            component: component.clone(),
+            what: survival.what.to_string(),
+            of: survival.of.clone(),
+            at_least: survival.at_least,
+        }));
+    }
+    conditions
 }
 
 fn declared(checked: &Checked<'_>) -> BTreeMap<Name, Declared> {

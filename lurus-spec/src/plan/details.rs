@@ -34,6 +34,25 @@ pub struct Details {
     pub(crate) temporary_logins: BTreeMap<SecretName, TemporaryLogin>,
     /// The guarantees that only their components know.
     pub(crate) facts: Vec<Fact>,
+    pub(crate) conditions: Vec<Condition>,
+}
+
+/// What a component has declared for `survives(…)`: it serves while so many of these members run.
+#[derive(Clone, Debug)]
+pub struct Condition {
+    /// The component.
+    pub component: Name,
+    /// What is counted: `a majority of etcd members`.
+    pub what: String,
+    /// The members that are counted.
+    pub of: Vec<Name>,
+    /// How many of them have to run.
+    pub at_least: usize,
+}
+
+/// The conditions of all components.
+pub fn conditions(details: &Details) -> &[Condition] {
+    &details.conditions
 }
 
 /// The login that clients can use while this password is rotated.

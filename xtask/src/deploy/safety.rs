@@ -2,13 +2,15 @@
 //!
 //! A command may end after any step, so the rules have to hold after each. Of steps that run together, all stop before any starts.
 
+mod survival;
 #[cfg(test)]
 mod tests;
 mod verdict;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) use self::verdict::{check, in_place, is_served};
+use self::survival::Requirement;
+pub(crate) use self::verdict::{check, checked_groups, in_place, is_served};
 use super::stage::{Does, Effect, Instance, Stage};
 
 /// By the names of the groups.
@@ -28,7 +30,7 @@ pub(crate) struct Group {
     pub(crate) ready: BTreeSet<Instance>,
     pub(crate) primaries: BTreeSet<Instance>,
     pub(crate) with_data: BTreeSet<Instance>,
-    /// Empty unless the store keeps a list of its members.
+    /// Empty unless the store's own list of its members was read.
     pub(crate) voters: BTreeSet<Instance>,
 }
 
@@ -51,16 +53,28 @@ pub(crate) struct Violation {
 }
 
 /// Leaves `cluster` as the plan would.
-pub(crate) fn replay(cluster: &mut Cluster, stages: &[Stage]) -> Vec<Violation> {
+pub(crate) fn replay(
+    cluster: &mut Cluster,
+    requirements: &[Requirement<'_>],
+    stages: &[Stage],
+) -> Vec<Violation> {
     let mut violations = Vec::new();
     for (stage, Stage { steps, .. }) in stages.iter().enumerate() {
         let mut effects = Vec::from_iter(steps.iter().flat_map(|step| &step.effects));
         effects.sort_by_key(|effect| matches!(effect.does, Does::Start | Does::Join));
         for effect in effects {
+            let broken = requirements
+                .iter()
+                .filter_map(|one| one.broken_by(cluster, effect));
+            let mut harms = Vec::from_iter(broken);
             if let Some(group) = cluster.get_mut(&effect.group) {
-                let harm = group.apply(effect);
-                violations.extend(harm.map(|(harm, text)| Violation { stage, harm, text }));
+                harms.extend(group.apply(effect));
             }
+            violations.extend(harms.into_iter().map(|(harm, text)| Violation {
+                stage,
+                harm,
+                text,
+            }));
         }
     }
     violations

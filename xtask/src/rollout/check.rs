@@ -7,13 +7,12 @@ use lurus_spec::plan::Member;
 
 use super::departures::{group_of, has_volumes};
 use super::observe::Observed;
-use crate::deploy::safety::{Cluster, Group, is_served};
+use crate::deploy::safety::{Cluster, Group, checked_groups};
 use crate::deploy::stage::Instance;
 
 /// The checker's view of the machines that have answered.
 pub(super) fn cluster(plan: &Plan, observed: &Observed, leaders: &BTreeSet<String>) -> Cluster {
-    let served = plan.workloads.iter().filter(|workload| is_served(workload));
-    let mut cluster = Cluster::from_iter(served.map(|workload| {
+    let mut cluster = Cluster::from_iter(checked_groups(plan).map(|workload| {
         let voters = observed
             .lists
             .get(&workload.name)

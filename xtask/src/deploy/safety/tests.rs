@@ -55,6 +55,7 @@ fn harms(group: &Group, plan: &str) -> Vec<(usize, Harm)> {
     });
     let violations = replay(
         &mut [("group".into(), group.clone())].into(),
+        &[],
         &Vec::from_iter(stages),
     );
     violations.iter().map(|one| (one.stage, one.harm)).collect()

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use lurus_spec::__private::conditions;
 use lurus_spec::ir::Plan;
 use lurus_spec::plan::{Kind, Workload};
 
+use super::survival::requirements;
 use super::{Cluster, Group, Harm, replay};
 use crate::changes::relocated::{Transport, transport};
 use crate::deploy::runtime::{Runtime, States};
 use crate::deploy::session::refuse;
 use crate::deploy::stage::{Instance, Stage};
-use crate::member_lists;
 use crate::outcome::Failure;
 use crate::target::On;
 
@@ -24,7 +25,8 @@ pub(crate) fn check(
 ) -> Result<(), Failure> {
     let mut refusals = Vec::new();
     let status = format!("cargo xtask status {} --on {}", plan.folder, on.name());
-    for violation in replay(&mut cluster, stages) {
+    let requirements = requirements(plan, &cluster);
+    for violation in replay(&mut cluster, &requirements, stages) {
         let (stage, text) = (&mut stages[violation.stage], violation.text);
         let title = &stage.steps[0].title;
         match violation.harm {
@@ -42,6 +44,17 @@ pub(crate) fn check(
 pub(crate) fn is_served(group: &Workload) -> bool {
     group.kind == Kind::Service
         && (group.connections.is_some() || group.draining.is_some() || !group.volumes.is_empty())
+}
+
+/// The groups that the checker follows: those that serve users, and those of which a component needs several members.
+pub(crate) fn checked_groups(plan: &Plan) -> impl Iterator<Item = &Workload> {
+    let quorums = conditions(&plan.details)
+        .iter()
+        .filter(|one| one.at_least > 1);
+    let counted = BTreeSet::from_iter(quorums.flat_map(|one| &one.of));
+    plan.workloads.iter().filter(move |group| {
+        is_served(group) || group.members.iter().any(|one| counted.contains(&one.name))
+    })
 }
 
 impl Group {
@@ -70,9 +83,8 @@ pub(crate) fn in_place(
 ) -> Cluster {
     let plan = runtime.plan();
     let mut cluster = Cluster::new();
-    for workload in plan.workloads.iter().filter(|workload| is_served(workload)) {
+    for workload in checked_groups(plan) {
         let mut group = Group::described(plan, workload);
-        let votes = member_lists::stores(plan).any(|(store, _)| store.name == workload.name);
         for member in &workload.members {
             let name = member.name.as_str();
             let state = states.get(name).filter(|state| state.is_running);
@@ -81,7 +93,6 @@ pub(crate) fn in_place(
                 (&mut group.running, state.is_some()),
                 (&mut group.ready, is_healthy && !runtime.is_unready(name)),
                 (&mut group.primaries, leaders.contains(name)),
-                (&mut group.voters, votes),
             ] {
                 set.extend(is_in.then(|| Instance::of(member)));
             }

@@ -81,7 +81,7 @@ fn converging_plan(case: &str, commit: &Commit<'_>, observed: &Observed) -> Vec<
         .stages(observed, &[])
         .unwrap_or_else(|why| panic!("{case}: {why:?}"));
     let mut cluster = check::cluster(commit.hosts_plan(), observed, &BTreeSet::new());
-    replay(&mut cluster, &stages);
+    replay(&mut cluster, &[], &stages);
     for (name, described) in
         check::cluster(commit.hosts_plan(), &commit.deployed(), &BTreeSet::new())
     {
