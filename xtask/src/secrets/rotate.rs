@@ -11,6 +11,8 @@ mod change;
 mod cluster;
 mod finished;
 mod order;
+#[cfg(test)]
+mod plans;
 mod pods;
 mod running;
 mod steps;
@@ -120,6 +122,7 @@ pub(crate) fn rotate(
                 shell.ask(line)
             }),
             ask: &|line| shell.ask(line),
+            run: &|start, number, stage, secrets| shell.carry_out(start, number, stage, secrets),
             shell: &shell,
         };
         let confirm = |question: &str| consent.confirm(question);

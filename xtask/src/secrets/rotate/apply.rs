@@ -1,8 +1,5 @@
 //! Carries out the tasks of a rotation of passwords, and notes in the store which members are done.
 
-#[cfg(test)]
-mod plans;
-
 use std::collections::BTreeSet;
 
 use lurus_spec::literal::Name;

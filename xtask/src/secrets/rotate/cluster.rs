@@ -3,7 +3,7 @@
 //! Secrets are only ever in the input of a line, or in a file that it copies.
 
 use std::collections::BTreeSet;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use camino::Utf8Path;
 use fs_err as fs;
@@ -36,6 +36,10 @@ use crate::remote::{Root, each};
 use crate::terminal::{WARNING, eprint};
 use crate::workspace::Workspace;
 
+/// Runs a stage, as [`Shell::carry_out`] does.
+pub(super) type RunStage<'a> =
+    dyn Fn(Instant, &str, &Stage, Secrets<'_>) -> Result<Duration, Failure> + Sync + 'a;
+
 pub(super) struct RunningCluster<'a> {
     pub(super) compiled: &'a Compiled,
     pub(super) plan: &'a Plan,
@@ -43,7 +47,8 @@ pub(super) struct RunningCluster<'a> {
     pub(super) runtime: &'a dyn Runtime,
     /// Asks what runs.
     pub(super) ask: &'a Ask<'a>,
-    /// Where the steps are carried out.
+    pub(super) run: &'a RunStage<'a>,
+    /// For the lock, the alerts and the primaries.
     pub(super) shell: &'a Shell<'a>,
 }
 
@@ -325,9 +330,7 @@ impl RunningCluster<'_> {
         stage: &Stage,
         secrets: Secrets<'_>,
     ) -> Result<(), Failure> {
-        let pause = self
-            .shell
-            .carry_out(progress.start, number, stage, secrets)?;
+        let pause = (self.run)(progress.start, number, stage, secrets)?;
         progress.pauses.note(stage.watch.as_ref(), pause);
         Ok(())
     }

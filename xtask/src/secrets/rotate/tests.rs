@@ -156,6 +156,7 @@ impl Place {
             on,
             runtime: &*runtime::of(on, plan),
             ask: &|line| self.answer(line),
+            run: &|start, number, stage, secrets| shell.carry_out(start, number, stage, secrets),
             shell: &shell,
         };
         let workspace = &self.workspace;

@@ -66,6 +66,7 @@ fn rotate(place: &Place, on: On, first: Phase, fails: &str) -> (Result<(), Failu
         on,
         runtime: &*crate::deploy::runtime::of(on, plan),
         ask: &ask,
+        run: &|start, number, stage, secrets| shell.carry_out(start, number, stage, secrets),
         shell: &shell,
     };
     let workspace = &place.workspace;
