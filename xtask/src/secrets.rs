@@ -45,7 +45,7 @@ pub(crate) use self::guard::unfinished;
 pub(crate) use self::hosts::Unreachable;
 use self::keep::{Edited, update};
 pub(crate) use self::keep::{keep, must_be_deployed};
-pub(crate) use self::rotate::rotate;
+pub(crate) use self::rotate::{Outage, rotate};
 pub(crate) use self::scope::Scope;
 pub(crate) use self::scratch::Scratch;
 pub(crate) use self::set::set;

@@ -9,7 +9,7 @@ use crate::deploy::session::Consent;
 use crate::description::clusters;
 use crate::outcome::{Failure, Verdict};
 use crate::secrets::tls::Phase;
-use crate::secrets::{Unreachable, create, fetch, rotate};
+use crate::secrets::{Outage, Unreachable, create, fetch, rotate};
 use crate::target::On;
 use crate::workspace::Workspace;
 
@@ -29,6 +29,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         yes,
         plan,
         without,
+        anyway,
     } = &arguments.request();
     let tls = certificates.then_some(Phase::Renew);
     let tls = tls.or(ca.then_some(Phase::TrustBoth));
@@ -86,7 +87,10 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
                 names,
                 tls,
                 on.or(workspace.default_target).unwrap_or(On::Local),
-                without,
+                Outage {
+                    without,
+                    anyway: *anyway,
+                },
                 &Consent::new(*plan, *yes),
             )
         }

@@ -11,6 +11,7 @@ mod change;
 mod cluster;
 mod finished;
 mod order;
+mod outages;
 #[cfg(test)]
 mod plans;
 mod pods;
@@ -64,6 +65,15 @@ impl On {
     }
 }
 
+/// What the operator has said about a cluster that lacks hosts.
+#[derive(Clone, Copy)]
+pub(crate) struct Outage<'a> {
+    /// The hosts that are down.
+    pub(crate) without: &'a [String],
+    /// Whether a store may lose its majority while a member restarts.
+    pub(crate) anyway: bool,
+}
+
 /// Gives these secrets of a cluster new values, or all if none is named. With `tls`, it replaces certificates instead.
 pub(crate) fn rotate(
     workspace: &Workspace,
@@ -71,7 +81,7 @@ pub(crate) fn rotate(
     secrets: &[String],
     tls: Option<Phase>,
     on: On,
-    without: &[String],
+    outage: Outage<'_>,
     consent: &Consent,
 ) -> Result<Verdict, Failure> {
     let description = compiled(workspace, name)?;
@@ -85,7 +95,7 @@ pub(crate) fn rotate(
                 on.name()
             )));
         };
-        crate::deploy::missed::must_be_hosts(plan, on, without)?;
+        crate::deploy::missed::must_be_hosts(plan, on, outage.without)?;
         if on == On::Local {
             must_answer()?;
         }
@@ -110,7 +120,7 @@ pub(crate) fn rotate(
             sealed::open(workspace, compiled)?;
         }
         let shell = Shell::new(workspace.runbook_root("rotate")?, plan);
-        let mut without = without.to_vec();
+        let mut without = outage.without.to_vec();
         if on == On::Hosts && !guard::unfinished(workspace, compiled, scope)?.is_empty() {
             without.extend(without::empty_hosts(plan, &shell, &without));
         }
@@ -124,6 +134,7 @@ pub(crate) fn rotate(
             ask: &|line| shell.ask(line),
             run: &|start, number, stage, secrets| shell.carry_out(start, number, stage, secrets),
             shell: &shell,
+            anyway: outage.anyway,
         };
         let confirm = |question: &str| consent.confirm(question);
         let rotation = Rotation { workspace, cluster };
@@ -222,7 +233,10 @@ impl Rotation<'_> {
             ))
         })?;
         let said: String = changes.iter().map(Change::text).collect();
-        print(&said)?;
+        let outages = self
+            .cluster
+            .outages(&apply::restarts(&changes), has_begun)?;
+        print(&(said + &outages))?;
         let what = format!(
             "{} of {cluster} on {}",
             count(changes.len(), "secret"),

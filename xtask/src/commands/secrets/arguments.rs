@@ -78,6 +78,8 @@ pub(super) struct Request {
     pub(super) plan: bool,
     #[arg(skip)]
     pub(super) without: Vec<String>,
+    #[arg(skip)]
+    pub(super) anyway: bool,
 }
 
 #[derive(Subcommand)]
@@ -132,6 +134,9 @@ struct Rotate {
     /// Leave out a host that is down; the next rollout catches it up. May be repeated
     #[arg(long, value_name = "HOST")]
     without: Vec<String>,
+    /// Accept an outage, as when a store restarts while one of its members is down
+    #[arg(long)]
+    anyway: bool,
     /// Show the steps, and change nothing
     #[arg(long)]
     plan: bool,
@@ -193,6 +198,7 @@ impl Arguments {
                 yes: rotate.yes,
                 plan: rotate.plan,
                 without: rotate.without.clone(),
+                anyway: rotate.anyway,
             },
             Some(Verb::Team(verb)) => {
                 let (verb, of) = verb.parts();

@@ -37,6 +37,9 @@ pub(crate) fn check(
             Harm::Outage | Harm::UnavoidableOutage => stage.notes.push(text),
         }
     }
+    // A rotation may restart a member several times.
+    let mut said = BTreeSet::new();
+    refusals.retain(|refusal| said.insert(refusal.clone()));
     refuse(refusals)
 }
 

@@ -240,6 +240,17 @@ impl Run<'_, '_> {
     }
 }
 
+/// The members of each rolling restart of these changes.
+pub(super) fn restarts<'p>(changes: &[Change<'p>]) -> Vec<Vec<Task<'p>>> {
+    let tasks = turns(changes);
+    let rounds = tasks.chunk_by(is_one_restart).filter(|round| {
+        round[0].step.tells.is_none() && round[0].step.recreation != Recreation::Deferred
+    });
+    rounds
+        .map(|round| round.iter().map(|shared| shared.step).collect())
+        .collect()
+}
+
 /// Whether two tasks belong to one rolling restart: of one group, for the same secrets.
 fn is_one_restart(one: &SharedTask<'_>, next: &SharedTask<'_>) -> bool {
     let restarts = one.step.tells.is_none() && next.step.tells.is_none();

@@ -112,12 +112,8 @@ impl Rotation<'_> {
         let phases: Vec<Phase> = phases.collect();
         let go_on = store.rotate(first.replaces());
         run.must_be_ready(&phases, &go_on)?;
-        print(
-            &phases
-                .iter()
-                .map(|phase| run.text(*phase))
-                .collect::<String>(),
-        )?;
+        let said: String = phases.iter().map(|phase| run.text(*phase)).collect();
+        print(&(said + &run.outages(&phases)?))?;
         let question = match run.has_begun {
             true => format!("resume replacing {what}?"),
             false => format!("replace {what}?"),
@@ -221,6 +217,22 @@ impl<'a> Run<'a> {
             }
         }
         text
+    }
+
+    /// Expired certificates are an outage already, which only the restarts can end.
+    fn outages(&self, phases: &[Phase]) -> Result<String, Failure> {
+        if self.has_ended {
+            return Ok(String::new());
+        }
+        let mut readers = Vec::from_iter(phases.iter().map(|phase| self.turns(*phase)));
+        let mut rounds = Vec::new();
+        for readers in &mut readers {
+            readers.retain(|reader| reader.reload.is_none());
+            for round in readers.chunk_by(|one, other| component(one) == component(other)) {
+                rounds.push(round.iter().map(Reader::step).collect());
+            }
+        }
+        self.rotation.cluster.outages(&rounds, self.has_begun)
     }
 
     /// Refuses members that are not well, and clocks at which a new certificate would not be valid yet.

@@ -50,6 +50,8 @@ pub(super) struct RunningCluster<'a> {
     pub(super) run: &'a RunStage<'a>,
     /// For the lock, the alerts and the primaries.
     pub(super) shell: &'a Shell<'a>,
+    /// Whether the operator accepts an outage.
+    pub(super) anyway: bool,
 }
 
 /// What a rotation knows while it runs.
@@ -238,17 +240,7 @@ impl RunningCluster<'_> {
             is_resumed: has_peers && (is_again || has_begun),
             ..self.safeguards(component, progress, false)
         };
-        let stages = rolling.stages(members);
-        if rolling.check.is_none()
-            && !self.runtime.down_hosts().is_empty()
-            && has_peers
-            && !members[0].workload.volumes.is_empty()
-        {
-            eprint(&format!(
-                "{WARNING}warning:{WARNING:#} {component} restarts while a member is down, so it may refuse writes meanwhile\n"
-            ));
-        }
-        Ok(stages)
+        Ok(rolling.stages(members))
     }
 
     /// A runtime that restarts these members with the temporary login of a password.

@@ -11,6 +11,7 @@ use crate::Spec;
 use crate::deploy::session::listing;
 use crate::deploy::stage::Stage;
 use crate::fixture::template::{TEMPLATE, assert_plan, shell};
+use crate::secrets::tls::Store;
 use crate::secrets::{Absent, keep};
 
 /// What a host says that runs as described.
@@ -58,6 +59,7 @@ fn stages(down: &[String], work: impl FnOnce(&mut Rotation<'_>)) -> Vec<Stage> {
                 Ok(Duration::ZERO)
             },
             shell: &shell,
+            anyway: false,
         },
     });
     let mut stages = stages.into_inner().unwrap();
@@ -69,4 +71,48 @@ fn stages(down: &[String], work: impl FnOnce(&mut Rotation<'_>)) -> Vec<Stage> {
 fn all_passwords() {
     let stages = stages(&[], |rotation| rotation.run(&[], &|_| Ok(true)).unwrap());
     assert_plan("rotation", &listing("shop", &stages));
+}
+
+#[test]
+fn with_a_host_down_a_new_ca_needs_consent_unless_it_has_begun() {
+    let stages = stages(&["node-2".to_owned()], |rotation| {
+        let asks = |rotation: &Rotation<'_>, first| {
+            let ended = rotation.certificates(first, &|_| Err(Failure::Refused));
+            match ended.unwrap_err() {
+                Failure::Refused => Ok(()),
+                Failure::Machine(why) | Failure::Usage(why) => Err(why),
+            }
+        };
+        let refusal = asks(rotation, Phase::TrustBoth).unwrap_err();
+        assert_plan("new-ca-with-dead-host", &refusal);
+        // New certificates only need reloads.
+        asks(rotation, Phase::Renew).unwrap();
+
+        rotation.cluster.anyway = true;
+        asks(rotation, Phase::TrustBoth).unwrap();
+
+        rotation.cluster.anyway = false;
+        let store = Store::of(
+            rotation.workspace,
+            On::Hosts.target(),
+            rotation.cluster.plan,
+        );
+        store.record(Phase::TrustBoth, &BTreeSet::new()).unwrap();
+        asks(rotation, Phase::TrustBoth).unwrap();
+    });
+    assert!(stages.is_empty());
+}
+
+#[test]
+fn the_outages_of_new_passwords_are_known_beforehand() {
+    stages(&["node-2".to_owned()], |rotation| {
+        let values = rotation.values(&rotation.text().unwrap()).unwrap();
+        let (plan, begun, written) = (rotation.cluster.plan, BTreeMap::new(), BTreeMap::new());
+        let mut changes = changes(plan, ".env".into(), &[], &values, &begun, &written).unwrap();
+        rotation
+            .leave_hosts_out(&mut changes, &begun, &written)
+            .unwrap();
+        let outages = rotation.cluster.outages(&apply::restarts(&changes), false);
+        assert_plan("rotation-outages-with-dead-host", &outages.unwrap());
+    });
 }

@@ -158,6 +158,7 @@ impl Place {
             ask: &|line| self.answer(line),
             run: &|start, number, stage, secrets| shell.carry_out(start, number, stage, secrets),
             shell: &shell,
+            anyway: false,
         };
         let workspace = &self.workspace;
         Rotation { workspace, cluster }.run(&names, agree)

@@ -68,6 +68,7 @@ fn rotate(place: &Place, on: On, first: Phase, fails: &str) -> (Result<(), Failu
         ask: &ask,
         run: &|start, number, stage, secrets| shell.carry_out(start, number, stage, secrets),
         shell: &shell,
+        anyway: false,
     };
     let workspace = &place.workspace;
     let result = Rotation { workspace, cluster }.certificates(first, &|_| Ok(true));
