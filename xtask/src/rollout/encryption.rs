@@ -8,6 +8,7 @@ use std::os::unix::fs::{PermissionsExt as _, symlink};
 
 use camino::Utf8PathBuf;
 use fs_err as fs;
+use lurus_spec::__private::conditions;
 use lurus_spec::file_tree::digest;
 use lurus_spec::ir::Plan;
 use lurus_spec::literal::Name;
@@ -63,20 +64,31 @@ pub(crate) fn passes(
     all
 }
 
-/// Tells the operator which passes follow.
-pub(crate) fn announce(cluster: &str, passes: &[Pass]) -> Result<(), Failure> {
+/// The passes that follow, each with the stores that it interrupts.
+pub(crate) fn overview(plan: &Plan, passes: &[Pass]) -> String {
+    let cluster = &plan.folder;
+    let has_no_spare = |store: &Name| {
+        let mut all = conditions(&plan.details).iter();
+        all.any(|one| one.component == *store && one.at_least >= one.of.len())
+    };
     let mut out = format!(
         "{HEADING}{cluster}{HEADING:#} changes its encryption; each pass is a rolling restart\n"
     );
     for (number, pass) in (1..).zip(passes) {
         out += &format!("{number:>5}  {}\n", pass.text());
+        for (store, ..) in pass.steps().filter(|(store, ..)| has_no_spare(store)) {
+            out += &format!(
+                "{:>9}outage: {store} has no member to spare while it restarts\n",
+                ""
+            );
+        }
     }
     if passes.iter().any(Pass::turns_clients) {
         out += &format!(
             "{WARNING}note:{WARNING:#} between `offered` and `accepted`, monitoring may report members as down until it has its new files\n"
         );
     }
-    print(&out)
+    out
 }
 
 /// The files of a pass, and the description that they were made from.

@@ -101,8 +101,8 @@ pub(crate) fn up(
     project.must_have_room()?;
     let passes = plan.map(|plan| states::passes(workspace, &project, plan));
     let mut passes = passes.transpose()?.unwrap_or_default();
-    if !passes.is_empty() {
-        encryption::announce(cluster, &passes)?;
+    if let Some(plan) = plan.filter(|_| !passes.is_empty()) {
+        print(&encryption::overview(plan, &passes))?;
     }
     if options.only_shows && passes.len() > 1 {
         print("nothing was changed\n")?;

@@ -15,6 +15,7 @@ use super::{Options, Rollout, refuse};
 use crate::deploy::runner::Shell;
 use crate::outcome::Failure;
 use crate::target::On;
+use crate::terminal::print;
 
 impl Rollout<'_> {
     /// The steps of encryption between what runs and what is described; none if they are the same.
@@ -87,6 +88,8 @@ impl Rollout<'_> {
     }
 
     /// Does the work once for each pass. The last one has the committed files.
+    ///
+    /// The steps of a pass depend on what the one before has done, so each shows its own and asks.
     pub(super) fn in_passes(
         &self,
         options: &Options,
@@ -106,15 +109,19 @@ impl Rollout<'_> {
                 first.text()
             )])?;
         }
-        // The steps of a later pass depend on what the one before has done.
-        if consent.plan.is_none() || !others.is_empty() {
-            encryption::announce(cluster, passes)?;
-            if !consent.confirm(&format!("deploy {cluster}?"))? {
-                return Ok(());
-            }
+        if consent.script().is_none() {
+            print(&encryption::overview(self.plan, passes))?;
         }
-        let mut agreed = options.clone();
-        agreed.consent.yes = true;
+        let work = |rollout: &Rollout<'_>| {
+            rollout.pass.begins()?;
+            work(rollout, options).map_err(|failure| {
+                if *rollout.pass == passes[0] {
+                    failure
+                } else {
+                    failure.then("the earlier passes are done: run the same command to resume")
+                }
+            })
+        };
         for pass in others {
             let Between {
                 workspace,
@@ -135,17 +142,18 @@ impl Rollout<'_> {
                 shell: &shell,
                 ..*self
             };
-            pass.begins()?;
-            work(&rollout, &agreed)?;
+            work(&rollout)?;
+            if consent.plan.is_some() {
+                return print("each later pass is planned when the one before it is done\n");
+            }
         }
-        last.begins()?;
-        work(
-            &Rollout {
-                pass: last,
-                ..*self
-            },
-            &agreed,
-        )?;
+        work(&Rollout {
+            pass: last,
+            ..*self
+        })?;
         encryption::forget(self.workspace, cluster)
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -167,7 +167,7 @@ impl<'d> Commit<'d> {
         let compiled = &self.description.compiled[0];
         let options = Options {
             on: On::Hosts,
-            consent: Consent::GIVEN,
+            consent: Consent::new(true, false),
             anyway: self.anyway,
             checkout: Checkout::of(&self.workspace, "shop"),
             from: None,
