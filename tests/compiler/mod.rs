@@ -30,5 +30,6 @@ pub(crate) mod scale;
 mod sizes;
 mod stacks;
 mod team_rules;
+mod template_host;
 mod upgrade;
 mod values;

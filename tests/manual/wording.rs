@@ -8,7 +8,7 @@ use lurus_spec::Compiled;
 use lurus_spec::check::check;
 use walkdir::WalkDir;
 
-use crate::compiled::{RELEASED, compiled, read};
+use crate::compiled::{RELEASED, SHOP, compiled, read};
 use crate::printed_by;
 
 /// Each retired phrase, and what to write instead. A word with innocent uses, such as "copy" or "log", does not belong here.
@@ -48,8 +48,6 @@ const RETIRED: [(&str, &str); 31] = [
 
 /// Proper terms that contain a retired word.
 const ALLOWED: [&str; 2] = ["certificate authority", "certificate authorities"];
-
-static SHOP: LazyLock<Compiled> = LazyLock::new(|| compiled(&shop::clusters()[0]));
 
 /// The text without its code spans, link targets and anchors.
 fn prose(text: &str) -> String {

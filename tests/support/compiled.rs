@@ -13,6 +13,9 @@ use lurus_spec::{Compiled, compile};
 pub(crate) static RELEASED: LazyLock<Vec<Compiled>> =
     LazyLock::new(|| released::clusters().iter().map(compiled).collect());
 
+/// The production cluster of `lurus new`.
+pub(crate) static SHOP: LazyLock<Compiled> = LazyLock::new(|| compiled(&shop::clusters()[0]));
+
 /// What a cluster without errors compiles to.
 #[track_caller]
 pub(crate) fn compiled(cluster: &Cluster) -> Compiled {
