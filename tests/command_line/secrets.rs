@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
+use std::process::Command;
 
 use crate::place::{CONFIG, End, Place};
 
@@ -41,6 +42,34 @@ fn secrets_are_made_once() {
     place.run("gen --check", 0);
     assert_eq!(place.read(STORE), store);
     assert_eq!(place.mode(STORE), 0o600);
+}
+
+#[test]
+fn no_file_that_git_would_add_has_the_value_of_a_secret() {
+    let place = Place::fresh();
+    place.run("secrets minimal", 0);
+    place.run("gen", 0);
+    let git = || {
+        let mut git = Command::new("git");
+        git.current_dir(place.root.path());
+        git
+    };
+    End::of(git().arg("init"), 0);
+    let values = [STORE, OWN].map(|store| place.values(store));
+    let search = |ignored: &str, code| {
+        let mut git = git();
+        git.args([
+            "grep",
+            "--untracked",
+            ignored,
+            "--files-with-matches",
+            "--fixed-strings",
+        ]);
+        git.args(values.iter().flatten().flat_map(|(_, value)| ["-e", value]));
+        End::of(&mut git, code)
+    };
+    search("--no-exclude-standard", 0).says(HOST);
+    search("--exclude-standard", 1);
 }
 
 #[test]

@@ -175,7 +175,7 @@ fn files_and_containers_say_the_same() {
 }
 
 #[test]
-fn no_file_has_the_value_of_a_secret() {
+fn a_connection_file_names_the_variables_of_its_secrets() {
     let compiled = apps();
     let file = read(&compiled, "test/local/connections/billing.env");
     assert!(file.contains(

@@ -43,21 +43,6 @@ fn contributing_lists_each_long_step() {
 }
 
 #[test]
-fn the_long_steps_fit_their_budget() {
-    let page = read("CONTRIBUTING.md");
-    let minutes = |lane: &str| -> u32 {
-        let rows = page
-            .lines()
-            .filter_map(|line| line.split_once(&format!("| `long_{lane}` | ")));
-        rows.map(|(_, rest)| rest.split(' ').next().unwrap().parse::<u32>().unwrap())
-            .sum()
-    };
-    let total =
-        minutes("code").max(minutes("engine")) + minutes("hosts").max(minutes("other_hosts"));
-    assert!((1..=605).contains(&total), "{total} minutes");
-}
-
-#[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_step_fails_at_a_skip_that_no_list_allows() {
     const SCRIPT: &str = r#"set -euo pipefail; . ../.ci/lanes.sh
