@@ -2,13 +2,11 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::sync::LazyLock;
 
-use lurus_spec::Compiled;
 use lurus_spec::check::check;
 use walkdir::WalkDir;
 
-use crate::compiled::{RELEASED, SHOP, compiled, read};
+use crate::compiled::{RELEASED, SHOP, read};
 use crate::printed_by;
 
 /// Each retired phrase, and what to write instead. A word with innocent uses, such as "copy" or "log", does not belong here.

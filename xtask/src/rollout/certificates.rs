@@ -129,7 +129,6 @@ pub(super) fn has_other_authority(folder: &Utf8Path, facts: &HostFacts) -> bool 
 
 #[cfg(test)]
 mod tests {
-    use lurus_spec::model::Encryption;
     use lurus_spec::targets::compose::ObservedContainer;
 
     use super::*;

@@ -1,4 +1,3 @@
-use std::sync::LazyLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::Duration;
@@ -202,7 +201,7 @@ fn a_schedule_that_failed_waits_or_is_paused_is_found() {
 /// With all of them at once, a busy server answered none in time.
 #[test]
 fn few_manifests_are_compared_at_the_same_time() {
-    let plan = minimal().plans[K3s.name()];
+    let plan = &minimal().plans[K3s.name()];
     let cluster = Cluster::of(Utf8Path::new("/generated"), minimal(), plan).unwrap();
     assert!(cluster.manifests.len() > 10);
     let list = json!({"items": there(&cluster)}).to_string();

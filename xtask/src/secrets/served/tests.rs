@@ -4,7 +4,6 @@ use std::process::{Child, Command, Stdio};
 use std::thread;
 
 use camino::Utf8Path;
-use lurus_spec::model::Encryption;
 use lurus_spec::targets::holders;
 
 use super::super::tls;

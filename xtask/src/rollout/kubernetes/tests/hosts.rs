@@ -9,7 +9,7 @@ use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::k3s::K3s;
 use serde_json::{Value, json};
 
-use super::{compiled, lines, object, running, said};
+use super::{lines, minimal, object, running, said};
 use crate::deploy::stage::Stage;
 use crate::drift::Survey;
 use crate::images::SavedImages;
@@ -84,7 +84,7 @@ impl Site {
 
     fn set_up_with(&self, survey: &Survey) -> Vec<Stage> {
         let nodes = Nodes {
-            compiled: &self.compiled,
+            compiled: self.compiled,
             plan: self.plan(),
             hosts: &self.hosts,
             cluster: &self.cluster,
@@ -252,7 +252,7 @@ fn what_data_would_not_survive_is_refused() {
     }));
     let found = guards::of_data(site.plan(), &survey);
     assert!(found[0].starts_with("orders has data"), "{found:?}");
-    let found = guards::dangers(&site.compiled, site.plan(), &survey);
+    let found = guards::dangers(site.compiled, site.plan(), &survey);
     assert_eq!(found.len(), 1, "{found:?}");
     assert!(found[0].text.starts_with("image redis redis:99.0 → "));
     assert!(found[0].obstacle.is_some());
