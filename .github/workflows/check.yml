@@ -1,4 +1,4 @@
-# What needs neither root nor Docker, on each change.
+# What needs no cluster, on each change.
 name: check
 on:
   push:
@@ -27,3 +27,14 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: rustup toolchain install --no-self-update
       - run: bash .ci/run fmt tests driver clippy api commands scripts types workflows audit
+
+  # The real programs read the generated files.
+  verify:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+      - run: rustup toolchain install --no-self-update
+      - run: sudo git config --system --add safe.directory '*'
+      - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" bash .ci/run verify
