@@ -66,7 +66,7 @@ fn every_reason_has_the_same_safeguards_on_every_target() {
         .into_iter()
         .flat_map(|on| REASONS.map(|reason| (on, reason)))
     {
-        let stages = PG.stages(&compiled, on, reason);
+        let stages = PG.stages(compiled, on, reason);
         assert_eq!(
             order(&stages),
             ["pg-2", "check", "pg-3", "check", "pg-1"],
@@ -119,7 +119,7 @@ fn an_instance_is_drained_for_every_reason_and_only_a_release_is_rolled_back() {
     };
     for on in [On::Hosts, On::Local] {
         for reason in REASONS {
-            let stage = gateway.stages(&compiled, on, reason).remove(0);
+            let stage = gateway.stages(compiled, on, reason).remove(0);
             let lines = &stage.steps[0].lines;
             let at = |word: &str| lines.iter().position(|line| line.contains(word)).unwrap();
             // Behind Caddy, which needs a moment to see it again.
@@ -130,7 +130,7 @@ fn an_instance_is_drained_for_every_reason_and_only_a_release_is_rolled_back() {
             assert_eq!(!stage.undo.is_empty(), is_undone);
         }
     }
-    let store = PG.stages(&compiled, On::Hosts, Reason::Changed);
+    let store = PG.stages(compiled, On::Hosts, Reason::Changed);
     assert!(store.iter().all(|stage| stage.undo.is_empty()));
 }
 
