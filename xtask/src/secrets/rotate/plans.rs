@@ -8,6 +8,7 @@ use lurus_spec::plan::Kind;
 
 use super::*;
 use crate::Spec;
+use crate::deploy::runner::FUNCTIONS;
 use crate::deploy::session::listing;
 use crate::deploy::stage::Stage;
 use crate::fixture::template::{TEMPLATE, assert_plan, shell};
@@ -44,6 +45,7 @@ fn stages(down: &[String], work: impl FnOnce(&mut Rotation<'_>)) -> Vec<Stage> {
     let compiled = &TEMPLATE.compiled[0];
     keep(workspace, compiled, Scope::Deployed, Absent::Named).unwrap();
     let mut shell = shell(workspace.above_generated());
+    shell.prelude.insert_str(0, FUNCTIONS);
     shell.prelude += "lock() { :; }; unlock() { :; }; read_history() { :; }\n";
     let (plan, stages) = (&compiled.plans["hosts"], Mutex::new(Vec::new()));
     work(&mut Rotation {
