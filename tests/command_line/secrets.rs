@@ -55,6 +55,8 @@ fn no_file_that_git_would_add_has_the_value_of_a_secret() {
         git
     };
     End::of(git().arg("init"), 0);
+    let ignored = include_str!("../../xtask/lurus/template/gitignore");
+    fs::write(place.root.path().join(".gitignore"), ignored).unwrap();
     let values = [STORE, OWN].map(|store| place.values(store));
     let search = |ignored: &str, code| {
         let mut git = git();

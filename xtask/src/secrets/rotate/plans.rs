@@ -12,8 +12,9 @@ use crate::deploy::runner::FUNCTIONS;
 use crate::deploy::session::listing;
 use crate::deploy::stage::Stage;
 use crate::fixture::template::{TEMPLATE, assert_plan, shell};
+use crate::secrets::keep::keep;
+use crate::secrets::store::Absent;
 use crate::secrets::tls::Store;
-use crate::secrets::{Absent, keep};
 
 /// What a host says that runs as described.
 fn state(workspace: &Workspace, host: &str) -> String {
