@@ -115,7 +115,8 @@ impl Rollout<'_> {
         let work = |rollout: &Rollout<'_>| {
             rollout.pass.begins()?;
             work(rollout, options).map_err(|failure| {
-                if *rollout.pass == passes[0] {
+                // A missing `--yes` keeps its exit code, also after a pass without steps.
+                if *rollout.pass == passes[0] || matches!(failure, Failure::Usage(_)) {
                     failure
                 } else {
                     failure.then("the earlier passes are done: run the same command to resume")

@@ -75,6 +75,13 @@ fn planned(consent: &Consent) -> Vec<String> {
         Ok(())
     });
     done.unwrap();
+    let unanswered = rollout.in_passes(&options, &passes, &plan_of, |rollout, _| {
+        if rollout.pass.moves() {
+            return Err(Failure::Usage("add `--yes`".to_owned()));
+        }
+        Ok(())
+    });
+    assert!(matches!(unanswered, Err(Failure::Usage(_))));
     planned.into_inner()
 }
 
