@@ -2,6 +2,7 @@
 
 import asyncio
 import http.client
+import random
 import signal
 import socket
 import ssl
@@ -94,11 +95,15 @@ def streams():
     waiting = threading.Thread(target=sys.stdin.read, daemon=True)
     waiting.start()
     kept = []
+    random.seed(1)
     while waiting.is_alive():
         stream = TLS.wrap_socket(socket.create_connection((EDGE, 443), 20), server_hostname=NAME)
         stream.sendall(f"GET / HTTP/1.1\r\nHost: {NAME}\r\nUpgrade: websocket\r\nConnection: upgrade\r\n\r\n".encode())
         assert b" 101 " in stream.recv(1000)
         kept.append(stream)
+        # The edge allows one address 1,024 connections, which a slow machine would reach.
+        if len(kept) > 900:
+            kept.pop(random.randrange(800)).close()
         time.sleep(0.1)
 
     def is_open(stream):
