@@ -11,7 +11,7 @@ import sys
 import threading
 import time
 from collections import defaultdict
-from itertools import pairwise
+from itertools import pairwise, product
 from pathlib import Path
 
 from cases import CASES
@@ -119,8 +119,10 @@ def run_cases(names, runs, profiles):
         settings = PEERS | {"lurus": ([generated[name] for name in TIMERS], "")}
     pauses, misses, current = defaultdict(list), [], "lurus"
     for name in names:
-        for number in range(1, 1 + (runs or (10 if name == "loss" else 3))):
-            for profile in profiles if name == "loss" else ["lurus"]:
+        numbers = range(1, 1 + (runs or (10 if name == "loss" else 3)))
+        # Changing the timers takes as long as a failover, so each turn has two runs.
+        for turn in (numbers[first : first + 2] for first in range(0, len(numbers), 2)):
+            for profile, number in product(profiles if name == "loss" else ["lurus"], turn):
                 if profile != current:
                     set_timers(*settings[current := profile])
                 pause, missed = measure(CASES[name], number)
