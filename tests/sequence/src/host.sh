@@ -71,6 +71,15 @@ leave_etcd() {
     etcd "etcd-$1" member remove "$id" || ! etcd "etcd-$1" endpoint health
 }
 
+# Twenty for each core. They end by themselves if the test is killed.
+start_busy_loops() {
+    systemd-run --quiet --unit busy --collect --property RuntimeMaxSec=300 --property StandardOutput=null \
+        sh -c "seq $((20 * $(nproc))) | xargs --max-procs 0 --max-args 1 yes"
+}
+stop_busy_loops() { systemctl stop busy; }
+stop_docker() { systemctl stop docker.socket docker; }
+start_docker() { systemctl start docker; }
+
 # What an aged host and a new one have in common.
 system() {
     # The ACME client notes the time of its last attempt.

@@ -110,9 +110,9 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
         Operation::Backup => return Ok(Intent::typing("backup shop pg")),
         Operation::Restore { scope } => return restore(site, *scope),
         Operation::Copy => return copy(site),
-        // Except for the first, these have run before the clients.
-        Operation::Idle
-        | Operation::Start
+        Operation::Idle | Operation::Starve | Operation::StopDocker => return Ok(Intent::default()),
+        // These have run before the clients.
+        Operation::Start
         | Operation::StartReleased
         | Operation::StartRented
         | Operation::StartAlone

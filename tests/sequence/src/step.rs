@@ -55,6 +55,10 @@ pub(crate) enum Operation {
         #[arg(required = true)]
         hosts: Vec<String>,
     },
+    /// Run busy loops on all hosts for a while
+    Starve,
+    /// Stop Docker's daemon on all hosts for a while
+    StopDocker,
     /// Let the PostgreSQL member on HOST clone the primary again
     Reclone { host: String },
     /// Restore a table beside the live one, as it was after the first step
@@ -291,6 +295,8 @@ impl Operation {
                     | Self::Fill { .. }
                     | Self::Survive { .. }
                     | Self::PowerCuts { .. }
+                    | Self::Starve
+                    | Self::StopDocker
             )
         {
             bail!("this operation takes no disturbance");

@@ -8,6 +8,7 @@ mod pause;
 mod power;
 mod prediction;
 mod rented;
+mod strain;
 mod terminal;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -141,11 +142,12 @@ impl Trial<'_> {
         self.snapshot()?;
         eventually(SETTLING, || self.clients.served_since(self.before.time))?;
         self.intent = operation::prepare(self.site, &self.step.operation)?;
-        if let Operation::Survive { .. } = self.step.operation {
-            return self.lose_majority();
-        }
-        if let Operation::PowerCuts { .. } = self.step.operation {
-            return self.cut_power();
+        match self.step.operation {
+            Operation::Survive { .. } => return self.lose_majority(),
+            Operation::PowerCuts { .. } => return self.cut_power(),
+            Operation::Starve => self.strain("start_busy_loops", "stop_busy_loops")?,
+            Operation::StopDocker => self.strain("stop_docker", "start_docker")?,
+            _ => {}
         }
         if matches!(self.step.operation, Operation::Replace { .. }) {
             self.shocks.push(now());

@@ -1,0 +1,44 @@
+//! Trouble on all hosts at once, which no health check may turn into an outage.
+
+use std::thread::sleep;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+
+use super::Trial;
+use crate::requests::now;
+
+/// Every check has failed several times by then.
+const LASTING: Duration = Duration::from_secs(40);
+
+impl Trial<'_> {
+    /// Takes two functions of `host.sh`. It notes no shock, so no failed request has an excuse.
+    pub(super) fn strain(&self, begin: &str, end: &str) -> Result<()> {
+        self.on_all_hosts(begin)?;
+        let half_way = now() + LASTING.as_secs_f64() / 2.0;
+        sleep(LASTING);
+        let served = self.clients.served_since(half_way);
+        let requests = self.clients.requests();
+        self.on_all_hosts(end)?;
+        served?;
+
+        let last = requests?
+            .into_iter()
+            .rfind(|one| one.is_acknowledged_write());
+        let id = last.context("nothing was written")?.id;
+        let log = self.site.read("cargo xtask logs shop edge --since 10m")?;
+        ensure!(
+            log.text.contains(&id),
+            "the access log lacks the request {id}"
+        );
+        Ok(())
+    }
+
+    fn on_all_hosts(&self, function: &str) -> Result<()> {
+        println!("!! {function} on all hosts");
+        for &host in &self.site.machines.running {
+            self.site.machines.ask(host, &[function])?;
+        }
+        Ok(())
+    }
+}
