@@ -19,6 +19,10 @@ if [ -e "$work/bin/released" ]; then
     mv "$clone/spec/settings"{.released,}
 fi
 
+# For the step `claim-time`.
+proxy=$(sed -n 's/^image haproxy //p' "$clone/spec/settings")
+docker image inspect "$proxy" >/dev/null || docker pull --quiet "$proxy"
+
 # `released`, if it is there, comes last, and its files stay.
 for program in "$work"/bin/{current,released}; do
     [ -e "$program" ] || continue

@@ -150,7 +150,10 @@ fn light(settings: Settings, virtual_ip: &'static str) -> Cluster {
     );
     let usage = Stream::new("USAGE").subject("usage.>").max_bytes("64MiB");
     let nats = shop.add(Nats::new("nats").on(stores).stream(usage));
-    shop.add(HaProxy::new("haproxy").on(on()).nats(&nats, 4223));
+    let has_time = settings.get("time") != Some("none");
+    if has_time {
+        shop.add(HaProxy::new("haproxy").on(on()).nats(&nats, 4223));
+    }
     shop.add(Consul::new("consul").on(on()).agents(agents).ui());
     let web = shop.add(
         application(settings, &hosts)
@@ -190,7 +193,11 @@ fn light(settings: Settings, virtual_ip: &'static str) -> Cluster {
             .changes("128MiB")
             .passphrase_stored("the sealed secrets"),
     );
-    shop.survives_within(Loss::of(1).hosts().except(&backups), "30s")
+    let loss = Loss::of(1).hosts().except(&backups);
+    match has_time {
+        true => shop.survives_within(loss, "30s"),
+        false => shop.survives(loss),
+    }
 }
 
 fn application(settings: Settings, hosts: &[HostRef]) -> Service {

@@ -34,6 +34,8 @@ pub(crate) struct Description {
     pub(crate) has_newer_debian: bool,
     /// Whether it is the light cluster, and not the template's.
     pub(crate) is_light: bool,
+    /// Whether that claims no failover time, and its clients reach NATS without a proxy.
+    pub(crate) lacks_time: bool,
     /// Whether the application has a volume, and the backups an off-site copy.
     pub(crate) has_uploads: bool,
 }
@@ -103,6 +105,9 @@ impl Description {
         }
         if self.has_uploads {
             text += &format!("bucket {BUCKET}\n");
+        }
+        if self.lacks_time {
+            text += "time none\n";
         }
         if self.is_light {
             text += &format!("virtual-ip {VIRTUAL_IP}\n");

@@ -114,8 +114,7 @@ fn run(list: &str, options: &Options) -> Result<()> {
     let mut steps = parse_list(list)?;
     let starts_again = steps[1..].iter().any(|step| step.operation.is_start());
     ensure!(!starts_again, "only the first step can be a start");
-    if steps[0].operation == Operation::StartLight {
-        ensure!(!options.released, "`--released` needs the template");
+    if steps[0].operation.starts_light() {
         let unfit = steps.iter().filter(|step| step.needs_template());
         trial::none(
             "the light cluster cannot take these steps",
@@ -123,7 +122,10 @@ fn run(list: &str, options: &Options) -> Result<()> {
         )?;
     }
     if options.released && steps[0].operation.is_start() {
-        steps[0] = Step::parse("start-released")?;
+        steps[0] = Step::parse(match steps[0].operation.starts_light() {
+            true => "start-light-released",
+            false => "start-released",
+        })?;
     }
     for step in &steps {
         println!("{}", step.text);

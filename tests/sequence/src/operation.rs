@@ -50,6 +50,13 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
             next.release = site.history.len();
             next.is_bad_release = *operation == Operation::BadRelease;
         }
+        Operation::ClaimTime => {
+            ensure!(
+                next.lacks_time && !site.is_released,
+                "begin the list with `start-light-released` and `upgrade`"
+            );
+            next.lacks_time = false;
+        }
         Operation::Options => next.options += 1,
         Operation::ShorterBackups => return shorter_backups(site),
         Operation::Debian => return debian::describe(site),
@@ -119,6 +126,7 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
         | Operation::Fill { .. }
         | Operation::Destroy
         | Operation::StartLight
+        | Operation::StartLightReleased
         | Operation::Rebuild => {
             return Ok(Intent::default());
         }

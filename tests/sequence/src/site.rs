@@ -48,7 +48,10 @@ impl Site {
     /// Empty hosts, and a repository with sealed secrets.
     pub(crate) fn create(start: &Operation) -> Result<Self> {
         let (is_released, is_rented) = (
-            *start == Operation::StartReleased,
+            matches!(
+                start,
+                Operation::StartReleased | Operation::StartLightReleased
+            ),
             *start == Operation::StartRented,
         );
         let has_uploads = *start == Operation::StartAlone;
@@ -58,7 +61,8 @@ impl Site {
             description: Description {
                 hosts: hosts.clone(),
                 has_released_template: is_released,
-                is_light: *start == Operation::StartLight,
+                is_light: start.starts_light(),
+                lacks_time: *start == Operation::StartLightReleased,
                 has_uploads,
                 ..Description::default()
             },
@@ -80,6 +84,11 @@ impl Site {
         let tags = (0..TAGS).map(|release| site.description.application(release));
         output(prepare.arg(site.folder()).args(tags))?;
         site.machines.install(&hosts)?;
+        if *start == Operation::StartLightReleased {
+            for &host in &hosts {
+                site.machines.ask(host, &["hide_veth_peers"])?;
+            }
+        }
         if has_uploads {
             one_server::create_bucket(&site)?;
         }

@@ -24,6 +24,10 @@ pub(crate) enum Operation {
     StartAlone,
     /// Deploy the light cluster onto three new hosts. Its `primary` is the host with the virtual IP
     StartLight,
+    /// The same with the last release, which has neither a proxy for NATS nor a failover time
+    StartLightReleased,
+    /// Add these two, after `upgrade`
+    ClaimTime,
     /// Roll out this version of Lurus, from a clone that has only a key
     Upgrade,
     /// Release the application, with a migration
@@ -180,12 +184,12 @@ impl Step {
         })
     }
 
-    /// Whether it needs PostgreSQL, etcd, TLS or the last release.
+    /// Whether it needs PostgreSQL, etcd or TLS.
     pub(crate) fn needs_template(&self) -> bool {
         use Disturbance::{EtcdRemoved, Frozen};
         use Operation::{
             Backup, Copy, Grow, Options, Rebuild, Recall, Reclone, Restore, Rotate, ShorterBackups,
-            Shrink, Switchover, Upgrade,
+            Shrink, Switchover,
         };
         let mut disturbances = self.disturbances.iter();
         disturbances.any(|(what, _)| matches!(what, EtcdRemoved { .. } | Frozen { .. }))
@@ -200,7 +204,6 @@ impl Step {
                 ShorterBackups,
                 Shrink,
                 Switchover,
-                Upgrade,
             ]
             .contains(&self.operation)
             || matches!(
@@ -281,7 +284,12 @@ impl Operation {
                 | Self::StartRented
                 | Self::StartAlone
                 | Self::StartLight
+                | Self::StartLightReleased
         )
+    }
+
+    pub(crate) fn starts_light(&self) -> bool {
+        matches!(self, Self::StartLight | Self::StartLightReleased)
     }
 
     fn admits(&self, disturbance: &Disturbance, moment: &Moment) -> Result<()> {
