@@ -32,8 +32,8 @@ on_github() {
 github() {
     mkdir -p ~/action/restore
     echo '{name: cache, description: none, runs: {using: composite, steps: [{run: "true", shell: sh}]}}' | tee ~/action/{,restore/}action.yml >/dev/null
-    calls 'check;rollout shop-staging --yes;rollout shop --yes' on_github push github --var DEPLOY=true
-    calls 'check;rollout shop-staging --without a --yes' on_github push github --var DEPLOY=staging --var 'ROLLOUT_OPTIONS=--without a'
+    calls 'check --deny-warnings;rollout shop-staging --yes;rollout shop --yes' on_github push github --var DEPLOY=true
+    calls 'check --deny-warnings;rollout shop-staging --without a --yes' on_github push github --var DEPLOY=staging --var 'ROLLOUT_OPTIONS=--without a'
     calls 'rollout shop --unlock --yes' on_github workflow_dispatch github-rollout --input environment=production --input options=--unlock
     echo '{"pull_request": {"head": {"ref": "renovate/redis"}}}' >~/event.json
     calls pins on_github pull_request github --job pins --eventpath ~/event.json
@@ -47,7 +47,7 @@ on_gitlab() {
 }
 gitlab() {
     git config --global "url.${FORGE/\/\////gitlab-ci-token:job@}/shop.insteadOf" "$FORGE/shop"
-    calls 'check;rollout shop-staging --yes;rollout shop --yes' on_gitlab push
+    calls 'check --deny-warnings;rollout shop-staging --yes;rollout shop --yes' on_gitlab push
     calls 'rollout shop --without a --yes' on_gitlab web --input environment=production --input 'options=--without a'
     calls '' on_gitlab trigger --input environment=production
     calls 'set-image -- web 3.0;set-image -- worker 4.0;gen' on_gitlab trigger --input image=web,worker --input tag=3.0,4.0
