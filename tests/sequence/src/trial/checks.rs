@@ -187,10 +187,16 @@ impl Trial<'_> {
     fn failures_are_excused(&self, requests: &[Request]) -> Result<()> {
         let explained = self.shocks.iter().map(|time| aftermath(requests, *time));
         let explained = Vec::from_iter(explained.chain(self.booting.iter().cloned()));
+        // The gateway gives Redis 2 s. Such a request has passed every proxy.
+        let is_own_timeout = |error: &str| {
+            self.step.operation == Operation::Starve
+                && error.starts_with("500 Internal Server Error: TimeoutError")
+        };
         let mut failures = BTreeMap::<String, usize>::new();
         for request in requests {
             let mut announced = self.announced.iter();
             if let Some(error) = &request.error
+                && !is_own_timeout(error)
                 && !explained.iter().any(|time| request.overlaps(time))
                 && !announced
                     .any(|(kinds, time)| kinds.contains(&request.kind) && request.overlaps(time))

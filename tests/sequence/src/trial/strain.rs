@@ -12,7 +12,7 @@ use crate::requests::now;
 const LASTING: Duration = Duration::from_secs(40);
 
 impl Trial<'_> {
-    /// Takes two functions of `host.sh`. It notes no shock, so no failed request has an excuse.
+    /// Takes two functions of `host.sh`. It notes no shock, which would excuse an outage.
     pub(super) fn strain(&self, begin: &str, end: &str) -> Result<()> {
         self.on_all_hosts(begin)?;
         let half_way = now() + LASTING.as_secs_f64() / 2.0;
