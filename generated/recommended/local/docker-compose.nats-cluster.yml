@@ -324,7 +324,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: app-1
-      lurus.config: "a61e09a7c529affd"
+      lurus.config: "727aee4e483d1924"
   nats-proxy-2:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -378,7 +378,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: app-2
-      lurus.config: "a61e09a7c529affd"
+      lurus.config: "727aee4e483d1924"
   nats-proxy-3:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -432,7 +432,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: app-3
-      lurus.config: "a61e09a7c529affd"
+      lurus.config: "727aee4e483d1924"
   nats-streams:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"

@@ -6,6 +6,7 @@ import random
 import signal
 import socket
 import ssl
+import subprocess
 import sys
 import threading
 import time
@@ -118,11 +119,11 @@ def streams():
     assert all(still[-50:]), "a young stream was cut"
 
 
-def vanishing():
+def vanishing(is_silent=False):
     """Connects to HAProxy again and again while it finds out that its only server is gone. Each connection has to end."""
 
     def connect():
-        with socket.create_connection((EDGE, 9100), 20) as connection:
+        with socket.create_connection((EDGE, 9100), 40) as connection:
             try:
                 return connection.recv(1)
             except ConnectionError:
@@ -147,11 +148,18 @@ def vanishing():
                 break
     else:
         sys.exit("HAProxy does not reach the server")
-    server.shutdown(socket.SHUT_RDWR)
+    if is_silent:
+        subprocess.run(["nft", "table ip fault { chain in { type filter hook input priority 0; tcp dport 9000 drop; }; }"], check=True)
+    else:
+        server.shutdown(socket.SHUT_RDWR)
     with ThreadPoolExecutor(15) as pool:
         for one in [time.sleep(0.4) or pool.submit(connect) for _ in range(15)]:
             assert one.result() == b""
 
 
+def silent():
+    vanishing(is_silent=True)
+
+
 if __name__ == "__main__":
-    {scenario.__name__: scenario for scenario in (slow, crowd, echo, streams, vanishing)}[sys.argv[1]]()
+    {scenario.__name__: scenario for scenario in (slow, crowd, echo, streams, vanishing, silent)}[sys.argv[1]]()

@@ -97,6 +97,11 @@ fn a_maintenance_page_arrives_as_it_was_written() {
 #[test]
 #[ignore = "needs root and Docker; .ci/run has them"]
 fn haproxy_answers_whoever_connects_while_its_server_goes_away() {
+    before_haproxy("vanishing");
+    before_haproxy("silent");
+}
+
+fn before_haproxy(scenario: &str) {
     let mut cluster = empty();
     let web = cluster.add(service("web").on([NODE_2]).port("http", 9000));
     cluster.add(
@@ -115,6 +120,6 @@ fn haproxy_answers_whoever_connects_while_its_server_goes_away() {
     output(
         network
             .inside("python3")
-            .args(["servers/edge/clients.py", "vanishing"]),
+            .args(["servers/edge/clients.py", scenario]),
     );
 }
