@@ -120,8 +120,13 @@ def cut_off(host):
 
 
 def healthy_primary():
-    """The primary's host and its timeline, if both standbys are in the quorum."""
-    members = json.loads(get(f"https://{HOSTS[0].address}:8008/cluster"))["members"]
+    """The primary's host and its timeline, if both standbys are in the quorum. A host that was cut off has an old view for a while."""
+    views = {primary_seen_by(host) for host in HOSTS}
+    return views.pop() if len(views) == 1 else None
+
+
+def primary_seen_by(host):
+    members = json.loads(get(f"https://{host.address}:8008/cluster"))["members"]
     members.sort(key=lambda member: member["role"])
     if [(one["role"], one["state"]) for one in members] != [("leader", "running"), *[("quorum_standby", "streaming")] * 2]:
         return None
