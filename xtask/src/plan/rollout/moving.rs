@@ -109,8 +109,9 @@ impl Moving<'_, '_> {
         stages.push(Stage::of(steps.collect()));
 
         let unnoticed = || early.iter().filter(|one| self.leaves_before_edge(one));
-        stages.push(self.stop(unnoticed().filter(|one| !one.is_carried)));
+        // Prometheus stops before the exporters. It would otherwise report them as down for five minutes after the move.
         stages.extend(self.carry_all(unnoticed().filter(|one| one.is_carried)));
+        stages.push(self.stop(unnoticed().filter(|one| !one.is_carried)));
 
         let is_edge = |one: &Departure<'_>| {
             !self.plan.details_of(one.workload).sites.is_empty() || one.workload.draining.is_some()
