@@ -146,12 +146,16 @@ impl Trial<'_> {
         self.snapshot()?;
         eventually(SETTLING, || self.clients.served_since(self.before.time))?;
         self.intent = operation::prepare(self.site, &self.step.operation)?;
-        match self.step.operation {
-            Operation::Survive { .. } => return self.lose_majority(),
-            Operation::PowerCuts { .. } => return self.cut_power(),
-            Operation::Starve => self.strain("start_busy_loops", "stop_busy_loops")?,
-            Operation::StopDocker => self.strain("stop_docker", "start_docker")?,
-            _ => {}
+        if let Operation::Survive { .. } = self.step.operation {
+            return self.lose_majority();
+        }
+        if let Operation::PowerCuts { .. } = self.step.operation {
+            return self.cut_power();
+        }
+        if self.step.operation == Operation::Starve {
+            self.strain("start_busy_loops", "stop_busy_loops")?;
+        } else if self.step.operation == Operation::StopDocker {
+            self.strain("stop_docker", "start_docker")?;
         }
         if matches!(self.step.operation, Operation::Replace { .. }) {
             self.shocks.push(now());
