@@ -123,7 +123,7 @@ def vanishing(is_silent=False):
     """Connects to HAProxy again and again while it finds out that its only server is gone. Each connection has to end."""
 
     def connect():
-        with socket.create_connection((EDGE, 9100), 40) as connection:
+        with socket.create_connection((EDGE, 9100), 40 if is_silent else 20) as connection:
             try:
                 return connection.recv(1)
             except ConnectionError:
