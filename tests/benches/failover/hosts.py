@@ -135,10 +135,19 @@ def primary_seen_by(host):
 
 
 def move_etcd_leader(host):
+    """Fails unless every member reaches it there."""
     endpoints = ",".join(f"https://{one.address}:2379" for one in HOSTS)
     etcdctl = ["etcdctl", f"--endpoints={endpoints}"]
     member = re.search(rf"(\w+), started, etcd-{host.number}", host.run("etcd", *etcdctl, "member", "list"))
-    return host.run("etcd", *etcdctl, "move-leader", member[1])
+    host.run("etcd", *etcdctl, "move-leader", member[1])
+    host.run("etcd", *etcdctl, "endpoint", "health")
+
+
+def heal_etcd(leader):
+    """Tries every link, since only those to the leader show in etcd's health. After a cut, some stay down for a while."""
+    for host in sorted(HOSTS, key=lambda host: host == leader):
+        move_etcd_leader(host)
+    return True
 
 
 def has_redis_master(host):

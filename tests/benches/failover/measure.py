@@ -15,7 +15,7 @@ from itertools import pairwise, product
 from pathlib import Path
 
 from cases import CASES
-from hosts import HOSTS, eventually, get, has_redis_master, healthy_primary, move_etcd_leader, running
+from hosts import HOSTS, eventually, get, has_redis_master, heal_etcd, healthy_primary, running
 
 # Patroni's timers and HAProxy's checks: of the deployment guide that the example follows, and of Pigsty's profile `fast`.
 TIMERS = ("ttl", "loop_wait", "retry_timeout")
@@ -79,7 +79,7 @@ def measure(case, number):
     victim = HOSTS[number % 3]
     if has_postgres:
         victim, timeline = eventually("a primary", healthy_primary)
-        eventually("etcd", lambda: move_etcd_leader(victim if number % 2 else HOSTS[victim.number % 3]))
+        eventually("etcd", lambda: heal_etcd(victim if number % 2 else HOSTS[victim.number % 3]))
     elif "nats" in case.clients:
         eventually("NATS", lambda: all(get(f"http://{host.address}:8222/healthz") for host in HOSTS))
         # HAProxy's checks have to see that too.
