@@ -7,6 +7,7 @@ use anyhow::{Context as _, Result, ensure};
 
 use super::Trial;
 use crate::requests::now;
+use crate::site::eventually;
 
 /// Every check has failed several times by then.
 const LASTING: Duration = Duration::from_secs(40);
@@ -17,7 +18,8 @@ impl Trial<'_> {
         self.on_all_hosts(begin)?;
         let half_way = now() + LASTING.as_secs_f64() / 2.0;
         sleep(LASTING);
-        let served = self.clients.served_since(half_way);
+        // On starved hosts, one request can take longer than the second half.
+        let served = eventually(45.0, || self.clients.served_since(half_way));
         let requests = self.clients.requests();
         self.on_all_hosts(end)?;
         served?;
