@@ -22,12 +22,14 @@ steps_of() { declare -f "$1" | sed -n 's/^ *step \([a-z_]*\) .*/\1/p'; }
 chosen=" "
 is_chosen() { [[ $chosen == *" $1 "* ]]; }
 
-# Adds a step, and those that `needs` names for it.
+# Adds a step, and those that `needs` names for it. PREPARED leaves out those whose results outlast a run.
 add() {
     local needed
     if is_chosen "$1"; then return; fi
     chosen+="$1 "
-    for needed in $(needs "$1"); do add "$needed"; done
+    for needed in $(needs "$1"); do
+        if [ -z "${PREPARED:-}" ] || ! is_lasting "$needed"; then add "$needed"; fi
+    done
 }
 
 # choose [NAME...]: the lanes and steps to run, out of the array `all_lanes`; without a name, those of `default_lanes`.
