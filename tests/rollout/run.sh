@@ -94,7 +94,8 @@ script_on_fresh_hosts() {
     "$machines" up node-1=10.0.9.11
     "$machines" up --docker node-2=10.0.9.12 node-3=10.0.9.13
     on node-3 docker rmi --force "$patroni" >/dev/null
-    lurus rollout fresh --plan "$work/plan.sh"
+    refuses --start-empty lurus rollout fresh --plan "$work/plan.sh"
+    lurus rollout fresh --start-empty --plan "$work/plan.sh"
 
     on node-2 sh -c "mkdir -p $lock && echo a colleague >$lock/by"
     refuses "a colleague" "${script[@]}"
