@@ -45,7 +45,7 @@ colleague_renews_certificates() {
 # has_right_modes CLUSTER HOST: certbot chooses those of its own files.
 has_right_modes() {
     local wrong
-    wrong=$(on "$2" find "/opt/lurus/$1" -mindepth 1 -name certbot -prune -o ! '(' -user root '(' -name .env -perm 600 -o -name provided -perm 700 \
+    wrong=$(on "$2" find -L "/opt/lurus/$1" -mindepth 1 -name certbot -prune -o ! '(' -user root '(' -name .env -perm 600 -o -name provided -perm 700 \
         -o -type d -perm 755 -o -type f ! -name .env -perm 644 ')' ')' -ls)
     [ -z "$wrong" ] || fail "wrong modes or owners on $2: $wrong"
 }
