@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The staging cluster of `lurus new` on one host, with what differs between machines: logins, file modes and architectures.
-# `hosts.sh` describes the arguments. Needs what `machines.sh` and `laptop-path.sh` need, and apt, from which it downloads fish and tcsh.
+# The staging cluster of `lurus new` on one host, with what differs between machines: logins, file modes, registries and architectures.
+# `hosts.sh` describes the arguments. Needs what `machines.sh` and `laptop-path.sh` need, docker-registry, and apt, from which it downloads fish and tcsh.
 # shellcheck disable=SC2016,SC2034
 set -euo pipefail
 shopt -s inherit_errexit
@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/colleague.sh
 . tests/rollout/colleague.sh
 
-scenarios=(new_host root_without_sudo greeting other_shells wrong_modes wrong_architecture)
+scenarios=(new_host root_without_sudo greeting other_shells wrong_modes pushed_image wrong_architecture)
 program=shop-edited package=tests/shop
 programs() { copy_programs shop shop-edited; }
 cluster=shop-staging
@@ -71,6 +71,40 @@ wrong_modes() {
     eventually on staging sh -c 'docker ps --quiet --filter status=restarting | grep .'
     rolled_out --anyway
     says "nothing to do" lurus rollout $cluster
+}
+
+# The image that the host has built moves to a registry, which is down at first. tests/servers/pipeline has `images --push` itself.
+pushed_image() {
+    local registry=127.0.0.1:5999 hash built tag digest
+    local inspect=(on staging docker inspect "lurus-$cluster-pg-1-1" --format) sql=(lurus psql "$cluster" --on hosts -- -c)
+    start_registry() {
+        printf '%s\n' 'version: 0.1' "storage: {filesystem: {rootdirectory: $work/blobs}}" "http: {addr: '$registry'}" >"$work/registry.yml"
+        "$machines" client staging docker-registry serve "$work/registry.yml" >"$work/registry.log" 2>&1 &
+        eventually on staging curl -fsS "http://$registry/v2/"
+    }
+    stop_registry() { pkill --full "^docker-registry serve $work/registry.yml"; }
+
+    "${sql[@]}" "CREATE TABLE IF NOT EXISTS kept AS SELECT 'before the pin' AS note" </dev/null
+    hash=$(grep -v '^#' "$work/generated/$cluster"/hosts/staging/build/*/Dockerfile | tr -d '\n' | sha256sum | cut -c -8)
+    built=$("${inspect[@]}" '{{.Config.Image}}')
+    tag=$registry/team/${built##*/}-$hash
+    start_registry
+    on staging docker tag "$built" "$tag"
+    digest=$(on staging docker push "$tag" | grep -o 'sha256:[0-9a-f]*')
+    on staging docker rmi "$tag"
+    stop_registry
+
+    describe "PUSHED_PIN=built-$hash" "PUSHED_IMAGE=$tag@$digest"
+    refuses $registry lurus rollout $cluster --yes
+    [ "$("${inspect[@]}" '{{.Config.Image}} {{.State.Status}}')" = "$built running" ] || fail "pg-1 was stopped without its new image"
+    start_registry
+    rolled_out
+    stop_registry
+    says "@$digest" "${inspect[@]}" '{{.Config.Image}}'
+    says "before the pin" "${sql[@]}" 'TABLE kept' </dev/null
+    says "nothing to do" lurus rollout $cluster
+    lurus restart $cluster pg-1 --on hosts --yes --anyway
+    eventually lurus status $cluster --on hosts
 }
 
 wrong_architecture() {

@@ -4,6 +4,7 @@
 //! `NATS_IMAGE` adds the applications for drivers that the template has no values for.
 //! `STORE_IMAGE` adds a Django application, and `GALLERY_IMAGE` two services with a volume.
 //! `CACHE_MEMORY` and `RELEASE` make the edits of the tutorial, and `NGINX_EXPORTER_IMAGE` replaces that image.
+//! `PUSHED_PIN` and `PUSHED_IMAGE` are a line that `images --push` adds to `spec/images.toml`.
 //! `WITHOUT_LOCAL_RANGE` removes `local` from the network, as in repositories before 0.5.0.
 //! With `WORKER_CRASHES=yes`, the worker of that application exits some seconds after each start.
 //! `MAILER` adds a service with a third-party secret. `BUCKET_URL` replaces both clusters with those of the test of restores.
@@ -127,7 +128,10 @@ fn edited(mut cluster: Cluster) -> Cluster {
     }
     let before = &cluster.inventory;
     let hosts = before.hosts().iter().cloned().map(host).collect();
-    let images = before.images().iter().cloned().map(image).collect();
+    let mut images: Vec<_> = before.images().iter().cloned().map(image).collect();
+    if let (Some(name), Some(image)) = (variable("PUSHED_PIN"), variable("PUSHED_IMAGE")) {
+        images.push(ImagePin::new(name, image));
+    }
     let mut inventory = Inventory::new(before.networks().to_vec(), hosts, images);
     if let Some(range) = local.filter(|_| std::env::var("WITHOUT_LOCAL_RANGE").is_err()) {
         inventory = inventory.with_local_range(name!("lan"), range);
