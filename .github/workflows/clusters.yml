@@ -21,7 +21,7 @@ jobs:
     name: ${{ matrix.step || 'default' }}
     needs: list
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 240
     strategy:
       fail-fast: false
       matrix:
