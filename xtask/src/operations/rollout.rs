@@ -167,9 +167,10 @@ impl Rollout<'_> {
             if (options.rolls_back || is_locked) && options.consent.plan.is_none() {
                 Runner::new(lock, &options.consent).run_plan(CheckedPlan::default(), "")?;
             }
+            let run = if hosts.len() == 1 { "runs" } else { "run" };
             let hosts = count(hosts.len(), "host");
             return print(&format!(
-                "{GOOD}nothing to do:{GOOD:#} {hosts} of {cluster} run as described\n"
+                "{GOOD}nothing to do:{GOOD:#} {hosts} of {cluster} {run} as described\n"
             ));
         }
         let missing = self.missing_hosts();

@@ -289,7 +289,7 @@ pub(crate) fn stage_listing(mut number: &str, stage: &Stage) -> String {
     for step in &stage.steps {
         out += &format!("{:>5}  {}\n", std::mem::take(&mut number), step.label());
     }
-    if let Some(watch) = stage.watch.as_ref().filter(|watch| watch.is_leader) {
+    if let Some(watch) = stage.watch.as_ref().filter(|watch| watch.is_switchover()) {
         let component = &watch.component;
         out += &format!(
             "{:>9}switchover to another member: writes to {component} wait a few seconds\n",

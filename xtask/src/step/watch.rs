@@ -43,4 +43,9 @@ impl Watch {
             is_leader,
         })
     }
+
+    /// Whether the stage replaces a leader that another member can take over from.
+    pub(crate) fn is_switchover(&self) -> bool {
+        self.is_leader && self.lines.len() > 1
+    }
 }

@@ -402,3 +402,19 @@ fn hosts_whose_files_stay_get_the_new_settings() {
     let (before, after) = (Commit::of(&TEMPLATE), Commit::of(&larger));
     after.assert_whole("change-on-one-host", &before.deployed(), &[]);
 }
+
+#[test]
+fn the_restart_of_a_single_primary_promises_no_switchover() {
+    let alone = placed(&[("node-1", 11)], 1);
+    let commit = Commit::of(&alone);
+    let mut observed = commit.deployed();
+    let facts = observed.hosts.get_mut("node-1").unwrap();
+    facts
+        .containers
+        .retain(|made| made.container.service != "pg-1");
+    let outdated = "1\tpg-1\trunning\tUp 1 hour (healthy)\tpatroni:older\t\tother";
+    facts.containers.extend(ObservedContainer::read(outdated));
+    let plan = commit.plan(&observed, &[]);
+    assert!(plan.contains("is the only member of pg"), "{plan}");
+    assert!(!plan.contains("switchover"), "{plan}");
+}
