@@ -21,7 +21,8 @@ use crate::Spec;
 use crate::backend::answer::Answer;
 use crate::backend::shell::FUNCTIONS;
 use crate::fixture::template::{
-    TEMPLATE, WITH_CACHE_BACKUPS, assert_commands, assert_plan, edited, placed, shell,
+    TEMPLATE, WITH_CACHE_BACKUPS, assert_commands, assert_plan, edited, placed, placed_cluster,
+    shell,
 };
 use crate::observe::alerts::Alerts;
 use crate::plan::rollout::departures::group_of;
@@ -372,6 +373,37 @@ fn one_host_releases_and_grows() {
     let [alone, release, grown] = descriptions.each_ref().map(Commit::of);
     assert_plan("release-on-one-host", &release.plan(&alone.deployed(), &[]));
     grown.assert_whole("grow-from-one-host", &grown.finds(alone.deployed()), &[]);
+}
+
+#[test]
+fn proxies_know_a_new_member_before_it_can_become_the_primary() {
+    use lurus_spec::prelude::{HostRef, Patroni};
+    let hosts = [
+        ("node-1", 11),
+        ("node-2", 12),
+        ("node-3", 13),
+        ("node-4", 14),
+    ];
+    let grown = edited(|_| {
+        let mut cluster = placed_cluster(&hosts, 1);
+        for component in &mut cluster.components {
+            let component: &mut dyn std::any::Any = component.as_mut();
+            if let Some(pg) = component.downcast_mut::<Patroni>() {
+                *pg = pg.clone().on(hosts.map(|(name, _)| HostRef::new(name)));
+            }
+        }
+        cluster
+    });
+    let deployed = Commit::of(&placed(&hosts[..3], 1)).deployed();
+    let grown = Commit::of(&grown);
+    let plan = grown.plan(&grown.finds(deployed), &[]);
+    let steps = [
+        "haproxy reloads",
+        "pg-4, pg-exporter-4 on",
+        "prometheus reloads",
+    ];
+    let places = steps.map(|step| plan.find(step).expect(&plan));
+    assert!(places.is_sorted(), "{plan}");
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::ir::Plan;
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Member, Steps};
+use lurus_spec::plan::{Member, Steps, Workload};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::Hosts;
 
@@ -26,6 +26,29 @@ pub(crate) fn reloads_first(actions: &mut [Action<'_>], fences: bool, carried: &
         | Action::Configure(..)
         | Action::CloseFirewall(_) => 4,
     });
+}
+
+/// Lets the proxies of a growing store learn its new members before these start: a switchover or a failover may choose one.
+/// The monitoring keeps its place, because it would report them as down.
+pub(crate) fn proxies_first(plan: &Plan, store: &Workload, actions: &mut [Action<'_>]) {
+    let flows = plan.flows.iter().filter(|flow| flow.to == store.name);
+    let clients = flows.filter_map(|flow| plan.workload(&flow.from));
+    let mut proxies = BTreeSet::from_iter(clients.map(|client| &client.component));
+    proxies.retain(|name| **name != store.component && !watches(plan, name));
+    let start = actions.iter().position(|action| {
+        matches!(action, Action::Start(name, ..) | Action::Exchange(name, ..) if **name == store.component)
+    });
+    if let Some(start) = start {
+        actions[start..].sort_by_key(
+            |action| !matches!(action, Action::Reload(name, _) if proxies.contains(name)),
+        );
+    }
+}
+
+fn watches(plan: &Plan, component: &Name) -> bool {
+    plan.order
+        .iter()
+        .any(|turn| turn.watches && turn.component == *component)
 }
 
 /// Adds the commands that change settings of a whole component: before its first action, and after its last one.
@@ -78,13 +101,8 @@ pub(crate) fn clients_first(actions: &mut [Action<'_>]) {
 
 /// Lets the monitoring forget the members that have left before their alerts can stop the rollout.
 pub(crate) fn monitoring_first(plan: &Plan, actions: &mut [Action<'_>]) {
-    let watches = |name: &Name| {
-        plan.order
-            .iter()
-            .any(|turn| turn.watches && turn.component == *name)
-    };
     for run in actions.split_mut(|action| action.component().is_none()) {
-        run.sort_by_key(|action| !matches!(action, Action::Reload(name, _) if watches(name)));
+        run.sort_by_key(|action| !matches!(action, Action::Reload(name, _) if watches(plan, name)));
     }
 }
 

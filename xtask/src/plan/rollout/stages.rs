@@ -175,6 +175,13 @@ impl Planner<'_> {
                 &Vec::from_iter(carried),
             );
         }
+        for store in &self.plan.workloads {
+            let described = self.compiled().record.members_of(store);
+            let grows = (1..described).contains(&change.before.members_of(store));
+            if grows && store.leads.is_some() {
+                order::proxies_first(self.plan, store, &mut actions);
+            }
+        }
         order::with_settings(
             actions,
             order::settings(self.plan, &change.settings, |member| observed.runs(member)),
