@@ -642,20 +642,16 @@ fn a_kill_leaves_the_old_tree_or_the_new_one() {
         let place = Place::new();
         let begin = Instant::now();
         sync_by(&large('a'), &place.dir, &Scope::Whole, Mode::Write, swap).unwrap();
-        let one_write = begin.elapsed();
+        let mut delay = begin.elapsed() / 4;
         place.put(".env", "PASSWORD=x");
         place.put("both/3/notes", "mine");
-        let mut seen = BTreeSet::new();
-        let mut round = 0;
-        // Until both sides were seen, every kill may have come too early to test anything.
-        while round < 10 || seen.len() < 2 {
-            round += 1;
-            assert!(round < 500, "no child came far enough to write");
+        let (mut before, mut swaps) = ('a', 0);
+        while swaps < 3 {
+            assert!(delay.as_secs() < 120, "no child came far enough to write");
             let mut child = child(task, &place.dir).spawn().unwrap();
             let mut output = BufReader::new(child.stdout.take().unwrap()).lines();
             assert!(output.any(|line| line.unwrap() == READY));
-            let random = SystemTime::UNIX_EPOCH.elapsed().unwrap().subsec_micros() % 1000;
-            thread::sleep(one_write * random / 400);
+            thread::sleep(delay);
             child.kill().unwrap();
             child.wait().unwrap();
             // Two renames have a moment without a directory, which the next run ends.
@@ -663,10 +659,18 @@ fn a_kill_leaves_the_old_tree_or_the_new_one() {
                 drop(Lock::exclusive(&place.dir).unwrap());
             }
             let side = ['a', 'b'].into_iter().find(|side| is(*side, &place.dir));
-            seen.insert(side.unwrap_or_else(|| {
+            let side = side.unwrap_or_else(|| {
                 let all = place.everything();
-                panic!("round {round} left a mix:\n{:#?}", all.keys())
-            }));
+                panic!("a kill after {delay:?} left a mix:\n{:#?}", all.keys())
+            });
+            // The kills close in on the swap, however the load of this machine changes.
+            if side == before {
+                delay = delay * 4 / 3;
+            } else {
+                delay /= 2;
+                swaps += 1;
+            }
+            before = side;
             assert_eq!(place.read(".env").as_deref(), Some("PASSWORD=x"));
             assert_eq!(place.read("both/3/notes").as_deref(), Some("mine"));
         }

@@ -98,6 +98,8 @@ struct Place {
     folder: &'static str,
     /// How many hosts are asked at this moment, and how many were at most.
     asked: Mutex<(usize, usize)>,
+    /// How many must have been asked at once before one answers.
+    together: usize,
 }
 
 impl Place {
@@ -128,6 +130,7 @@ impl Place {
             secrets: None,
             folder: "/opt/lurus/shop",
             asked: Mutex::default(),
+            together: 1,
         };
         place.update().unwrap();
         place
@@ -189,13 +192,18 @@ impl Place {
         lines.collect()
     }
 
-    /// Takes a while, in which others may ask.
+    /// Waits for the others, however slowly threads start.
     fn wait(&self) {
         let mut asked = self.asked.lock().unwrap();
         asked.0 += 1;
         asked.1 = asked.1.max(asked.0);
         drop(asked);
-        thread::sleep(Duration::from_millis(50));
+        for _ in 0..2000 {
+            if self.asked.lock().unwrap().1 >= self.together {
+                break;
+            }
+            thread::sleep(Duration::from_millis(5));
+        }
         self.asked.lock().unwrap().0 -= 1;
     }
 
@@ -437,7 +445,8 @@ fn a_refused_question_fails_and_changes_no_more_than_a_plan() {
 
 #[test]
 fn hosts_are_asked_at_the_same_time() {
-    let place = Place::new();
+    let mut place = Place::new();
+    place.together = 2;
     place.rotate(&[APP], On::Hosts).unwrap();
     assert!(place.asked.lock().unwrap().1 > 1);
 }
