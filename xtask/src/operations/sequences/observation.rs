@@ -1,5 +1,7 @@
 //! What a command would observe of a state.
 
+use std::collections::BTreeSet;
+
 use lurus_spec::__private::Listed;
 use lurus_spec::plan::Kind;
 use lurus_spec::record::NAME;
@@ -26,7 +28,9 @@ impl World {
             }
         }
         let (plan, record) = (commit.plan(), &commit.description.compiled[0].record);
-        observed.former = former::find(plan, record, &observed.hosts, observed.settings());
+        let named = self.named_by_operator(&observed);
+        let settings = observed.settings().into_iter().chain(&named);
+        observed.former = former::find(plan, record, &observed.hosts, settings);
         for host in &mut observed.former {
             host.facts = self.ask(host.name());
         }
@@ -41,6 +45,16 @@ impl World {
             }
         }
         observed
+    }
+
+    /// The settings of the host after `--from`, which the manual asks for when all described hosts are empty.
+    fn named_by_operator(&self, observed: &Observed) -> BTreeSet<String> {
+        if !observed.settings().is_empty() {
+            return BTreeSet::new();
+        }
+        let answers = self.hosts.keys().filter_map(|host| self.ask(host).ok());
+        let mut all = answers.map(|facts| facts.settings);
+        all.find(|own| !own.is_empty()).unwrap_or_default()
     }
 
     fn ask(&self, name: &str) -> Result<HostFacts, String> {

@@ -8,6 +8,7 @@ use lurus_spec::targets::hosts::Hosts;
 use super::commit::Commit;
 use crate::check::{Cluster, Group, Harm, replay};
 use crate::observe::member_lists;
+use crate::plan::rollout::departures::group_of;
 use crate::step::{Action, Does, Effect, Instance, Purpose, Reason, Stage, Step};
 
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -175,10 +176,26 @@ impl World {
             self.note_container(commit, &step.action, effect)?;
         }
         self.note_marks(commit, &step.action);
+        if let Action::Finish(host, _) = &step.action
+            && step.lines.contains(&Hosts::rest(commit.plan(), host))
+        {
+            self.remove_former_groups(commit, host);
+        }
         if !effects.is_empty() || matches!(step.action, Action::EndDrain(_)) {
             self.settle();
         }
         Ok(())
+    }
+
+    /// Compose removes their containers. No effect says so, because the checker knows only the groups that are described.
+    fn remove_former_groups(&mut self, commit: &Commit, host: &str) {
+        let stays = |member: &str| group_of(commit.plan(), member, host).is_some();
+        self.host(host).containers.retain(|member, _| stays(member));
+        for group in self.cluster.values_mut() {
+            group
+                .running
+                .retain(|one| one.host != host || stays(&one.member));
+        }
     }
 
     fn must_be_possible(&self, commit: &Commit, action: &Action) -> Result<(), String> {
