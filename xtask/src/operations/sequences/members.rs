@@ -116,14 +116,17 @@ fn members_of_sentinel_and_citus_move() {
     one_edit(stores, stores.on(&[1, 4, 3]));
 }
 
+/// Three servers, and agents on the other hosts.
+pub(super) fn consul(numbers: &[u8]) -> Cluster {
+    let (mut cluster, mut servers) = site(numbers);
+    let agents = servers.split_off(3);
+    cluster.add(Consul::new("consul").on(servers).agents(agents));
+    cluster
+}
+
 #[test]
 fn consul_servers_leave_their_ports_to_agents() {
-    let consul = Settings::of(|numbers| {
-        let (mut cluster, mut servers) = site(numbers);
-        let agents = servers.split_off(3);
-        cluster.add(Consul::new("consul").on(servers).agents(agents));
-        cluster
-    });
+    let consul = Settings::of(consul);
     one_edit(consul, consul.on(&[4, 5, 6, 1, 2, 3]));
 }
 

@@ -35,3 +35,18 @@ fn a_resumed_rollout_runs_a_task_that_has_changed() {
     let installed = states.find(|world| world.hosts["node-1"].before.is_some());
     converges(installed.unwrap(), LIGHT);
 }
+
+#[test]
+fn a_host_is_lost_after_an_agent_has_taken_the_ports_of_a_server() {
+    let consul = Settings::of(super::members::consul);
+    let moved = consul.on(&[4, 5, 6, 1, 2, 3]);
+    let cuts = Terminal::new().cuts(&World::deployed(consul.commit()), moved.commit(), ROLLOUT);
+    let mut states = cuts.into_iter().map(|(_, world)| world);
+    let has_moved = |world: &World| {
+        let host = world.hosts.get("node-5");
+        host.is_some_and(|host| !host.containers.is_empty())
+    };
+    let mut world = states.find(has_moved).unwrap();
+    world.replace("node-4");
+    converges(world, moved);
+}

@@ -14,6 +14,7 @@ use super::Planner;
 use super::compare::{Differences, place};
 use super::departures::Departures;
 use super::lists::ListChange;
+use super::order::start_after_exchange;
 use super::outage;
 use super::steps::FactsByHost;
 use super::turnover::Turnover;
@@ -118,6 +119,7 @@ impl Planner<'_> {
             is_absent,
         );
         change.actions = turns.into_iter().map(|turn| turn.action).collect();
+        skip_finished_exchanges(&mut change, &done);
         for action in &mut change.actions {
             if let Action::Move(_) = action {
                 return Err(Failure::Machine(format!(
@@ -359,6 +361,28 @@ impl Planner<'_> {
         }
         members
     }
+}
+
+/// Members that have already taken the places of others are only awaited, in the start of their component. To restart them first
+/// would need a healthy component, whose missing members only that start brings back.
+fn skip_finished_exchanges(change: &mut Change<'_>, done: &BTreeSet<String>) {
+    let mut awaited = BTreeSet::new();
+    for action in &mut change.actions {
+        let Action::Exchange(component, round, _) = action else {
+            continue;
+        };
+        let finished = round.hosts.extract_if(.., |(_, members)| {
+            members.iter().all(|member| done.contains(member))
+        });
+        for (_, members) in finished {
+            change.resumed.extend(members);
+            awaited.insert(*component);
+        }
+    }
+    start_after_exchange(&mut change.actions, |name| awaited.contains(name));
+    change.actions.retain(
+        |action| !matches!(action, Action::Exchange(_, round, _) if round.hosts.is_empty()),
+    );
 }
 
 /// Adds the set-up of hosts whose systems have drifted.
