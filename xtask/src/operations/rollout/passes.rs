@@ -194,7 +194,10 @@ impl Operation for Passes<'_> {
             let pass = self.passes[phase].text();
             print(&format!("{HEADING}pass:{HEADING:#} {pass}\n"))?;
         }
-        (phase > 0).then(|| self.plan_pass(phase, true)).transpose()
+        let plan = (phase > 0).then(|| self.plan_pass(phase, true)).transpose();
+        plan.map_err(|failure| {
+            failure.after("the earlier passes are done, and this one cannot begin")
+        })
     }
 
     fn secrets(&self, _phase: usize) -> Vec<String> {
