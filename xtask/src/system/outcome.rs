@@ -39,14 +39,6 @@ impl Failure {
             Self::Refused => Self::Refused,
         }
     }
-
-    /// The same refusal in the middle of a command, where it must not say that nothing was changed.
-    pub(crate) fn after(self, done: &str) -> Self {
-        match self {
-            Self::Machine(why) => Self::Machine(why.replacen("nothing was changed", done, 1)),
-            Self::Usage(_) | Self::Refused => self,
-        }
-    }
 }
 
 /// Fails with all of these problems, if there are any.

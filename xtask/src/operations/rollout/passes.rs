@@ -194,10 +194,7 @@ impl Operation for Passes<'_> {
             let pass = self.passes[phase].text();
             print(&format!("{HEADING}pass:{HEADING:#} {pass}\n"))?;
         }
-        let plan = (phase > 0).then(|| self.plan_pass(phase, true)).transpose();
-        plan.map_err(|failure| {
-            failure.after("the earlier passes are done, and this one cannot begin")
-        })
+        (phase > 0).then(|| self.plan_pass(phase, true)).transpose()
     }
 
     fn secrets(&self, _phase: usize) -> Vec<String> {

@@ -16,7 +16,6 @@ use crate::run::lock::HostLock;
 use crate::run::session::preview;
 use crate::secrets::{self, Absent, Scope};
 use crate::step::Action;
-use crate::system::outcome::refuse;
 
 fn clusters() -> Vec<Cluster> {
     let mut cluster = Cluster::new("shop", inventory())
@@ -29,18 +28,12 @@ fn clusters() -> Vec<Cluster> {
 }
 
 /// A target that needs one step for each pass, which names the state in its description.
-#[derive(Default)]
 struct Target {
     has_other_changes: bool,
-    /// What it finds after the first pass.
-    problems: Vec<String>,
 }
 
 impl Deploy for Target {
-    fn plan(&self, goal: Goal<'_>, has_begun: bool) -> Result<CheckedPlan, Failure> {
-        if has_begun {
-            refuse(self.problems.clone())?;
-        }
+    fn plan(&self, goal: Goal<'_>, _has_begun: bool) -> Result<CheckedPlan, Failure> {
         let plan = &goal.description.compiled[0].plans["hosts"];
         let state = plan.encryption(&"cache".parse().unwrap());
         let stage = Stage::alone(Action::Reload(state.to_string()), Vec::new());
@@ -60,7 +53,7 @@ impl Deploy for Target {
 }
 
 /// What is shown for a cache that runs in plaintext, and the IDs of the steps that run.
-fn roll_out(target: &Target, consent: &Consent) -> Result<(String, Vec<String>), Failure> {
+fn roll_out(has_other_changes: bool, consent: &Consent) -> (String, Vec<String>) {
     let folder = tempfile::tempdir().unwrap();
     let generated = Utf8PathBuf::try_from(folder.path().join("generated")).unwrap();
     let spec = Spec {
@@ -71,10 +64,10 @@ fn roll_out(target: &Target, consent: &Consent) -> Result<(String, Vec<String>),
     let description = &description::compiled(workspace, Some("shop"), Warnings::Hidden).unwrap();
     let compiled = &description.compiled[0];
     secrets::keep(workspace, compiled, Scope::Deployed, Absent::Named).unwrap();
-    let plan = &compiled.plans["hosts"];
+    let (plan, target) = (&compiled.plans["hosts"], Target { has_other_changes });
     let mut passes = encryption::passes(plan, &states(plan, "cache-1 off \n"), &[].into());
     passes.insert(0, passes[0].before());
-    let passes = Passes::plan(target, On::Hosts, workspace, description, passes).unwrap();
+    let passes = Passes::plan(&target, On::Hosts, workspace, description, passes).unwrap();
     let shown = preview("shop", &passes.phases, &passes);
     let (shell, ran) = (Shell::new(&workspace.root, plan), RefCell::new(Vec::new()));
     let simulator = |stage: &Stage, _: &[&str]| {
@@ -85,17 +78,13 @@ fn roll_out(target: &Target, consent: &Consent) -> Result<(String, Vec<String>),
         simulator: Some(&simulator),
         ..Runner::new(HostLock::new(plan, &shell, Vec::new(), "rollout"), consent)
     };
-    passes.run(&runner)?;
-    Ok((shown, ran.take()))
+    passes.run(&runner).unwrap();
+    (shown, ran.take())
 }
 
 #[test]
 fn each_pass_is_shown_with_its_outage_and_planned_again_from_its_own_description() {
-    let target = Target {
-        has_other_changes: true,
-        ..Target::default()
-    };
-    let (shown, ran) = roll_out(&target, &Consent::GIVEN).unwrap();
+    let (shown, ran) = roll_out(true, &Consent::GIVEN);
     for pass in ["2  cache: off → offered", "3  cache: offered → accepted"] {
         let mut below = shown.lines().skip_while(|line| !line.ends_with(pass));
         assert!(below.nth(1).unwrap().contains("outage: cache-1"), "{shown}");
@@ -106,20 +95,7 @@ fn each_pass_is_shown_with_its_outage_and_planned_again_from_its_own_description
 
 #[test]
 fn a_plan_has_the_steps_of_the_first_pass_that_has_any() {
-    let (shown, ran) = roll_out(&Target::default(), &Consent::new(true, false)).unwrap();
+    let (shown, ran) = roll_out(false, &Consent::new(true, false));
     assert!(shown.contains(&Action::Reload("offered".into()).title()));
     assert_eq!(ran, [""; 0]);
-}
-
-#[test]
-fn the_refusal_of_a_later_pass_says_that_others_have_run() {
-    let target = Target {
-        problems: vec!["node-1 is down".to_owned()],
-        ..Target::default()
-    };
-    let why = "the earlier passes are done, and this one cannot begin: node-1 is down";
-    assert_eq!(
-        roll_out(&target, &Consent::GIVEN),
-        Err(Failure::Machine(why.to_owned()))
-    );
 }
