@@ -645,8 +645,9 @@ fn a_kill_leaves_the_old_tree_or_the_new_one() {
         let mut delay = begin.elapsed() / 4;
         place.put(".env", "PASSWORD=x");
         place.put("both/3/notes", "mine");
-        let (mut before, mut swaps) = ('a', 0);
-        while swaps < 3 {
+        let (mut before, mut kills, mut swaps) = ('a', 0, 0);
+        while kills < 10 || swaps < 3 {
+            kills += 1;
             assert!(delay.as_secs() < 120, "no child came far enough to write");
             let mut child = child(task, &place.dir).spawn().unwrap();
             let mut output = BufReader::new(child.stdout.take().unwrap()).lines();
