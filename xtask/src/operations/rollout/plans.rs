@@ -396,14 +396,12 @@ fn proxies_know_a_new_member_before_it_can_become_the_primary() {
     });
     let deployed = Commit::of(&placed(&hosts[..3], 1)).deployed();
     let grown = Commit::of(&grown);
-    let plan = grown.plan(&grown.finds(deployed), &[]);
-    let steps = [
-        "haproxy reloads",
-        "pg-4, pg-exporter-4 on",
-        "prometheus reloads",
-    ];
-    let places = steps.map(|step| plan.find(step).expect(&plan));
-    assert!(places.is_sorted(), "{plan}");
+    let (_, stages) = grown.stages(&grown.finds(deployed), &[]).unwrap();
+    let steps = stages.iter().flat_map(|stage| &stage.steps);
+    let ids = Vec::from_iter(steps.map(|step| step.action.id())).join("\n");
+    let order = ["reload/haproxy", "restart/pg-4", "reload/prometheus"];
+    let places = order.map(|id| ids.find(id).expect(&ids));
+    assert!(places.is_sorted(), "{ids}");
 }
 
 #[test]
