@@ -240,9 +240,8 @@ impl Observed {
                         }
                         _ => None,
                     });
-            lines
-                .chain([format!("component - on = \"{names}\"\n")])
-                .collect()
+            let others = (!names.is_empty()).then(|| format!("component - on = \"{names}\"\n"));
+            lines.chain(others).collect()
         };
         self.settings().into_iter().map(lines).collect()
     }
@@ -281,6 +280,14 @@ impl Observed {
     pub(crate) fn has_container(&self, member: &Member) -> bool {
         self.machine(member.host.as_str())
             .is_some_and(|facts| facts.has_container(member.name.as_str()))
+    }
+
+    /// Whether a finished rollout has deployed it on its host.
+    pub(crate) fn is_established(&self, member: &Member) -> bool {
+        self.machine(member.host.as_str()).is_some_and(|facts| {
+            facts.before.services.contains_key(member.name.as_str())
+                && !facts.marks.contains("first")
+        })
     }
 
     pub(crate) fn has_volumes(&self, group: &Workload, member: &Member) -> bool {

@@ -198,9 +198,7 @@ pub(crate) fn refusals(
         group.members.len() > 1 && known.iter().all(|one| one.group.name != group.name)
     });
     let refusals = unknown.filter_map(|(group, _)| {
-        let was_deployed = |one: &&Member| observed.hosts.get(one.host.as_str()).is_some_and(|facts| {
-            facts.before.services.contains_key(one.name.as_str()) && !facts.marks.contains("first") && observed.has_volumes(group, one)
-        });
+        let was_deployed = |one: &&Member| observed.is_established(one) && observed.has_volumes(group, one);
         let is_empty = |one: &&Member| observed.hosts.contains_key(one.host.as_str()) && !observed.has_volumes(group, one);
         let (name, cluster) = (&group.name, &plan.folder);
         let mut moving = departures.early.iter().map(|one| one.workload).chain(departures.orphaned.iter().map(|(group, ..)| *group));

@@ -91,8 +91,14 @@ fn batches(plan: &Plan, observed: &Observed, departures: &[Departure<'_>]) -> Ve
     let mut stores = Vec::from_iter(due().filter(|one| {
         one.workload.members.len() > 1 && plan.contract(one.workload).transfer.is_some()
     }));
-    // A member that is down costs nothing more.
-    stores.sort_by_key(|one| (one.is_running, one.member.index));
+    // A member that is down costs nothing more, and one that an interrupted rollout has started may not have caught up.
+    stores.sort_by_key(|one| {
+        (
+            one.is_running,
+            observed.is_established(&one.member),
+            one.member.index,
+        )
+    });
     let mut seen = BTreeSet::new();
     let firsts = stores.iter().filter(|one| seen.insert(one.host()));
     let batches = firsts.filter_map(|first| {
@@ -124,16 +130,16 @@ fn is_resizing(
     component: &Name,
     departures: &[Departure<'_>],
 ) -> bool {
-    let is_missing = plan.members().any(|(group, member)| {
+    let is_joining = plan.members().any(|(group, member)| {
         group.component == *component
             && is_rebuilt(plan, group)
             && is_numbered(group, member)
             && observed.hosts.contains_key(member.host.as_str())
-            && !observed.has_container(member)
+            && !(observed.has_container(member) && observed.is_established(member))
             && departures.iter().all(|one| one.member.name != member.name)
     });
     let mut leaving = departures.iter().filter(|one| one.successor.is_none());
-    is_missing || leaving.any(|one| leaves_last(plan, one.workload))
+    is_joining || leaving.any(|one| leaves_last(plan, one.workload))
 }
 
 /// The members that an interrupted pass has moved may not have caught up.

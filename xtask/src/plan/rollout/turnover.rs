@@ -56,7 +56,7 @@ impl<'p> Turnover<'_, 'p> {
                 .find(|one| self.starts_empty(group, one))?;
             let survivors = self.reachable(group);
             let survivors =
-                survivors.filter(|one| self.is_established(one) && observed.has_container(one));
+                survivors.filter(|one| observed.is_established(one) && observed.has_container(one));
             let survivor = survivors.min_by_key(|one| !observed.runs(one))?;
             if observed.runs(survivor) {
                 return match observed.quorums.get(&group.name)? {
@@ -151,7 +151,7 @@ impl<'p> Turnover<'_, 'p> {
             };
             let new = Vec::from_iter(self.reachable(group).filter(|one| {
                 !self.observed.has_container(one)
-                    || resumed.contains(one.name.as_str()) && !self.is_established(one)
+                    || resumed.contains(one.name.as_str()) && !self.observed.is_established(one)
             }));
             if new.is_empty() {
                 continue;
@@ -237,16 +237,10 @@ impl<'p> Turnover<'_, 'p> {
         members.filter(|one| self.observed.hosts.contains_key(one.host.as_str()))
     }
 
-    /// Whether a finished rollout has deployed it on its host.
-    fn is_established(&self, member: &Member) -> bool {
-        let facts = &self.observed.hosts[member.host.as_str()];
-        facts.before.services.contains_key(member.name.as_str()) && !facts.marks.contains("first")
-    }
-
     /// None at the first start of a group.
     fn established_peers(&self, group: &'p Workload) -> impl Iterator<Item = &'p Member> {
         let peers = self.reachable(group);
-        peers.filter(|one| self.observed.runs(one) && self.is_established(one))
+        peers.filter(|one| self.observed.runs(one) && self.observed.is_established(one))
     }
 
     fn starts_empty(&self, group: &Workload, member: &Member) -> bool {
