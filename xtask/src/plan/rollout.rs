@@ -8,6 +8,7 @@ pub(crate) mod compare;
 pub(crate) mod departures;
 pub(crate) mod exposure;
 pub(crate) mod first_runs;
+mod growth;
 pub(crate) mod lists;
 pub(crate) mod membership;
 pub(crate) mod moving;

@@ -94,7 +94,7 @@ actions! {
         ("switchover if a member that leaves {group} is the primary");
 
     // Moves.
-    RememberFormerHosts(host: String) => Prepare, ("remember-former/{host}"), ("{host} notes the hosts that leave");
+    RememberFormerHosts(host: String) => Prepare, ("remember-former/{host}"), ("{host} notes where members were");
     RememberSuccessors(host: String) => Prepare, ("remember-successors/{host}"), ("{host} notes where its members go");
     HasRoom(from: String, to: String) => Check, ("has-room/{from}/{to}"), ("{to} has room for the volumes of {from}");
     GetRsync(host: String) => Prepare, ("get-rsync/{host}"), ("{host} installs rsync, if it lacks it");
@@ -109,7 +109,7 @@ actions! {
         ("stop {}, and copy its last changes to {}", old.member.instance, new.instance.host);
     HostLeaves(host: String, members: Vec<Outgoing>) => Removal, ("host-leaves/{host}"),
         ("stop the members on {host}, and remove its files and secrets; its volumes and its firewall stay");
-    ForgetFormerHosts => Change, ("forget-former"), ("forget the hosts that have left");
+    ForgetFormerHosts => Change, ("forget-former"), ("forget where members were");
 
     // The files and systems of hosts.
     SendFiles(host: String) => Prepare, ("send-files/{host}"), ("{host} receives its new files");

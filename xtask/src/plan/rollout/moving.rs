@@ -11,6 +11,7 @@ use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::departures::{Departure, Departures, group_of};
+use super::growth::outgrown;
 use super::turnover::Turnover;
 use crate::backend::drain;
 use crate::changes::relocated::is_rebuilt;
@@ -34,16 +35,19 @@ pub(crate) struct Moving<'a, 'p> {
 }
 
 impl Moving<'_, '_> {
-    /// Lets a later run find the former hosts, whichever commit it deploys.
+    /// The hosts that note where members were. A later run asks all hosts, so a few copies are enough.
+    fn witnesses(&self, now: &Record) -> Vec<&String> {
+        let observed = self.observed;
+        match observed.former.is_empty() && outgrown(self.plan, now, observed).is_empty() {
+            true => Vec::new(),
+            false => observed.hosts.keys().take(3).collect(),
+        }
+    }
+
+    /// Lets a later run find the former hosts and the data, whichever commit it deploys.
     pub(crate) fn remember(&self, now: &Record) -> Stage {
         let state = Hosts::state_folder(self.plan);
-        let hosts = self
-            .observed
-            .hosts
-            .keys()
-            .filter(|_| !self.observed.former.is_empty());
-        // A later run asks all hosts, so a few copies are enough.
-        let steps = hosts.take(3).map(|host| {
+        let steps = self.witnesses(now).into_iter().map(|host| {
             let save = Root(host).script(include_str!("remember.sh"), &[&state]);
             let lines = self.observed.placements(self.plan).into_iter();
             let lines = lines.map(|text| format!("{} | {save}", quoted(&["printf", "%s", &text])));
@@ -460,7 +464,7 @@ impl Moving<'_, '_> {
     }
 
     /// The last stages: former hosts lose their members, files and secrets.
-    pub(crate) fn leave(&self) -> Vec<Stage> {
+    pub(crate) fn leave(&self, now: &Record) -> Vec<Stage> {
         let answering = self
             .observed
             .former
@@ -497,11 +501,10 @@ impl Moving<'_, '_> {
                 step
             });
         let folder = format!("{}/{REMEMBERED}", Hosts::state_folder(self.plan));
-        let hosts = self.observed.hosts.iter().enumerate();
-        let hosts = hosts.filter(|(at, (_, facts))| {
-            facts.marks.contains(REMEMBERED) || *at < 3 && !self.observed.former.is_empty()
-        });
-        let forget = hosts.map(|(_, (host, _))| Root(host).run(&["rm", "-rf", &folder]));
+        let (hosts, witnesses) = (self.observed.hosts.iter(), self.witnesses(now));
+        let hosts = hosts
+            .filter(|(host, facts)| facts.marks.contains(REMEMBERED) || witnesses.contains(host));
+        let forget = hosts.map(|(host, _)| Root(host).run(&["rm", "-rf", &folder]));
         vec![
             Stage::of(steps.collect()),
             Stage::alone(Action::ForgetFormerHosts, forget.collect()),

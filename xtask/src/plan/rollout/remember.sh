@@ -1,4 +1,4 @@
-# remember.sh STATE: keeps the settings of the input until the hosts that only they name have left. A rollout replaces all other copies.
+# remember.sh STATE: keeps the settings of the input until the members have moved or joined. A rollout replaces all other copies.
 install -d -m 700 "$1" "$1/former-settings"
 cd "$1" || exit
 cat >settings.new

@@ -118,7 +118,7 @@ impl Planner<'_> {
             self.caught_up(observed),
             self.share_settings(observed, &change),
         ]);
-        all.extend(moving.leave());
+        all.extend(moving.leave(&self.compiled().record));
         all.extend(moving.turnover().after_leaving(|group| {
             change.before.members_of(group) > self.compiled().record.members_of(group)
         }));
