@@ -70,7 +70,7 @@ fn steps(from: Settings, to: Settings) -> Vec<String> {
     Terminal::new().whole(world, to.commit(), ROLLOUT).0
 }
 
-fn assert_in_order(steps: &[String], expected: &[&str]) {
+pub(super) fn assert_in_order(steps: &[String], expected: &[&str]) {
     let mut rest = steps.iter();
     for id in expected {
         assert!(

@@ -96,7 +96,13 @@ impl World {
     fn add_container(&self, facts: &mut HostFacts, instance: &Instance, commit: &Commit) {
         let (folder, name) = (&commit.hosts[&instance.host], &instance.member);
         let (workload, _) = commit.plan().member(&name.parse().unwrap()).unwrap();
+        // etcd exits once it is off the list, and Docker starts it again and again.
+        let is_removed = || {
+            let voters = &self.cluster[workload.name.as_str()].voters;
+            !voters.is_empty() && !voters.contains(instance)
+        };
         let state = match workload.kind == Kind::Service && self.runs(workload, instance) {
+            true if is_removed() => "restarting\tRestarting (0) 5 seconds ago",
             true => "running\tUp 1 hour (healthy)",
             false => "exited\tExited (0) 1 hour ago",
         };

@@ -1,14 +1,28 @@
 //! Cases that have failed, and that the sample may leave out.
 
-use super::commands::Terminal;
+use super::commands::{Stop, Terminal};
 use super::commit::{LIGHT, Settings, TEMPLATE};
 use super::explore::{Operator, ROLLOUT, same};
+use super::members::assert_in_order;
 use super::world::World;
+use crate::step::Instance;
 
 fn converges(mut world: World, goal: Settings) {
     let commit = goal.commit();
     Operator::new().follow(&mut world, commit, ROLLOUT).unwrap();
     same(&world.facts(), &World::deployed(commit).facts()).unwrap();
+}
+
+/// The first state of a rollout in which something has happened.
+fn interrupted(from: Settings, to: Settings, has_happened: impl Fn(&World) -> bool) -> World {
+    let cuts = Terminal::new().cuts(&World::deployed(from.commit()), to.commit(), ROLLOUT);
+    let mut states = cuts.into_iter().map(|(_, world)| world);
+    states.find(has_happened).unwrap()
+}
+
+fn runs_nats(world: &World, member: &str, host: &str) -> bool {
+    let running = &world.cluster["nats"].running;
+    running.contains(&Instance::new(member, host))
 }
 
 #[test]
@@ -29,24 +43,63 @@ fn a_host_is_lost_before_another_moves() {
 
 #[test]
 fn a_resumed_rollout_runs_a_task_that_has_changed() {
-    let five = World::deployed(LIGHT.on(&[1, 2, 3, 4, 5]).commit());
-    let cuts = Terminal::new().cuts(&five, LIGHT.commit(), ROLLOUT);
-    let mut states = cuts.into_iter().map(|(_, world)| world);
-    let installed = states.find(|world| world.hosts["node-1"].before.is_some());
-    converges(installed.unwrap(), LIGHT);
+    let is_installed = |world: &World| world.hosts["node-1"].before.is_some();
+    converges(
+        interrupted(LIGHT.on(&[1, 2, 3, 4, 5]), LIGHT, is_installed),
+        LIGHT,
+    );
 }
 
 #[test]
 fn a_host_is_lost_after_an_agent_has_taken_the_ports_of_a_server() {
     let consul = Settings::of(super::members::consul);
     let moved = consul.on(&[4, 5, 6, 1, 2, 3]);
-    let cuts = Terminal::new().cuts(&World::deployed(consul.commit()), moved.commit(), ROLLOUT);
-    let mut states = cuts.into_iter().map(|(_, world)| world);
-    let has_moved = |world: &World| {
+    let mut world = interrupted(consul, moved, |world| {
         let host = world.hosts.get("node-5");
         host.is_some_and(|host| !host.containers.is_empty())
-    };
-    let mut world = states.find(has_moved).unwrap();
+    });
     world.replace("node-4");
     converges(world, moved);
+}
+
+#[test]
+fn a_move_is_reverted_in_its_second_pass() {
+    let has_moved = |world: &World| runs_nats(world, "nats-2", "node-5");
+    converges(
+        interrupted(LIGHT, LIGHT.with_store_hosts(), has_moved),
+        LIGHT,
+    );
+}
+
+#[test]
+fn another_move_waits_for_the_member_of_an_interrupted_one() {
+    let has_moved = |world: &World| runs_nats(world, "nats-1", "node-4");
+    let mut world = interrupted(LIGHT, LIGHT.on(&[4, 2, 3]), has_moved);
+    let (steps, _) = Terminal::new().whole(&mut world, LIGHT.on(&[4, 5, 3]).commit(), ROLLOUT);
+    assert_in_order(&steps, &["caught-up/nats-1", "hand-over/nats-2"]);
+}
+
+#[test]
+fn a_host_that_waits_for_its_pass_is_lost_while_etcd_has_two_members() {
+    let moved = TEMPLATE.on(&[4, 5, 3]);
+    let has_left = |world: &World| world.cluster["etcd"].voters.len() == 2;
+    let mut world = interrupted(TEMPLATE, moved, has_left);
+    world.power_off("node-2");
+    converges(world, moved);
+}
+
+#[test]
+fn new_hosts_start_no_empty_database_while_the_only_server_is_down() {
+    let mut world = interrupted(TEMPLATE.on(&[1]), TEMPLATE, |world| {
+        let host = world.hosts.get("node-3");
+        host.is_some_and(|host| !host.containers.is_empty())
+    });
+    world.power_off("node-1");
+    let result = Operator::new().follow(&mut world, TEMPLATE.commit(), ROLLOUT);
+    assert!(
+        matches!(&result, Err(Stop::Refused(why)) if why.contains("pg would start empty")),
+        "{result:?}"
+    );
+    world.power_on("node-1");
+    converges(world, TEMPLATE);
 }
