@@ -405,6 +405,25 @@ fn proxies_know_a_new_member_before_it_can_become_the_primary() {
 }
 
 #[test]
+fn the_alerts_of_members_that_a_resumed_rollout_still_has_to_start_do_not_stop_it() {
+    let commit = Commit::of(&TEMPLATE);
+    for (missing, is_watched) in [("haproxy-3", false), ("web-3", true)] {
+        let mut observed = commit.deployed();
+        let facts = observed.hosts.get_mut("node-3").unwrap();
+        facts.is_unfinished = true;
+        facts
+            .containers
+            .retain(|made| made.container.service != missing);
+        // It makes a running member restart.
+        facts.elsewhere.insert("alertmanager-3".to_owned());
+        let (_, stages) = commit.stages(&observed, &[]).unwrap();
+        let mut lines = stages.iter().flat_map(|stage| &stage.steps[0].lines);
+        let watches = lines.any(|line| line.starts_with("no_new_alerts"));
+        assert_eq!(watches, is_watched, "without {missing}");
+    }
+}
+
+#[test]
 fn an_edge_with_a_placeholder_gets_the_certificate_of_a_peer() {
     let commit = Commit::of(&TEMPLATE);
     for (valid, copies) in [(0, 0), (1, 2), (2, 1), (3, 0)] {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lurus_spec::plan::{Member, Workload};
+use lurus_spec::plan::{Kind, Member, Workload};
 
 use super::change::Change;
 use super::{Planner, certificates};
@@ -87,6 +87,17 @@ impl Planner<'_> {
         changes_complete_cluster(observed, change)
             && self.without.is_empty()
             && !self.pass.turns_clients()
+            && !self.resumes_with_a_gap(observed)
+    }
+
+    /// An interrupted rollout may have told the monitoring of members that it has not started. A release keeps its safeguard.
+    fn resumes_with_a_gap(&self, observed: &Observed) -> bool {
+        observed.hosts.values().any(|facts| facts.is_unfinished)
+            && self.plan.members().any(|(group, one)| {
+                group.kind == Kind::Service
+                    && group.connections.is_none()
+                    && !observed.has_container(one)
+            })
     }
 
     /// A step of encryption changes the ports on which a certificate would be verified.
