@@ -220,8 +220,11 @@ fn work_grows_linearly_up_to_a_quick_refusal() {
                 "{name}: {codes:?}"
             );
         });
-        let [tenth, whole] =
-            [large / 10, large].map(|size| cpu_seconds(|| drop(compiled(&describe(size)))));
+        // The best of three: a cold start, or other work on the machine, can double a single run.
+        let [tenth, whole] = [large / 10, large].map(|size| {
+            let runs = (0..3).map(|_| cpu_seconds(|| drop(compiled(&describe(size)))));
+            runs.fold(f64::INFINITY, f64::min)
+        });
         println!(
             "figures: {name}: a tenth {tenth:.2} s, {large} {whole:.2} s, {huge} refused in {refusal:.2} s"
         );
