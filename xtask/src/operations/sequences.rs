@@ -9,6 +9,7 @@
 mod commands;
 mod commit;
 mod explore;
+mod lost;
 mod members;
 mod observation;
 mod regressions;

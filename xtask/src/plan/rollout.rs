@@ -10,6 +10,7 @@ pub(crate) mod exposure;
 pub(crate) mod first_runs;
 mod growth;
 pub(crate) mod lists;
+mod lost;
 pub(crate) mod membership;
 pub(crate) mod moving;
 pub(crate) mod order;
@@ -78,6 +79,8 @@ pub(crate) struct Planner<'a> {
     pub(crate) secrets: &'a LocalSecrets,
     /// Whether the operator accepts unhealthy members, manual steps and an outage.
     pub(crate) anyway: bool,
+    /// Whether a store that has lost all its copies may start.
+    pub(crate) starts_empty: bool,
     /// Whether only the encryption changes, whose manual steps the pass does itself.
     pub(crate) needs_no_person: bool,
     pub(crate) extent: Extent,

@@ -46,6 +46,7 @@ impl Rollout<'_> {
             pass: self.pass,
             secrets,
             anyway: options.anyway,
+            starts_empty: options.starts_empty,
             // Whatever else has changed had a pass of its own.
             needs_no_person: self.pass.moves() && options.consent.script().is_none(),
             extent: options.extent,

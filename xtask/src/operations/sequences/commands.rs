@@ -148,7 +148,8 @@ impl Terminal {
         let line = line.replace(" --on hosts", "");
         match &Vec::from_iter(line.split(' '))[..] {
             ["rollout", "shop", flags @ ..] => {
-                let hosts = flags.iter().filter(|word| **word != "--without");
+                self.options.starts_empty = flags.contains(&"--start-empty");
+                let hosts = flags.iter().filter(|word| !word.starts_with("--"));
                 self.rollout(run, commit, &Vec::from_iter(hosts.map(ToString::to_string)))
             }
             // A procedure has no effects that the checker knows, so this is what its runbook promises.

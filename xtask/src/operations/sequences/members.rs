@@ -19,7 +19,7 @@ use crate::changes::danger::{Consents, Danger, dangers};
 use crate::repo::sync::Before;
 
 /// An empty cluster that knows these hosts, and their handles.
-fn site(numbers: &[u8]) -> (Cluster, Vec<HostRef>) {
+pub(super) fn site(numbers: &[u8]) -> (Cluster, Vec<HostRef>) {
     let template = shop::inventory::production::inventory();
     let names = numbers.iter().map(|number| format!("node-{number}"));
     let handles = Vec::from_iter(names.map(|name| HostRef::new(name.leak())));

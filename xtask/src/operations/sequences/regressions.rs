@@ -1,20 +1,24 @@
 //! Cases that have failed, and that the sample may leave out.
 
-use super::commands::{Stop, Terminal};
+use super::commands::Terminal;
 use super::commit::{LIGHT, Settings, TEMPLATE};
 use super::explore::{Operator, ROLLOUT, same};
 use super::members::assert_in_order;
 use super::world::World;
 use crate::step::Instance;
 
-fn converges(mut world: World, goal: Settings) {
+pub(super) fn converges(mut world: World, goal: Settings) {
     let commit = goal.commit();
     Operator::new().follow(&mut world, commit, ROLLOUT).unwrap();
     same(&world.facts(), &World::deployed(commit).facts()).unwrap();
 }
 
 /// The first state of a rollout in which something has happened.
-fn interrupted(from: Settings, to: Settings, has_happened: impl Fn(&World) -> bool) -> World {
+pub(super) fn interrupted(
+    from: Settings,
+    to: Settings,
+    has_happened: impl Fn(&World) -> bool,
+) -> World {
     let cuts = Terminal::new().cuts(&World::deployed(from.commit()), to.commit(), ROLLOUT);
     let mut states = cuts.into_iter().map(|(_, world)| world);
     states.find(has_happened).unwrap()
@@ -86,20 +90,4 @@ fn a_host_that_waits_for_its_pass_is_lost_while_etcd_has_two_members() {
     let mut world = interrupted(TEMPLATE, moved, has_left);
     world.power_off("node-2");
     converges(world, moved);
-}
-
-#[test]
-fn new_hosts_start_no_empty_database_while_the_only_server_is_down() {
-    let mut world = interrupted(TEMPLATE.on(&[1]), TEMPLATE, |world| {
-        let host = world.hosts.get("node-3");
-        host.is_some_and(|host| !host.containers.is_empty())
-    });
-    world.power_off("node-1");
-    let result = Operator::new().follow(&mut world, TEMPLATE.commit(), ROLLOUT);
-    assert!(
-        matches!(&result, Err(Stop::Refused(why)) if why.contains("pg would start empty")),
-        "{result:?}"
-    );
-    world.power_on("node-1");
-    converges(world, TEMPLATE);
 }

@@ -7,7 +7,7 @@ use super::departures::Departures;
 use super::lists::{self, ListChange};
 use super::problems::{self, problems};
 use super::turnover::{Turnover, is_outnumbered};
-use super::{Extent, Planner, certificates, exposure, growth, placement};
+use super::{Extent, Planner, certificates, exposure, placement};
 use crate::observe::facts::HostFacts;
 use crate::observe::hosts::Observed;
 use crate::system::outcome::{Failure, refuse};
@@ -73,8 +73,8 @@ impl Planner<'_> {
     /// Refuses members that cannot join or move. `--anyway` would lose data.
     pub(crate) fn check_members(&self, observed: &Observed) -> Result<(), Failure> {
         let now = &self.compiled().record;
-        refuse(growth::refusals(self.plan, now, observed))?;
         let departures = Departures::of(self.plan, now, observed);
+        refuse(self.lost_stores(observed, &departures))?;
         refuse(lists::refusals(
             self.plan,
             observed,

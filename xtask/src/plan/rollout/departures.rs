@@ -174,10 +174,14 @@ impl<'p> Departures<'p> {
                 ));
             } else if group.leads.is_some()
                 && !observed.has_volumes(group, new)
+                && group
+                    .members
+                    .iter()
+                    .any(|peer| observed.has_volumes(group, peer))
                 && !group.members.iter().any(|peer| observed.runs(peer))
             {
                 found.insert(format!(
-                    "{} would start empty, because {host} has its data: bring {host} back, or restore the backups onto empty hosts with `cargo xtask restore {} --site`",
+                    "{} would start empty, because none of its peers runs: bring {host} back, or see `cargo xtask status {} --on hosts`",
                     new.name, plan.folder
                 ));
             }

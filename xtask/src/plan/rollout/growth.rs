@@ -1,7 +1,5 @@
 //! Stores that at least double in size. Their new members could form an empty store of their own.
 
-use std::collections::BTreeSet;
-
 use lurus_spec::ir::Plan;
 use lurus_spec::plan::Workload;
 use lurus_spec::record::Record;
@@ -23,26 +21,4 @@ pub(super) fn outgrown<'p>(plan: &'p Plan, now: &Record, observed: &Observed) ->
         });
     }
     stores
-}
-
-/// Why the hosts with the only copies cannot be left out.
-pub(super) fn refusals(plan: &Plan, now: &Record, observed: &Observed) -> Vec<String> {
-    let refusals = outgrown(plan, now, observed)
-        .into_iter()
-        .filter_map(|group| {
-            let mut absent = BTreeSet::from_iter(group.members.iter().map(|one| one.host.as_str()));
-            absent.retain(|host| !observed.hosts.contains_key(*host));
-            let mut members = group.members.iter();
-            if absent.is_empty() || members.any(|one| observed.has_volumes(group, one)) {
-                return None;
-            }
-            Some(format!(
-                "{} would start empty, because its new members have no data yet: bring {} back, \
-             or restore the backups onto empty hosts with `cargo xtask restore {} --site`",
-                group.name,
-                Vec::from_iter(absent).join(" and "),
-                plan.folder
-            ))
-        });
-    refusals.collect()
 }

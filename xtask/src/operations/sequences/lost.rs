@@ -1,0 +1,99 @@
+//! A database loses all its copies, while other hosts of the cluster survive.
+
+use lurus_spec::prelude::{Cluster, Etcd, Patroni, Redis};
+
+use super::commands::{Stop, Terminal};
+use super::commit::{Settings, TEMPLATE};
+use super::explore::ROLLOUT;
+use super::members::site;
+use super::regressions::{converges, interrupted};
+use super::world::World;
+
+#[track_caller]
+fn refuses(world: &mut World, goal: Settings, flags: &str, advice: &str) {
+    let result = Terminal::new().run(world, goal.commit(), &format!("{ROLLOUT}{flags}"));
+    let is_expected = |line: &str| line.contains("pg would start empty") && line.contains(advice);
+    assert!(
+        matches!(&result, Err(Stop::Refused(why)) if why.lines().any(is_expected)),
+        "{result:?}"
+    );
+}
+
+fn starts_empty(mut world: World, goal: Settings, flags: &str) {
+    let line = format!("{ROLLOUT}{flags} --start-empty");
+    Terminal::new().whole(&mut world, goal.commit(), &line);
+    converges(world, goal);
+}
+
+/// A cache on the first host, and the database on the others, if there are any.
+fn separate(numbers: &[u8]) -> Cluster {
+    let (mut cluster, mut hosts) = site(numbers);
+    let stores = hosts.split_off(1);
+    cluster.add(Redis::new("cache").on(hosts));
+    if !stores.is_empty() {
+        let etcd = cluster.add(Etcd::new("etcd").on(stores.clone()));
+        cluster.add(Patroni::new("pg").on(stores).etcd(&etcd).database("app"));
+    }
+    cluster
+}
+
+#[test]
+fn the_only_server_fails_while_it_grows() {
+    let mut world = interrupted(TEMPLATE.on(&[1]), TEMPLATE, |world| {
+        let host = world.hosts.get("node-3");
+        host.is_some_and(|host| !host.containers.is_empty())
+    });
+    world.power_off("node-1");
+    refuses(
+        &mut world,
+        TEMPLATE,
+        " --without node-1",
+        "bring node-1 back",
+    );
+    world.power_on("node-1");
+    converges(world.clone(), TEMPLATE);
+
+    world.replace("node-1");
+    refuses(&mut world, TEMPLATE, "", "`cargo xtask restore shop pg`");
+    starts_empty(world, TEMPLATE, "");
+}
+
+#[test]
+fn the_host_of_the_database_is_reinstalled() {
+    let two = Settings::of(separate).on(&[1, 2]);
+    let mut world = World::deployed(two.commit());
+    world.replace("node-2");
+    refuses(&mut world, two, "", "it has no backups");
+    starts_empty(world, two, "");
+}
+
+#[test]
+fn the_host_of_the_database_is_replaced_at_another_address() {
+    let [old, new] = [&[1, 2], &[1, 3]].map(|hosts| Settings::of(separate).on(hosts));
+    let mut world = World::deployed(old.commit());
+    // Its disk is gone, and with it etcd's member list.
+    world.replace("node-2");
+    world.power_off("node-2");
+    refuses(&mut world, new, " --without node-2", "`--start-empty`");
+    starts_empty(world, new, " --without node-2");
+}
+
+#[test]
+fn the_last_copy_is_on_a_host_that_is_down() {
+    let four = Settings::of(separate).on(&[1, 2, 3, 4]);
+    let mut world = World::deployed(four.commit());
+    world.replace("node-2");
+    world.replace("node-3");
+    world.power_off("node-4");
+    let flags = " --without node-4 --start-empty";
+    refuses(&mut world, four, flags, "bring node-4 back");
+}
+
+#[test]
+fn a_new_database_starts_empty_wherever_its_rollout_was_interrupted() {
+    let one = Settings::of(separate).on(&[1]);
+    let (world, two) = (World::deployed(one.commit()), one.on(&[1, 2]));
+    for (_, world) in Terminal::new().cuts(&world, two.commit(), ROLLOUT) {
+        converges(world, two);
+    }
+}

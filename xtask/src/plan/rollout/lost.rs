@@ -1,0 +1,96 @@
+//! Stores that have run, and whose data is on no host that answers. A rollout would give their clients an empty store.
+
+use std::collections::BTreeSet;
+
+use lurus_spec::__private::recorded;
+use lurus_spec::plan::Workload;
+use lurus_spec::record::{NAME, Record, Subject};
+
+use super::Planner;
+use super::departures::Departures;
+use super::growth::outgrown;
+use crate::observe::hosts::Observed;
+
+impl Planner<'_> {
+    pub(super) fn lost_stores(
+        &self,
+        observed: &Observed,
+        departures: &Departures<'_>,
+    ) -> Vec<String> {
+        let grown = outgrown(self.plan, &self.compiled().record, observed);
+        let mut found = BTreeSet::new();
+        for group in &self.plan.workloads {
+            if group.volumes.is_empty() || !self.would_start_empty(group, observed) {
+                continue;
+            }
+            let is_growing = grown.iter().any(|other| other.name == group.name);
+            let mut orphans = departures.orphaned.iter();
+            let is_orphaned = orphans.any(|(other, ..)| other.name == group.name);
+            // A store without a primary, such as a single Redis, starts empty when its host is replaced.
+            let is_lost = group.leads.is_some()
+                && (is_growing || is_orphaned || was_deployed(group, observed));
+
+            let mut absent = BTreeSet::from_iter(group.members.iter().map(|one| one.host.as_str()));
+            absent.retain(|host| !observed.hosts.contains_key(*host));
+            let absent = Vec::from_iter(absent).join(" and ");
+            // No flag overrides this: a host that returned with the data would form a second store.
+            if !absent.is_empty() && (is_lost || is_growing) {
+                found.insert(format!(
+                    "{} would start empty, because no host that answers has its data: \
+                     bring {absent} back, or replace what is lost for good, and roll out again",
+                    group.component
+                ));
+            } else if is_lost && !self.starts_empty {
+                found.insert(format!(
+                    "{} would start empty, although it has been deployed before: \
+                     bring back a host with its data, or {}",
+                    group.component,
+                    self.way_out(group, observed)
+                ));
+            }
+        }
+        found.into_iter().collect()
+    }
+
+    /// A new group of a component that has data, such as a worker of Citus, is meant to be empty.
+    fn would_start_empty(&self, group: &Workload, observed: &Observed) -> bool {
+        let mut hosts = group.members.iter().map(|one| one.host.as_str());
+        let mut members = self.plan.members().filter(|(other, _)| {
+            other.name == group.name || other.component == group.component && other.leads.is_some()
+        });
+        hosts.any(|host| observed.hosts.contains_key(host))
+            && !members.any(|(group, one)| {
+                let mut machines = observed.machines();
+                observed.is_established(one)
+                    || machines.any(|(_, facts)| facts.has_volumes(group, one))
+            })
+    }
+
+    fn way_out(&self, group: &Workload, observed: &Observed) -> String {
+        let (cluster, store) = (&self.plan.folder, group.component.as_str());
+        let mut procedures = self.plan.details.automations();
+        if !procedures.any(|(_, own)| own.verb == "restore" && own.subject == store) {
+            "add `--start-empty`; it has no backups".to_owned()
+        } else if observed.hosts.values().all(|host| host.volumes.is_empty()) {
+            format!("run `cargo xtask restore {cluster} --site`")
+        } else {
+            format!(
+                "add `--start-empty`, and then run `cargo xtask restore {cluster} {store}`, \
+                 which discards what clients write until then"
+            )
+        }
+    }
+}
+
+/// Whether a rollout that included it has finished on any host.
+fn was_deployed(group: &Workload, observed: &Observed) -> bool {
+    let hosts = observed.machines().map(|(_, facts)| facts);
+    let hosts =
+        hosts.filter(|facts| !facts.containers.is_empty() && !facts.marks.contains("first"));
+    let settings = BTreeSet::from_iter(hosts.filter_map(|facts| facts.runs.get(NAME)));
+    settings.into_iter().any(|text| {
+        let record = Record::parse(text);
+        record.members_of(group) > 0
+            && recorded(&record, &Subject::Cluster, "disposable").is_empty()
+    })
+}
