@@ -172,10 +172,16 @@ fn advice<'t>(refusal: &'t str, world: &World, commit: &Commit) -> Option<&'t st
         .dead
         .keys()
         .any(|host| commit.hosts.contains_key(host));
+    // Advice to start empty is wrong while any host has the data.
+    let is_lost = world
+        .cluster
+        .get("pg")
+        .is_some_and(|pg| pg.with_data.is_empty());
     let mut quoted = refusal.split('`').skip(1).step_by(2);
     quoted.find_map(|text| {
         let Some(command) = text.strip_prefix("cargo xtask ") else {
-            return text.starts_with("--without ").then_some(text);
+            let is_taken = text.starts_with("--without ") || text == "--start-empty" && is_lost;
+            return is_taken.then_some(text);
         };
         match command.split(' ').next()? {
             "status" | "logs" => None,
