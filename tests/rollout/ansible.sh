@@ -26,7 +26,7 @@ containers() { for host in "${hosts[@]}"; do on "$host" sh -c 'docker ps --quiet
 
 # get NUMBER PATH: the status with which the edge of a host answers. Without a CA, its certificate is self-signed.
 get() {
-    "${laptop[@]}" curl --silent --insecure --max-time 30 --noproxy '*' --output /dev/null --write-out '%{http_code}\n' \
+    "${laptop[@]}" curl --silent --show-error --insecure --max-time 30 --noproxy '*' --output /dev/null --write-out '%{http_code}\n' \
         --resolve "shop.example.com:443:10.0.0.1$1" "https://shop.example.com$2" || true
 }
 
