@@ -152,6 +152,18 @@ impl Terminal {
                 let hosts = flags.iter().filter(|word| !word.starts_with("--"));
                 self.rollout(run, commit, &Vec::from_iter(hosts.map(ToString::to_string)))
             }
+            // The model has no rows, so only the rollout of this procedure is left.
+            ["restore", "shop", "--site"] => {
+                if run
+                    .world
+                    .hosts
+                    .values()
+                    .any(|host| !host.volumes.is_empty())
+                {
+                    return Err(Stop::Fault("`--site` refuses hosts with data".to_owned()));
+                }
+                self.command(run, commit, "rollout shop --start-empty")
+            }
             // A procedure has no effects that the checker knows, so this is what its runbook promises.
             ["run", "shop", "quorum-recovery", member] => {
                 let (workload, _) = named(commit.plan(), member)?[0];
