@@ -2,7 +2,6 @@
 
 import os
 import re
-import shlex
 import shutil
 import subprocess
 import time
@@ -75,6 +74,12 @@ def eventually(what, attempt, seconds=240):
         assert time.monotonic() < deadline, f"{what}: {result[1]}"
         time.sleep(2)
     return result[1]
+
+
+def words_in_member(line):
+    """The command of an `ssh HOST sudo docker exec CONTAINER …`. Shells unquote it, because shlex keeps the backslash before a `$`."""
+    ssh = r"""ssh() { shift; sh -c 'sudo() { shift 3; printf "%s\0" "$@"; }; '"$*"; }"""
+    return subprocess.check_output(["sh", "-c", f"{ssh}\n{line}"], text=True).split("\0")[:-1]
 
 
 def services(description):
@@ -169,7 +174,7 @@ class Store:
         if not member.runs:
             # Docker's restart policy.
             member.start()
-        words = line if step == "remove" else shlex.split(shlex.split(line)[-1])[4:]
+        words = line if step == "remove" else words_in_member(line)
         return member.run(*(name if word == "NAME" else word for word in words))
 
     def each(self, step, members):
