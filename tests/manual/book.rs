@@ -8,7 +8,7 @@ use lurus_spec::check::check;
 use lurus_spec::plan::{Plan, ProcedureKind};
 use lurus_spec::words::Words;
 
-use crate::compiled::{RELEASED, read};
+use crate::compiled::{RELEASED, SHOP, compiled, read};
 
 fn plans() -> impl Iterator<Item = &'static Plan> {
     RELEASED.iter().flat_map(|compiled| compiled.plans.values())
@@ -133,6 +133,20 @@ fn pages(cluster: &str, target: &str) -> Vec<(&'static str, &'static str)> {
     pages
         .map(|(path, page)| (path.as_str(), page.text.as_str()))
         .collect()
+}
+
+#[test]
+fn only_a_host_with_peers_is_replaced_by_a_rollout() {
+    let staging = compiled(&shop::clusters()[1]);
+    for (cluster, has_peers) in [(&*SHOP, true), (&staging, false)] {
+        let says = |text: &str| {
+            let mut files = cluster.tree.iter();
+            files.any(|(path, page)| path.as_str().contains("/book/") && page.text.contains(text))
+        };
+        assert_eq!(says("If it is lost, install a new one"), has_peers);
+        assert_eq!(says("restores a host that was replaced"), has_peers);
+        assert_eq!(says("would start without any data"), !has_peers);
+    }
 }
 
 #[test]

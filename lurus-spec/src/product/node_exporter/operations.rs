@@ -11,8 +11,13 @@ pub(super) fn operations(exporter: &NodeExporter, lowering: &Lowering<'_>) -> Ve
     let Some(first) = peers.first() else {
         return Vec::new();
     };
-    let data = json!({"first": first, "target": lowering.target(),
-"cluster": lowering.site.folder, "tls": lowering.site.has_certificates()});
+    let data = json!({
+        "first": first,
+        "target": lowering.target(),
+        "cluster": lowering.site.folder,
+        "tls": lowering.site.has_certificates(),
+        "only_host": lowering.site.inventory.hosts().len() == 1,
+    });
     runbook(
         include_str!("runbook.md.hbs"),
         include_str!("runbook.zh.md.hbs"),

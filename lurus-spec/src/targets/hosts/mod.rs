@@ -123,21 +123,24 @@ impl Target for Hosts {
                 format!("cargo xtask secrets {}", plan.folder),
             ),
             BookStep::rollout(plan, ""),
-            BookStep::new(
+        ];
+        // The only host has no peers from which a replacement could get its data.
+        if hosts.len() > 1 {
+            steps.push(BookStep::new(
                 "The same command restores a host that was replaced by an empty machine with the same name and addresses. While a host is down, this changes the others:",
                 "主机被名称和地址相同的空白机器替换后，同一命令会让它重新加入。某台主机宕机期间，用以下命令变更其余主机：",
                 format!("cargo xtask rollout {} --without HOST", plan.folder),
+            ));
+        }
+        steps.push(BookStep::new(
+            "The rest of this chapter is for a change that the command refuses, and for hosts on which nothing may start yet, as when you restore a lost site. Copy each host's folder to that host:",
+            "本章其余内容用于该命令拒绝的变更，以及暂时不能启动任何成员的主机（例如恢复丢失的站点时）。把各主机的目录分发过去：",
+            format!(
+                "for host in {}; do {}; done",
+                hosts.join(" "),
+                Hosts::bring(plan, "$host")
             ),
-            BookStep::new(
-                "The rest of this chapter is for a change that the command refuses, and for hosts on which nothing may start yet, as when you restore a lost site. Copy each host's folder to that host:",
-                "本章其余内容用于该命令拒绝的变更，以及暂时不能启动任何成员的主机（例如恢复丢失的站点时）。把各主机的目录分发过去：",
-                format!(
-                    "for host in {}; do {}; done",
-                    hosts.join(" "),
-                    Hosts::bring(plan, "$host")
-                ),
-            ),
-        ];
+        ));
         steps.extend(system::start(plan));
         steps.extend(migration::book_step(plan));
         steps.push(by_hand(plan));
