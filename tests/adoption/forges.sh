@@ -29,6 +29,12 @@ on_github() {
         --artifact-server-addr 127.0.0.1 --cache-server-addr 127.0.0.1 --action-offline-mode --local-repository "actions/cache@v4=$HOME/action" \
         --local-repository "actions/upload-artifact@v4=$HOME/action" --secret LURUS_KEY=AGE-KEY --secret "DEPLOY_SSH_KEY=$(<~/key)" "${@:3}"
 }
+# comment_is_refused REPOSITORY: the checks of a pull request from there, on a forge that takes no comment.
+comment_is_refused() {
+    printf '%s\n' '#!/bin/sh' 'exit 1' | install /dev/stdin ~/bin/gh
+    echo "{\"pull_request\": {\"head\": {\"repo\": {\"full_name\": \"$1\"}}}}" >~/event.json
+    on_github pull_request github --job generated --eventpath ~/event.json --env GITHUB_REPOSITORY=team/shop >~/log 2>&1
+}
 github() {
     mkdir -p ~/action/restore
     echo '{name: cache, description: none, runs: {using: composite, steps: [{run: "true", shell: sh}]}}' | tee ~/action/{,restore/}action.yml >/dev/null
@@ -37,6 +43,8 @@ github() {
     calls 'rollout shop --unlock --yes' on_github workflow_dispatch github-rollout --input environment=production --input options=--unlock
     echo '{"pull_request": {"head": {"ref": "renovate/redis"}}}' >~/event.json
     calls pins on_github pull_request github --job pins --eventpath ~/event.json
+    comment_is_refused fork/shop || { cat ~/log && echo "FAILED: a fork has to comment" && exit 1; } >&2
+    ! comment_is_refused team/shop || { echo "FAILED: the job passes without its comment" && exit 1; } >&2
     calls 'set-image -- web 2;set-image -- worker 2;gen' on_github workflow_dispatch github-release --input image=web,worker --input tag=2
     is_released 'web 2, worker 2'
 }

@@ -34,7 +34,8 @@ jobs:
       - run: cargo test --locked
       # Comments on the pull request with its cost for the running clusters. Later pushes update the comment.
       - if: ${{ !cancelled() && github.event_name == 'pull_request' }}
-        continue-on-error: true # Pull requests from forks have no permission to comment.
+        # Only pull requests from forks may fail here: they have no permission to comment.
+        continue-on-error: ${{ github.event.pull_request.head.repo.full_name != github.repository }}
         env:
           GH_TOKEN: ${{ github.token }}
           BASE: ${{ github.event.pull_request.base.sha }}
