@@ -28,7 +28,9 @@ fn what_is_not_fresh_is_named_and_mended() {
         .says(&format!("    stale {CONFIG}\n"))
         .says("  missing minimal/local/clients.json\n")
         .says("    stray minimal/local/old.conf\n")
-        .says(&format!("edited by hand, and replaced {CONFIG}\n"))
+        .says(&format!(
+            "edited by hand, and `gen` would replace it {CONFIG}\n"
+        ))
         .says("to update it:\n  cargo xtask gen\n");
     assert_eq!(place.read(CONFIG), "edited\n", "a check wrote something");
     place
@@ -37,6 +39,7 @@ fn what_is_not_fresh_is_named_and_mended() {
         .says("minimal/local\n");
     place
         .run("gen", 0)
+        .says(&format!("edited by hand, and replaced {CONFIG}\n"))
         .says("  removed minimal/local/old.conf\n");
     assert_eq!(place.read(CONFIG), config);
     place.run("gen --check", 0);

@@ -132,7 +132,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             let written = written.filter(|path| tree.get(path).is_some()).count();
             format!(
                 "{}{GOOD}written:{GOOD:#} {written} and {} removed, of {of} in {folder}, {took:.2} s\n",
-                list(&changes, ["changed", "new", "removed"]),
+                list(&changes, ["changed", "new", "removed"], "and replaced"),
                 changes.stray.len(),
             )
         }
@@ -140,7 +140,11 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             let cluster = cluster.map_or_else(String::new, |name| format!(" --cluster {name}"));
             format!(
                 "{}{ERROR}stale:{ERROR:#} {folder} does not match spec/: {} stale, {} missing, {} stray; to update it:\n  cargo xtask gen{cluster}\n",
-                list(&changes, ["stale", "missing", "stray"]),
+                list(
+                    &changes,
+                    ["stale", "missing", "stray"],
+                    "and `gen` would replace it"
+                ),
                 named(&changes.stale).len(),
                 named(&changes.missing).len(),
                 changes.stray.len(),
@@ -214,19 +218,16 @@ fn foresee(
 const MOST: usize = 20;
 
 /// The files by what happens to them, including lost manual edits and files that the operator has to move. The words are those
-/// for changed, new and old files.
-fn list(changes: &Changes, [stale, missing, stray]: [&str; 3]) -> String {
+/// for changed, new and old files, and the fate of a manual edit.
+fn list(changes: &Changes, [stale, missing, stray]: [&str; 3], fate: &str) -> String {
+    let edited = format!("edited by hand, {fate}");
     let in_the_way = changes.in_the_way.iter();
     let in_the_way = in_the_way.map(|path| path.display().to_string()).collect();
     [
         (stale, WARNING, named(&changes.stale)),
         (missing, GOOD, named(&changes.missing)),
         (stray, ERROR, named(&changes.stray)),
-        (
-            "edited by hand, and replaced",
-            WARNING,
-            named(&changes.edited),
-        ),
+        (&edited, WARNING, named(&changes.edited)),
         ("edited by hand, so kept", WARNING, named(&changes.kept)),
         ("in the way; move or delete it", ERROR, in_the_way),
     ]
