@@ -78,7 +78,7 @@ pub struct VirtualHost {
     pub(super) name: DomainName,
     pub(super) below: bool,
     pub(super) routes: Vec<Route>,
-    pub(super) denied: Vec<RoutePath>,
+    pub(super) denied: Vec<Setting<RoutePath>>,
     pub(super) redirect: Option<Setting<DomainName>>,
     pub(super) login: Option<Setting<LoginName>>,
     pub(super) headers: Vec<Setting<(HeaderName, HeaderValue)>>,
@@ -158,8 +158,10 @@ impl VirtualHost {
     #[track_caller]
     #[must_use]
     pub fn deny(mut self, path: impl Into<Input<RoutePath>>) -> Self {
-        let path = accept_meant(&mut self.refused, "deny", path.into(), Origin::caller());
-        self.denied.extend(path);
+        let origin = Origin::caller();
+        let path = accept_meant(&mut self.refused, "deny", path.into(), origin.clone());
+        self.denied
+            .extend(path.map(|path| Setting::new(path, origin)));
         self
     }
 
@@ -331,7 +333,11 @@ impl VirtualHost {
         HttpSite {
             name: Some(self.name.clone()),
             routes: self.routes.iter().map(Route::http_route).collect(),
-            denied: self.denied.iter().map(ToString::to_string).collect(),
+            denied: self
+                .denied
+                .iter()
+                .map(|path| path.value.to_string())
+                .collect(),
             has_login: self.login.is_some(),
             own_settings: (self.login.iter().map(|set| ("basic_auth", &set.origin)))
                 .chain(self.headers.iter().map(|set| ("header", &set.origin)))
@@ -424,7 +430,10 @@ impl fmt::Display for VirtualHost {
         let redirect = self.redirect.iter();
         let redirect = redirect.map(|to| format!("redirects to {}", to.value));
         let routes = self.routes.iter().map(ToString::to_string);
-        let denied = self.denied.iter().map(|path| format!("denies {path}"));
+        let denied = self
+            .denied
+            .iter()
+            .map(|path| format!("denies {}", path.value));
         let mut routes: Vec<String> = routes.chain(denied).chain(redirect).collect();
         routes.extend(
             self.login
@@ -459,9 +468,7 @@ impl Nested for VirtualHost {
         for route in routes {
             leaves.within("route", &|leaves| route.leaves(leaves));
         }
-        for path in denied {
-            leaves.item("deny", path);
-        }
+        leaves.settings("deny", denied);
         leaves.setting("redirects_to", redirect);
         leaves.setting("basic_auth", login);
         for header in headers {
@@ -527,5 +534,18 @@ impl Nested for Route {
         leaves.flag("assets", *assets);
         leaves.setting("timeout", timeout);
         leaves.settings("directive", directives);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_denied_path_has_its_own_line() {
+        let site = VirtualHost::new("shop.example.com").deny("/admin");
+        let leaves = Leaves::collect("serves", &|leaves| site.leaves(leaves));
+        let denied = leaves.iter().find(|leaf| leaf.value == "/admin").unwrap();
+        assert!(denied.origin.is_some());
     }
 }

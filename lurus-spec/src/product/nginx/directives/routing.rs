@@ -163,7 +163,7 @@ fn bypasses(view: &View<'_>, report: &mut Report) {
         let own = host
             .denied
             .iter()
-            .map(|path| DeniedPath::Prefix(path.to_string()));
+            .map(|path| DeniedPath::Prefix(path.value.to_string()));
         own.chain(metrics).collect()
     };
     for (nginx, _) in view.all::<Nginx>() {
