@@ -77,10 +77,18 @@ pub(crate) fn l0404() -> Cluster {
             name!("own"),
             image!("registry:5000/patroni/patroni-16:4.1.5"),
         ),
+        ImagePin::new(name!("node-exporter"), image!("prom/node-exporter:v1.12.1")),
     ];
     let inventory = Inventory::new(vec![data()], hosts(), images);
     let mut cluster = Cluster::new("test", inventory).network(DATA).trusts(DATA);
-    for image in ["patroni", "cache", "gateway", "own", "gatway"] {
+    for image in [
+        "patroni",
+        "cache",
+        "gateway",
+        "own",
+        "gatway",
+        "nats-exporter",
+    ] {
         cluster.add(
             Sketch::new(&format!("runs-{image}"))
                 .on([NODE_1])

@@ -61,7 +61,7 @@ fn pinned(
     let runs = format!("`{runner}` runs it");
     let Some(pin) = inventory.image(wanted) else {
         let known = inventory.images().iter().map(|pin| pin.name.as_str());
-        let help = match nearest(wanted, known) {
+        let help = match nearest(wanted, known).filter(|meant| is_misspelt(wanted, meant)) {
             Some(meant) => format!(
                 "add `{wanted}` to `spec/images.toml`, or use `{meant}`, which is pinned there"
             ),
@@ -80,6 +80,13 @@ fn pinned(
                 .help("use an image that is published and maintained, or build your own"),
         );
     }
+}
+
+/// `nats-exporter` is close to `node-exporter` as a whole, but one word differs, and so does the program.
+fn is_misspelt(wanted: &str, meant: &str) -> bool {
+    let mut words = wanted.split('-').zip(meant.split('-'));
+    let has_same_words = wanted.matches('-').count() == meant.matches('-').count();
+    !has_same_words || words.all(|(one, other)| one == other || nearest(one, [other]).is_some())
 }
 
 /// The reason why an image cannot be used, if it is known to be unusable.
