@@ -29,7 +29,8 @@ Examples:
   cargo xtask restore shop --monthly 2026-03                       get old backups back, to restore from
 
 Before anything stops, it checks the time, the backups and the disk, and says what will be lost.
-If it is interrupted, the same command resumes it; until then `rollout` refuses.")]
+If it is interrupted, the same command resumes it; until then `rollout` refuses.
+A recovery beside the live data starts over, so repeat it with the absolute time that it has printed.")]
 pub(crate) struct Arguments {
     #[command(flatten)]
     place: Where,
