@@ -7,14 +7,21 @@ client=$*
 # shellcheck disable=SC2086
 sentinel() { timeout 5 $client -e --user admin sentinel "$1" "$group" </dev/null; }
 
-known=$(sentinel replicas && sentinel sentinels)
+replicas=$(sentinel replicas)
+known=$(echo "$replicas" && sentinel sentinels)
 for address in $(echo "$known" | awk 'key == "ip" { ip = $0 } key == "flags" && /down|disconnected/ { print ip } { key = $0 }'); do
   case " $described " in *" $address "*) continue ;; esac
   sentinel reset >/dev/null
   echo "Sentinel knew $address, and is discovering its peers again"
   exit 1
 done
-if [ -z "$(sentinel replicas)" ]; then
+# A master lists a silent replica for a minute. Sentinel learns of it again, and takes some seconds to find it down.
+for address in $(echo "$known" | awk 'key == "ip" { ip = $0 } key == "runid" && $0 == "" { print ip } { key = $0 }'); do
+  case " $described " in *" $address "*) continue ;; esac
+  echo "Sentinel knows $address, which has not answered yet"
+  exit 1
+done
+if [ -z "$replicas" ]; then
   echo 'Sentinel has not discovered a replica yet'
   exit 1
 fi
