@@ -154,7 +154,7 @@ def main(name, *chosen):
         scenarios = Scenarios(name)
         try:
             getattr(scenarios, scenario)()
-        except AssertionError:
+        except Exception:
             for member in scenarios.store.running():
                 print(f"--- {member.name}\n{member.log[-1200:]}", file=sys.stderr)
             raise
