@@ -49,7 +49,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "f16555a2fbee8e2e"
+      lurus.config: "683e64945a34821f"
   redis-2:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -98,7 +98,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "011900e106585336"
+      lurus.config: "4ff828a20458a926"
   redis-3:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -147,7 +147,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "5e1eead61469ab27"
+      lurus.config: "8a4ca5893ba2d9ae"
   redis-4:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -196,7 +196,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "6981f2180fef25a7"
+      lurus.config: "490753fc61aa3d3d"
   redis-5:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -245,7 +245,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "4e4eeaf2958f323a"
+      lurus.config: "e661db36c427569e"
   redis-6:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -294,7 +294,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "59e70bef8d04881f"
+      lurus.config: "3a3486dcc8a93723"
   redis-exporter-1:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

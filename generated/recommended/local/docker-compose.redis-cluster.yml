@@ -49,7 +49,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-1
-      lurus.config: "d7e5673fc55893ad"
+      lurus.config: "d4555697face437c"
   redis-2:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -98,7 +98,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-2
-      lurus.config: "954db56c52d2e006"
+      lurus.config: "469d1ed44aa5cd62"
   redis-3:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -147,7 +147,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-3
-      lurus.config: "6e0228eb8410fd86"
+      lurus.config: "8c62d5e5cb74448a"
   redis-4:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -196,7 +196,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-6
-      lurus.config: "ea2708103d456b8c"
+      lurus.config: "78164d222959396a"
   redis-5:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -245,7 +245,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-4
-      lurus.config: "74b4b547193f5319"
+      lurus.config: "a34da0efed42ded6"
   redis-6:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -294,7 +294,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-5
-      lurus.config: "fb921b40fe708105"
+      lurus.config: "fb1fcb21ccc20a9c"
   redis-exporter-1:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

@@ -112,6 +112,18 @@ class Scenarios:
         succeeded, said = self.store.recover(survivor)
         assert not succeeded and "no stopped member has data" in said, said
 
+    def early_stop(self):
+        """A replica is stopped while it writes its first AOF, as it does after each full resynchronization."""
+        self.begin("123")
+        masters = self.masters()
+        replica = next(member for member in self.store.running() if member.name not in masters)
+        self.get(lambda: self.client.at(replica, "config set appendonly no"))
+        keys = int(eventually("keys", lambda: ((count := self.get(lambda: self.client.at(replica, "dbsize"))) != "0", count)))
+        microseconds = 10_000_000 // keys
+        self.get(lambda: self.client.at(replica, f"config set rdb-key-save-delay {microseconds} appendonly yes"))
+        replica.stop()
+        assert "Writing initial AOF" in replica.log
+
     def drifts(self, text):
         eventually(text, lambda: (text in (said := self.store.drift()), said))
 
@@ -148,7 +160,7 @@ class Scenarios:
 
 def main(name, *chosen):
     prepare()
-    special = {"redis": ["failback", "stopped_majority"], "sentinel": ["empty_majority"]}.get(name, ["stopped_majority"])
+    special = {"redis": ["failback", "stopped_majority", "early_stop"], "sentinel": ["empty_majority", "early_stop"]}.get(name, ["stopped_majority"])
     for scenario in chosen or ["replacements", "moves", "sizes", "majority", *special]:
         print(f"{name}: {scenario}", flush=True)
         scenarios = Scenarios(name)

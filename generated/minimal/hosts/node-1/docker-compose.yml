@@ -1205,7 +1205,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "dc023bf852714692"
+      lurus.config: "5ea10c556157c238"
   redis-5:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -1249,7 +1249,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "14f4c86042a3644f"
+      lurus.config: "908f582e0a4cf265"
   redis-exporter-1:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

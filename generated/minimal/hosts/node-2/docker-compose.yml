@@ -1468,7 +1468,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "c00785e516c4cefe"
+      lurus.config: "7e02a4454a2c2530"
   redis-6:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -1512,7 +1512,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "d5ee118ad9e66dc9"
+      lurus.config: "99d272fdc8b8f9f3"
   redis-exporter-2:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

@@ -1316,7 +1316,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "7f0a9cb3af2cac5e"
+      lurus.config: "e931e097183359a5"
   redis-4:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -1360,7 +1360,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "c79ab6fafa2a0f59"
+      lurus.config: "ad63a1070db0d5d3"
   redis-exporter-3:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

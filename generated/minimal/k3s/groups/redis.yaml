@@ -223,7 +223,7 @@ spec:
         app.kubernetes.io/part-of: redis-cluster
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "80498b852128c9b0"
+        lurus/config: "5e42399b1e0df2c6"
     spec:
       serviceAccountName: redis
       automountServiceAccountToken: false

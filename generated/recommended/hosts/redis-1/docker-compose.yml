@@ -137,7 +137,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-1
-      lurus.config: "66de80ad3a8b0e6c"
+      lurus.config: "6d3437849e2759cb"
   redis-exporter-1:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

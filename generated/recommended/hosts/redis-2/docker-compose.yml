@@ -137,7 +137,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-2
-      lurus.config: "b0b10057c0449273"
+      lurus.config: "12dc776743f644d9"
   redis-exporter-2:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

@@ -137,7 +137,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-3
-      lurus.config: "c1d3f109bc5ae14e"
+      lurus.config: "9e899975ff5d38e7"
   redis-exporter-3:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

@@ -137,7 +137,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-4
-      lurus.config: "c10e5282763238bf"
+      lurus.config: "299afe46796a3d9e"
   redis-exporter-4:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

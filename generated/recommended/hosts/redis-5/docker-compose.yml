@@ -137,7 +137,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-5
-      lurus.config: "e6468ea6e1715aae"
+      lurus.config: "3ceab1914bb7759b"
   redis-exporter-5:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

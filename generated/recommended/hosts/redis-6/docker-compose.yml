@@ -137,7 +137,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: redis-6
-      lurus.config: "eca923b320fb87c6"
+      lurus.config: "fb6256686459bca8"
   redis-exporter-6:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

@@ -38,12 +38,14 @@ hand_over() {
     done
   done
 }
+# Redis ignores the signal while it writes its first AOF after a full resynchronization.
+stop() { while kill "$server" 2>/dev/null; do sleep 1; done & }
 rm -f /data/handed-over
 while sleep 10; do sh /etc/redis/settle.sh || true; done &
 settling=$!
 trap 'kill "$settling"' EXIT
 server= signalled=
-trap 'signalled=yes; hand_over || true; kill "$server"' TERM INT
+trap 'signalled=yes; hand_over || true; stop' TERM INT
 redis-server /etc/redis/redis.conf - <<EOF &
 requirepass "${REDIS_PASSWORD:?}"
 masterauth "${REDIS_PASSWORD:?}"
