@@ -35,14 +35,20 @@ fn known(plan: &Plan, report: &mut Report) {
         let Some(origin) = origin(workload) else {
             continue;
         };
+        let help = if workload.name.as_str() == format!("{}-acme", workload.component) {
+            "certbot needs root: write `.certificate(…)` in place of `.acme(…)`, or do not keep the edge on `k3s`"
+        } else {
+            "write `.user(10001)` on the service, or set `unprivileged` in the workload of your own component"
+        };
         report.push(
-            KNOWN.warning(format!("`{}` has no numeric user ID", workload.name),
-            )
-            .primary(origin, format!("the image {} decides which user it runs as", workload.image))
-            .note("its pods never start, unless the image sets a numeric user that is not root")
-            .help(
-                "write `.user(10001)` on the service, or set `unprivileged` in the workload of your own component",
-            ),
+            KNOWN
+                .warning(format!("`{}` has no numeric user ID", workload.name))
+                .primary(
+                    origin,
+                    format!("the image {} decides which user it runs as", workload.image),
+                )
+                .note("its pods never start, unless the image sets a numeric user that is not root")
+                .help(help),
         );
     }
 }
