@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use lurus_spec::Compiled;
+use lurus_spec::ir::compile;
+use lurus_spec::prelude::*;
 use lurus_spec::targets::k3s::objects;
 use serde_json::Value as Json;
 
@@ -46,6 +48,28 @@ fn it_takes_nothing_from_the_other_targets() {
         let file = read(&BOTH[0], &format!("shop/k3s/{path}"));
         assert!(file.contains(text), "{path} lacks {text}");
     }
+}
+
+#[test]
+fn the_runbook_restores_no_site_into_a_storage_class() {
+    let warns = |compiled, book: &str| {
+        let runbook = read(compiled, &format!("{book}/components/backups.md"));
+        runbook.contains("1. First remove `.storage_class(…)`")
+    };
+    assert!(warns(&BOTH[0], "shop/book/k3s"));
+    assert!(!warns(&BOTH[0], "shop/book/hosts"));
+    assert!(!warns(&RELEASED[0], "minimal/book/k3s"));
+}
+
+#[test]
+fn a_kept_edge_with_acme_gets_advice_that_nginx_can_follow() {
+    let mut cluster = shop::clusters().remove(0).target("k3s");
+    cluster.keep(&Nginx::new("edge").reference(), "k3s");
+    let findings = match compile(&cluster) {
+        Ok(compiled) => format!("{:?}", compiled.warnings),
+        Err(report) => format!("{report:?}"),
+    };
+    assert!(findings.contains("certbot needs root"), "{findings}");
 }
 
 #[test]

@@ -18,6 +18,7 @@ pub(super) struct Layout<'a> {
     /// The member that keeps the off-site copy.
     pub(super) offsite: Option<&'a Name>,
     pub(super) is_in_bucket: bool,
+    pub(super) has_storage_class: bool,
     pub(super) stores: Vec<StoreLayout<'a>>,
     pub(super) schedule: String,
     pub(super) data: Size,
@@ -82,6 +83,7 @@ impl<'a> Layout<'a> {
             .into_iter()
             .find(|member| **member != offsite);
         let data = backups.data_or_default().value;
+        let storage_class = &lowering.site.inventory.statements.storage_class;
         let keys = lowering.data_secrets.keys.iter();
         let keys = Vec::from_iter(keys.map(|name| format!("`{name}`")));
         Some(Self {
@@ -91,6 +93,7 @@ impl<'a> Layout<'a> {
             host: &repository.host,
             offsite,
             is_in_bucket: backups.bucket(&lowering.site).is_some(),
+            has_storage_class: lowering.target() == "k3s" && storage_class.is_some(),
             stores: stores.iter().map(|store| around.layout(store)).collect(),
             schedule: backups.schedule_or_default().value.to_string(),
             data,

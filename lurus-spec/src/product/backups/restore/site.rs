@@ -26,6 +26,9 @@ pub(in crate::product::backups) fn site_lost(layout: &Layout<'_>) -> Restore {
     }
     restore.command("restore-site", layout.folder, &parameters.join(" "));
 
+    if layout.has_storage_class {
+        restore.by_hand(Instruction::say(text::site_without_storage_class()));
+    }
     restore.by_hand(Instruction::say(secrets(layout)));
     restore.step(
         text::set_up_hosts(),
@@ -62,6 +65,7 @@ fn explanation(layout: &Layout<'_>) -> Words {
     }];
     parts.extend(layout.data_keys.as_ref().map(text::site_needs_keys));
     parts.push(text::site_duration(layout.data, &layout.restore_time));
+    parts.extend(layout.offsite.map(|_| text::site_download()));
     text::paragraph(parts)
 }
 
