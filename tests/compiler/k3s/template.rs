@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 
 use lurus_spec::Compiled;
 use lurus_spec::ir::compile;
+use lurus_spec::model::Described as _;
 use lurus_spec::prelude::*;
 use lurus_spec::targets::k3s::objects;
 use serde_json::Value as Json;
