@@ -48,6 +48,17 @@ fn what_it_shows_is_part_of_a_component_that_compiles() {
 }
 
 #[test]
+fn its_template_is_a_procedure() {
+    let manual = read(MANUAL);
+    let (_, rest) = manual.split_once("````text\n").unwrap();
+    let (template, _) = rest.split_once("````").unwrap();
+    let data = BTreeMap::<String, String>::new();
+    let procedures = lurus_spec::plan::runbook(template, template, &data);
+    assert_eq!(procedures[0].id, "reindex");
+    assert_eq!(procedures[0].steps.len(), 1);
+}
+
+#[test]
 fn it_says_of_each_method_what_it_is_for() {
     let source = read("../lurus-spec/src/component/mod.rs");
     let (_, of_trait) = source.split_once("pub trait Component").unwrap();
