@@ -14,7 +14,8 @@ cluster claims that this store survives a loss.
 The harmless directives are those for keyspace notifications, logging, latency monitoring, encodings, lazy freeing, defragmentation,
 eviction sampling and I/O threads, as well as `hz`, `maxclients`, the thresholds of AOF rewrites and the output buffers of `pubsub` clients.
 
-Any other directive gets a warning. Try a failover and a restore with it, and then write `.accept("L0630", "the reason")`."#,
+Some directives that Lurus writes itself are refused (`L0102`). Any other directive gets a warning. Try a failover and a restore
+with it, and then write `.accept("L0630", "the reason")`."#,
     source: "Redis, redis.conf",
     check: Check::Described(directives),
 };
