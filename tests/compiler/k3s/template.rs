@@ -59,7 +59,7 @@ fn the_runbook_restores_no_site_into_a_storage_class() {
     };
     assert!(warns(&BOTH[0], "shop/book/k3s"));
     assert!(!warns(&BOTH[0], "shop/book/hosts"));
-    assert!(!warns(&RELEASED[0], "minimal/book/k3s"));
+    assert!(!warns(&BOTH[0], "shop/book/local"));
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn a_kept_edge_with_acme_gets_advice_that_nginx_can_follow() {
         Ok(compiled) => format!("{:?}", compiled.warnings),
         Err(report) => format!("{report:?}"),
     };
-    assert!(findings.contains("certbot needs root"), "{findings}");
+    assert!(findings.contains("ACME client needs root"), "{findings}");
 }
 
 #[test]

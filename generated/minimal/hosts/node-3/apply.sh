@@ -11,7 +11,7 @@
 #   images       pulls or builds images, and validates configuration. It reads registry passwords as VARIABLE=PASSWORD lines
 #   stores       installs the files, and updates what applications need
 #   migrations   runs those that are due, if this is the first host of their service
-#   services     updates applications, edges and Prometheus, and removes what is no longer described
+#   services     updates applications, edges and collectors of metrics, and removes what is no longer described
 #   check        waits until the stores can spare a member. A store's checks run on its first host
 #   check-all    waits for the checks of all components, once every host is done
 #

@@ -134,7 +134,7 @@
   serial: 1
   any_errors_fatal: true
   tasks:
-    - name: Start, reload or restart applications, edges and Prometheus
+    - name: Start, reload or restart applications, edges and collectors of metrics
       ansible.builtin.command: "{{ apply_sh }} services"
       register: services
       changed_when: "'changed: ' in services.stdout"

@@ -36,7 +36,7 @@ fn known(plan: &Plan, report: &mut Report) {
             continue;
         };
         let help = if workload.name.as_str() == format!("{}-acme", workload.component) {
-            "certbot needs root: write `.certificate(…)` in place of `.acme(…)`, or do not keep the edge on `k3s`"
+            "the ACME client needs root: write `.certificate(…)` in place of `.acme(…)`, or do not keep the edge on `k3s`"
         } else {
             "write `.user(10001)` on the service, or set `unprivileged` in the workload of your own component"
         };
