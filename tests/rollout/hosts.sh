@@ -38,9 +38,14 @@ The hosts and the repository in $work are kept.
 END
 }
 
+# What a failed test prints before its hosts are gone.
+evidence() { :; }
+
 finish() {
+    local status=$?
     # A second signal must not interrupt this.
     trap '' HUP INT TERM
+    [ "$status" = 0 ] || evidence >&2 || true
     rm -f "$work/writes"
     if [ -z "${KEEP:-}" ]; then
         remove_all

@@ -15,6 +15,12 @@ within=("$machines" exec node-1 nsenter --net=/run/netns/client)
 
 kept() { echo "The hosts and $work are kept: \`KEEP=1 $0 SCENARIO…\` continues (${scenarios[*]}), and \`$0 down\` removes them."; }
 
+evidence() {
+    kube --request-timeout=20s get pods -o wide
+    kube --request-timeout=20s get events --field-selector type=Warning --sort-by .lastTimestamp | tail -n 30
+    uptime
+}
+
 install_doubles() {
     sh xtask/e2e/src/hosts/doubles.sh "$doubles" "$machines"
     install tests/rollout/k3s.sh "$work/k3s"

@@ -372,6 +372,12 @@ impl<'a> Site<'a> {
         self.platform.is_none_or(|on| on.platform.is_production())
     }
 
+    /// Whether a provisioner creates the volumes on this target.
+    pub(crate) fn has_storage_class(&self) -> bool {
+        let provisions = self.platform.is_some_and(|on| on.platform.moves_members());
+        provisions && self.inventory.statements.storage_class.is_some()
+    }
+
     /// The host behind a handle; `None` when the handle belongs to another site.
     pub fn host(&self, host: HostRef) -> Option<&'a Host> {
         self.inventory.host(host)

@@ -38,6 +38,8 @@ pub(crate) struct Delegated {
     pub(crate) interchangeable: BTreeSet<Name>,
     /// The certificates that it orders by ACME.
     pub(crate) certificates: BTreeSet<Name>,
+    /// The certificates that an edge of the description still orders itself.
+    pub(crate) kept_certificates: BTreeSet<Name>,
 }
 
 impl Statements {

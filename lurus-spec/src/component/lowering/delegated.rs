@@ -9,17 +9,21 @@ use crate::plan::{Role, RoleHolder};
 impl Lowering<'_> {
     pub(crate) fn delegated(&self) -> Delegated {
         let groups = self.members.keys();
-        let edges = self.http.iter();
+        let certificates = |is_left: bool| {
+            let edges = self.http.iter();
+            edges
+                .filter(|(name, _)| self.site.left_to_platform(name).is_some() == is_left)
+                .flat_map(|(_, http)| &http.acme)
+                .flat_map(|acme| acme.certificates.clone())
+                .collect()
+        };
         Delegated {
             interchangeable: groups
                 .filter(|group| self.is_interchangeable(group))
                 .cloned()
                 .collect(),
-            certificates: edges
-                .filter(|(name, _)| self.site.left_to_platform(name).is_some())
-                .flat_map(|(_, http)| &http.acme)
-                .flat_map(|acme| acme.certificates.clone())
-                .collect(),
+            certificates: certificates(true),
+            kept_certificates: certificates(false),
         }
     }
 

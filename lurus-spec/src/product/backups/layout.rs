@@ -83,8 +83,6 @@ impl<'a> Layout<'a> {
             .into_iter()
             .find(|member| **member != offsite);
         let data = backups.data_or_default().value;
-        let storage_class = &lowering.site.inventory.statements.storage_class;
-        let is_on_platform = lowering.site.is_production() && lowering.target() != "hosts";
         let keys = lowering.data_secrets.keys.iter();
         let keys = Vec::from_iter(keys.map(|name| format!("`{name}`")));
         Some(Self {
@@ -94,7 +92,7 @@ impl<'a> Layout<'a> {
             host: &repository.host,
             offsite,
             is_in_bucket: backups.bucket(&lowering.site).is_some(),
-            has_storage_class: storage_class.is_some() && is_on_platform,
+            has_storage_class: lowering.site.has_storage_class(),
             stores: stores.iter().map(|store| around.layout(store)).collect(),
             schedule: backups.schedule_or_default().value.to_string(),
             data,

@@ -35,7 +35,9 @@ fn known(plan: &Plan, report: &mut Report) {
         let Some(origin) = origin(workload) else {
             continue;
         };
-        let help = if workload.name.as_str() == format!("{}-acme", workload.component) {
+        let ordered = &plan.inventory.statements.delegated.kept_certificates;
+        let mut mounted = workload.provided.iter();
+        let help = if mounted.any(|files| ordered.contains(&files.name)) {
             "the ACME client needs root: write `.certificate(…)` in place of `.acme(…)`, or do not keep the edge on `k3s`"
         } else {
             "write `.user(10001)` on the service, or set `unprivileged` in the workload of your own component"

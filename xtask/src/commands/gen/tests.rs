@@ -1,4 +1,4 @@
-//! Tests of renamed clusters, with a description for each case.
+//! Tests of renamed clusters and other dangers, with a description for each case.
 
 use camino::Utf8PathBuf;
 use lurus_spec::component::Cluster;
@@ -82,6 +82,27 @@ fn examples_that_never_ran_go_in_one_command() {
     assert_eq!(place.r#gen(Vec::new, Some(&both[..1])), Verdict::Findings);
     assert_eq!(place.r#gen(Vec::new, Some(&both)), Verdict::Fine);
     assert!(!both.iter().any(|name| place.generated.join(name).exists()));
+}
+
+#[test]
+fn the_runbook_for_a_lost_site_gets_rid_of_a_storage_class() {
+    fn on_k3s() -> Cluster {
+        let production = shop::clusters().remove(0).target("k3s");
+        production.without_target("local")
+    }
+    let place = Place::new();
+    place.r#gen(|| vec![on_k3s().storage_class("local-path")], None);
+    let runbook = || place.read("shop/book/k3s/components/backups.md").unwrap();
+    let advice = runbook();
+    let (_, rest) = advice
+        .split_once("from the description, and run `cargo xtask gen --allow-danger=")
+        .unwrap();
+    let (allowed, _) = rest.split_once('`').unwrap();
+
+    assert_eq!(place.r#gen(|| vec![on_k3s()], None), Verdict::Findings);
+    let verdict = place.r#gen(|| vec![on_k3s()], Some(&[allowed]));
+    assert_eq!(verdict, Verdict::Fine);
+    assert!(!runbook().contains("storage_class"));
 }
 
 #[test]

@@ -27,7 +27,8 @@ pub(in crate::product::backups) fn site_lost(layout: &Layout<'_>) -> Restore {
     restore.command("restore-site", layout.folder, &parameters.join(" "));
 
     if layout.has_storage_class {
-        restore.by_hand(Instruction::say(text::site_without_storage_class()));
+        let advice = text::site_without_storage_class(layout.folder);
+        restore.by_hand(Instruction::say(advice));
     }
     restore.by_hand(Instruction::say(secrets(layout)));
     restore.step(

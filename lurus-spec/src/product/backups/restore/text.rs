@@ -386,11 +386,12 @@ texts! {
     site_download():
         "A download of the off-site copy takes additional time.",
         "下载异地副本所需的时间另计。";
-    site_without_storage_class():
-        "First remove `.storage_class(…)` from the description, and run `cargo xtask gen`. \
+    site_without_storage_class(folder):
+        "First remove `.storage_class(…)` from the description, and run `cargo xtask gen --allow-danger={folder}`, \
+         which gives up the old volumes. \
          Then follow the new runbook, on machines that no other cluster shares. \
          With a storage class, all stores would start empty as soon as the manifests are applied.",
-        "请先从描述中删除 `.storage_class(…)` 并运行 `cargo xtask gen`，\
+        "请先从描述中删除 `.storage_class(…)` 并运行 `cargo xtask gen --allow-danger={folder}` 放弃原有的卷，\
          然后在不与其他集群共用的机器上按照新的运维手册操作。\
          使用存储类时，清单一经应用，所有存储都会以空数据启动。";
     put_back_secrets(secrets_file, folder, pass, pass_kept):
