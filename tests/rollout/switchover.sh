@@ -119,9 +119,11 @@ time.sleep(50)
 held[0].cursor().execute("SELECT lo_unlink(lo_create(0))")'
 }
 
+# On fast hosts, the switchover comes before keep.sh has put the new password into the primary's password file.
 rotation() {
     start_clients
-    says "changed: PG_REST_PASSWORD" lurus secrets rotate shop PG_REST_PASSWORD --on hosts --yes
+    on "node-$(primary)" pkill -STOP --full '^sh /etc/patroni/keep.sh'
+    says "changed: PG_REWIND_PASSWORD" lurus secrets rotate shop PG_REST_PASSWORD PG_REWIND_PASSWORD --on hosts --yes
     stop_clients
 }
 

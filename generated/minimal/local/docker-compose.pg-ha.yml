@@ -413,7 +413,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "916b282e287c7a00"
+      lurus.config: "0690ac6f878fe6ec"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -491,7 +491,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "135077bc4c701647"
+      lurus.config: "9bc30dfa04804518"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -569,7 +569,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "f0f0112960ff2c0a"
+      lurus.config: "6bcf3ccf76ef3f5c"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:

@@ -11,6 +11,7 @@ import os
 import select
 import signal
 import ssl
+import subprocess
 import sys
 import threading
 import time
@@ -128,6 +129,8 @@ def candidates(rest: str, wanted: str | None) -> dict[str, connection]:
     """Sessions on the standbys that may take over: on all of them if all are ready and quick, and otherwise on the best one."""
     synchronous = json.loads(fetch(f"{rest}/config", {}, None, 5)).get("synchronous_mode")
     verified = {"sslmode": "verify-full", "sslrootcert": CA} if rest.startswith("https:") else {}
+    # After a rotation, /tmp/pgpass has the old password for up to a minute.
+    password = subprocess.getoutput(". /etc/patroni/member.sh && password PATRONI_REWIND_PASSWORD")
     for _ in range(60):
         listed = json.loads(fetch(f"{rest}/cluster", {}, None, 5))["members"]
         members = [one for one in listed if one["state"] == "streaming" and not one.get("tags", {}).get("nofailover")]
@@ -136,7 +139,7 @@ def candidates(rest: str, wanted: str | None) -> dict[str, connection]:
         sessions, begin = {}, time.monotonic()
         for one in sorted(members, key=lambda one: one["lag"]):
             try:
-                sessions[one["name"]] = connect(host=one["host"], port=one["port"], user="rewind", dbname="postgres", passfile="/tmp/pgpass", **verified)
+                sessions[one["name"]] = connect(host=one["host"], port=one["port"], user="rewind", dbname="postgres", password=password, **verified)
             except (OSError, psycopg2.Error) as error:
                 messages.append(f"{one['name']} cannot be asked: {error}")
         if sessions:
@@ -144,7 +147,7 @@ def candidates(rest: str, wanted: str | None) -> dict[str, connection]:
             are_quick = time.monotonic() - begin < 0.1 * len(sessions)
             return sessions if are_quick and len(sessions) == len(listed) - 1 else dict([next(iter(sessions.items()))])
         if members:
-            break
+            raise ConnectionError(messages.pop())
         time.sleep(1)
     raise TimeoutError("no standby is ready to take over")
 
