@@ -6,6 +6,7 @@ use lurus_spec::__private::Listed;
 use lurus_spec::ir::Plan;
 use lurus_spec::literal::{Name, Size};
 use lurus_spec::plan::{Member, Workload};
+use lurus_spec::record::{NAME, Record};
 
 use super::alerts::Alerts;
 use super::facts::HostFacts;
@@ -262,6 +263,13 @@ impl Observed {
         self.hosts
             .values()
             .any(|facts| !facts.containers.is_empty() && !facts.marks.contains("first"))
+    }
+
+    /// The settings that unfinished rollouts have installed.
+    pub(crate) fn attempted_settings(&self) -> Vec<Record> {
+        let attempts = self.hosts.values().flat_map(|facts| &facts.attempts);
+        let texts = BTreeSet::from_iter(attempts.filter_map(|files| files.get(NAME)));
+        texts.into_iter().map(|text| Record::parse(text)).collect()
     }
 
     /// On K3S, controllers keep every member running.

@@ -12,6 +12,7 @@ mod explore;
 mod lost;
 mod members;
 mod observation;
+mod proxies;
 mod regressions;
 mod restores;
 mod rotations;

@@ -18,6 +18,7 @@ use crate::plan::rollout::{Differences, Extent, LocalSecrets};
 use crate::repo::commit::Checkout;
 use crate::repo::workspace::Workspace;
 use crate::run::Consent;
+use crate::step::Instance;
 use crate::system::images::SavedImages;
 use crate::system::outcome::Failure;
 use crate::system::target::On;
@@ -169,6 +170,11 @@ impl Terminal {
                 let (workload, _) = named(commit.plan(), member)?[0];
                 let voters = &mut run.world.group(workload.name.as_str()).voters;
                 voters.retain(|one| one.member == *member);
+                Ok(())
+            }
+            ["switchover", "shop", store, "--to", member] => {
+                let primary = Instance::of(named(commit.plan(), member)?[0].1);
+                run.world.group(store).primaries = [primary].into();
                 Ok(())
             }
             words => {

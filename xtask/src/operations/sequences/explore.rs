@@ -49,7 +49,7 @@ pub(super) fn explore(start: &World, commit: &'static Commit, line: &str) -> Wor
     let mut faults = Vec::new();
     for ((title, cut), event) in quick.into_iter().chain(sample(&slow)) {
         let result = match former.filter(|_| matches!(event, Event::Reverted)) {
-            Some(former) => operator.converge(cut, former, line, event, &start.facts()),
+            Some(former) => operator.revert(cut, commit, former, &start.facts()),
             None => operator.converge(cut, commit, line, event, &goal),
         };
         let typed = std::mem::take(&mut operator.typed).join("; ");
@@ -94,6 +94,25 @@ impl Operator {
             terminal: Terminal::new(),
             typed: Vec::new(),
         }
+    }
+
+    /// A refusal may ask for a switchover, which needs the members of the reverted `commit`.
+    fn revert(
+        &mut self,
+        cut: &World,
+        commit: &'static Commit,
+        former: &'static Commit,
+        goal: &BTreeSet<String>,
+    ) -> Result<(), Stop> {
+        let world = &mut cut.clone();
+        if let Err(Stop::Refused(text)) = self.terminal.run(&mut cut.clone(), former, ROLLOUT)
+            && let Some(command) = advice(&text, world, former)
+            && command.starts_with("switchover ")
+        {
+            self.follow(world, commit, ROLLOUT)?;
+            self.type_line(world, commit, command)?;
+        }
+        self.converge(world, former, ROLLOUT, Event::Reverted, goal)
     }
 
     /// The manual says that an interrupted command is repeated, and that a replaced host needs a rollout.

@@ -37,6 +37,8 @@ pub(super) struct Host {
     pub(super) former_settings: BTreeSet<String>,
     /// By member, what its container was made from.
     pub(super) containers: BTreeMap<String, &'static Commit>,
+    /// By member, whose configuration it has read last.
+    pub(super) loaded: BTreeMap<String, &'static Commit>,
     pub(super) volumes: BTreeSet<String>,
     pub(super) out: Option<Purpose>,
     pub(super) booted_since_mark: Option<bool>,
@@ -153,6 +155,7 @@ impl World {
     /// Fails if the step cannot succeed, or does harm that the plan's own observation has hidden from the checker.
     pub(super) fn apply(&mut self, commit: &'static Commit, step: &Step) -> Result<(), String> {
         self.must_be_possible(commit, &step.action)?;
+        self.must_be_proxied(commit, &step.action)?;
         // The first step that needs a host's files installs them, whatever its action is.
         for (name, host) in self
             .hosts
@@ -269,6 +272,7 @@ impl World {
             return;
         }
         self.host(host).containers.insert(member.clone(), commit);
+        self.host(host).loaded.insert(member.clone(), commit);
         self.fill_volumes(commit, instance);
         // The first member of a store begins its list with all that are described.
         let has_list = member_lists::stores(plan).any(|(store, _)| store.name == workload.name);
@@ -293,6 +297,7 @@ impl World {
     #[expect(clippy::wildcard_enum_match_arm, reason = "the others leave no mark")]
     fn note_marks(&mut self, commit: &'static Commit, action: &Action) {
         match action {
+            Action::Reload(component) => self.reload(commit, component),
             Action::SendFiles(host) => self.host(host).next = Some(commit),
             Action::NoteSettings(host) => self.host(host).home = Some(commit),
             Action::Finish(host, _) => self.host(host).finish(),

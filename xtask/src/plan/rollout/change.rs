@@ -46,6 +46,8 @@ pub(crate) struct Change<'p> {
     pub(crate) settings: BTreeMap<String, BTreeSet<Steps>>,
     /// The description that the hosts were deployed with.
     pub(crate) before: Record,
+    /// Those that unfinished rollouts have installed. Their members may run, and proxies may have loaded their files.
+    pub(crate) attempts: Vec<Record>,
 }
 
 impl Change<'_> {
@@ -58,6 +60,11 @@ impl Change<'_> {
             }
         }
         all
+    }
+
+    /// All descriptions that the hosts may run with.
+    pub(crate) fn earlier(&self) -> impl Iterator<Item = &Record> + Clone {
+        self.attempts.iter().chain([&self.before])
     }
 
     fn joins(&self, member: &Member) -> bool {
@@ -94,6 +101,7 @@ impl Planner<'_> {
             lists: ListChange::all(self.plan, observed),
             settings: differences.settings.clone(),
             before: differences.before.clone(),
+            attempts: observed.attempted_settings(),
             forced: forced_restarts(self.compiled(), self.plan, compose, comparison)
                 .into_iter()
                 .map(str::to_owned)

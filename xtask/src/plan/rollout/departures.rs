@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use lurus_spec::__private::member_list;
 use lurus_spec::ir::Plan;
-use lurus_spec::plan::{Member, Workload};
+use lurus_spec::plan::{Member, Transfer, Workload};
 use lurus_spec::record::Record;
 
 use crate::changes::relocated::{is_rebuilt, obstacle, relocations, transport};
@@ -37,6 +37,8 @@ pub(crate) struct Departures<'p> {
     pub(crate) surplus: Vec<Departure<'p>>,
     /// The members with volumes whose predecessors are on a dead host, each with that host.
     pub(crate) orphaned: Vec<(&'p Workload, &'p Member, String)>,
+    /// The hosts that serve until the end, because the others could not stand in for them.
+    pub(crate) needed: BTreeSet<String>,
 }
 
 impl Departure<'_> {
@@ -50,6 +52,14 @@ impl Departure<'_> {
 
     pub(crate) fn moves_data(&self) -> bool {
         self.successor.is_some() && !self.workload.volumes.is_empty()
+    }
+
+    /// Whether it leaves a store for good, which may make it the primary for as long as it runs.
+    pub(crate) fn is_spare_replica(&self, plan: &Plan) -> bool {
+        self.successor.is_none()
+            && self.workload.leads.is_some()
+            && plan.contract(self.workload).transfer == Some(Transfer::Rebuilt)
+            && !leaves_last(plan, self.workload)
     }
 }
 
@@ -71,12 +81,7 @@ impl<'p> Departures<'p> {
         // Without data to move, successors can start first. They do if the others could not stand in for those that leave.
         let is_needed = |one: &&Departure<'_>| {
             let group = one.workload;
-            let ready = group
-                .members
-                .iter()
-                .filter(|peer| observed.is_ready(peer))
-                .count();
-            let is_short = is_served(group) && ready * 2 < group.members.len();
+            let is_short = is_served(group) && few_are_ready(observed, group);
             let flows = plan.flows.iter().filter(|flow| flow.to == group.name);
             let mut callers = flows
                 .filter_map(|flow| plan.workload(&flow.from))
@@ -90,11 +95,19 @@ impl<'p> Departures<'p> {
         };
         let mut needed = BTreeSet::from_iter(all.iter().filter(is_needed).map(Departure::host));
         needed.retain(|host| !busy.contains(host));
+        // The proxies then reload first, and forget such a replica. The only member of a store restarts without a switchover.
+        let is_move = !observed.former.is_empty() || !busy.is_empty();
+        let must_not_lead = |one: &Departure<'_>| {
+            one.is_spare_replica(plan)
+                && (is_move || one.workload.switchover.is_none())
+                && !few_are_ready(observed, one.workload)
+        };
         let is_early = |one: &Departure<'_>| {
             // Other stores hand their data over, or forget a member, only while it runs.
             let can_stop = one.workload.volumes.is_empty()
                 || is_rebuilt(plan, one.workload) && !leaves_last(plan, one.workload);
             one.moves_data()
+                || must_not_lead(one)
                 || can_stop
                     && (one.is_on_former_host || busy.contains(one.host()))
                     && !needed.contains(one.host())
@@ -116,6 +129,7 @@ impl<'p> Departures<'p> {
             late,
             surplus: Vec::from_iter(all.iter().filter(|one| one.successor.is_none()).cloned()),
             orphaned,
+            needed: needed.into_iter().map(str::to_owned).collect(),
         }
     }
 
@@ -188,6 +202,11 @@ impl<'p> Departures<'p> {
         }
         found.into_iter().collect()
     }
+}
+
+fn few_are_ready(observed: &Observed, group: &Workload) -> bool {
+    let ready = group.members.iter().filter(|one| observed.is_ready(one));
+    ready.count() * 2 < group.members.len()
 }
 
 /// The group of a member that may no longer be described.

@@ -66,9 +66,9 @@ pub(crate) fn becomes_a_cluster(plan: &Plan, group: &Workload, members_before: u
 }
 
 /// By component, the stage that switches over from members that leave: load balancers forget them before they stop.
-pub(crate) fn switchovers(
+pub(crate) fn switchovers<'r>(
     plan: &Plan,
-    before: &Record,
+    earlier: impl Iterator<Item = &'r Record> + Clone,
     runs: impl Fn(&Member) -> bool,
 ) -> BTreeMap<Name, Stage> {
     let groups = plan
@@ -77,8 +77,9 @@ pub(crate) fn switchovers(
         .filter(|group| group.name == group.component);
     let stages = groups.filter_map(|group| {
         let words = group.switchover.as_ref()?;
+        let largest = earlier.clone().max_by_key(|one| one.members_of(group))?;
         // A sharded component has more hosts than this group has members.
-        let mut leaving = before.leaving(group);
+        let mut leaving = largest.leaving(group);
         leaving.retain(|gone| {
             let mut members = plan.members();
             !members.any(|(own, one)| own.component == group.component && one.host == gone.host)
@@ -131,7 +132,7 @@ mod tests {
         let plan = &compiled.plans["hosts"];
         let coordinator = plan.workload(&"pg".parse().unwrap()).unwrap();
         assert_eq!(compiled.record.leaving(coordinator).len(), 1);
-        assert!(switchovers(plan, &compiled.record, |_| true).is_empty());
+        assert!(switchovers(plan, [&compiled.record].into_iter(), |_| true).is_empty());
     }
 
     #[test]
@@ -140,7 +141,8 @@ mod tests {
         let before = Record::parse(
             "component pg on = \"node-1, node-2, node-3, old\"\nhost old address = \"10.0.1.99 on data\"",
         );
-        let stages = |runs: bool| switchovers(&compiled.plans["hosts"], &before, |_| runs);
+        let stages =
+            |runs: bool| switchovers(&compiled.plans["hosts"], [&before].into_iter(), |_| runs);
         let (_, stage) = stages(true).pop_first().unwrap();
         let line = &stage.steps[0].lines[0];
         assert!(line.starts_with("if_primary pg-4 "), "{line}");

@@ -101,7 +101,7 @@ impl Moving<'_, '_> {
         let hosts = BTreeSet::from_iter(
             early
                 .iter()
-                .filter(|one| one.is_on_former_host)
+                .filter(|one| one.is_on_former_host && !self.departures.needed.contains(one.host()))
                 .map(Departure::host),
         );
         let steps = hosts.iter().map(|host| {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lurus_spec::ir::Plan;
 use lurus_spec::plan::{Kind, Member, Workload};
 
 use super::change::Change;
@@ -35,6 +36,16 @@ impl Planner<'_> {
                  or have the newest data: if {host} is dead, see that it is off, \
                  and wait for the failover; else see `cargo xtask status {} --on hosts`",
                 group.name, member.name, self.plan.folder
+            )
+        });
+        refuse(refusals.collect())?;
+        let replicas = last_members(self.plan, change).filter(|(_, last)| !is_leader(last));
+        let refusals = replicas.map(|(group, Member { name, .. })| {
+            format!(
+                "{name} has to be the primary of {} before all other members leave: \
+                 revert this change, finish any rollout, run `cargo xtask switchover {} {0} --to {name}`, \
+                 and make the change again; if {name} moves too, move it in a later rollout",
+                group.component, self.plan.folder
             )
         });
         refuse(refusals.collect())?;
@@ -72,6 +83,7 @@ impl Planner<'_> {
         let described = self.plan.members().filter(|(group, one)| {
             change.restarted.contains(one.name.as_str())
                 || replicas_that_move(change).any(|(other, ..)| other.name == group.name)
+                || last_members(self.plan, change).any(|(other, _)| other.name == group.name)
         });
         let leaving = change
             .departures
@@ -115,6 +127,24 @@ fn changes_complete_cluster(observed: &Observed, change: &Change<'_>) -> bool {
             .hosts
             .values()
             .all(|facts| !facts.has_missed_rotation)
+}
+
+/// The members that remain alone in a store whose other members still run. Such a store has no command that switches over.
+fn last_members<'c>(
+    plan: &'c Plan,
+    change: &'c Change<'c>,
+) -> impl Iterator<Item = (&'c Workload, &'c Member)> {
+    plan.workloads.iter().filter_map(|group| {
+        let [last] = &group.members[..] else {
+            return None;
+        };
+        let mut surplus = change.departures.surplus.iter();
+        surplus
+            .any(|one| {
+                one.workload.name == group.name && one.is_running && one.is_spare_replica(plan)
+            })
+            .then_some((group, last))
+    })
 }
 
 /// Each with the host that it leaves. Their successors start empty, so a primary has to vouch for the data.

@@ -70,7 +70,7 @@ impl Planner<'_> {
                     .iter()
                     .all(|one| one.member.name != member.name)
         };
-        let switchovers = membership::switchovers(plan, &change.before, is_there);
+        let switchovers = membership::switchovers(plan, change.earlier(), is_there);
         let first = switchovers
             .values()
             .cloned()
@@ -177,7 +177,8 @@ impl Planner<'_> {
         }
         for store in &self.plan.workloads {
             let described = self.compiled().record.members_of(store);
-            let grows = (1..described).contains(&change.before.members_of(store));
+            let mut earlier = change.earlier();
+            let grows = earlier.any(|record| (1..described).contains(&record.members_of(store)));
             if grows && store.leads.is_some() {
                 order::proxies_first(self.plan, store, &mut actions);
             }
