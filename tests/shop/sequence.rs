@@ -92,6 +92,11 @@ fn production(settings: Settings) -> Cluster {
         }
         pg.on(hosts.iter().copied().take(4))
     });
+    if settings.get("single").is_some() {
+        edit(&mut shop, |pg: Patroni| pg.on([hosts[0]]));
+        shop.survives.clear();
+        shop = shop.without_failover();
+    }
     if let Some(keep) = settings.get("keep") {
         edit(&mut shop, |backups: Backups| backups.keep(keep));
     }

@@ -38,6 +38,8 @@ pub(crate) struct Description {
     pub(crate) lacks_time: bool,
     /// Whether the application has a volume, and the backups an off-site copy.
     pub(crate) has_uploads: bool,
+    /// Whether PostgreSQL has only its first member.
+    pub(crate) has_single_pg: bool,
 }
 
 impl Description {
@@ -62,7 +64,11 @@ impl Description {
 
     /// The members of `etcd`, `pg` or `web`, with their hosts.
     pub(crate) fn members(&self, component: &str) -> Vec<(String, Host)> {
-        let most = if component == "pg" { 4 } else { usize::MAX };
+        let most = match component {
+            "pg" if self.has_single_pg => 1,
+            "pg" => 4,
+            _ => usize::MAX,
+        };
         let names = (1..=most).map(|number| format!("{component}-{number}"));
         names.zip(self.hosts.iter().copied()).collect()
     }
@@ -72,6 +78,9 @@ impl Description {
         let mut text = format!("release {quality}{}\n", self.release);
         text += &format!("image web {}\n", self.application(self.release));
         text += &format!("cache-memory {}MiB\n", self.cache_mebibytes());
+        if self.has_single_pg {
+            text += "single pg\n";
+        }
         let further = pins(EXAMPLE_PINS)
             .filter(|(name, _)| self.is_light && ["caddy", "consul", "nats"].contains(name));
         let own = match self.has_released_template {

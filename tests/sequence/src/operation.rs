@@ -57,6 +57,7 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
             );
             next.lacks_time = false;
         }
+        Operation::Single => next.has_single_pg = true,
         Operation::Options => next.options += 1,
         Operation::ShorterBackups => return shorter_backups(site),
         Operation::Debian => return debian::describe(site),
@@ -114,6 +115,7 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
         }
         Operation::Reboot { host } => return reboot(site, host),
         Operation::Switchover => return Ok(Intent::typing("switchover shop pg")),
+        Operation::FailBack => return Ok(Intent::typing("switchover shop pg --to pg-1")),
         Operation::Backup => return Ok(Intent::typing("backup shop pg")),
         Operation::Restore { scope } => return restore(site, *scope),
         Operation::Copy => return copy(site),

@@ -46,6 +46,8 @@ pub(crate) enum Operation {
     Grow,
     /// Remove them
     Shrink,
+    /// Keep only pg-1 of PostgreSQL, after `fail-back`
+    Single,
     /// Replace HOST with an empty machine at its address
     Replace { host: String },
     /// Replace HOST with one at a new address, while it runs
@@ -75,6 +77,8 @@ pub(crate) enum Operation {
     Reboot { host: String },
     /// Make a standby the primary
     Switchover,
+    /// Make pg-1 the primary
+    FailBack,
     /// Back up PostgreSQL
     Backup,
     /// Take a `table`, the `database` or the whole `store` back by a few seconds
@@ -197,6 +201,8 @@ impl Step {
                 Backup,
                 Copy,
                 Operation::Debian,
+                Operation::FailBack,
+                Operation::Single,
                 Grow,
                 Options,
                 Rebuild,
@@ -272,7 +278,15 @@ impl Operation {
         use Operation::{BadRelease, Grow, Move, Options, Release, Revert, Separate, Shrink};
         matches!(
             self,
-            Release | BadRelease | Options | Revert | Grow | Shrink | Separate | Move { .. }
+            Release
+                | BadRelease
+                | Options
+                | Revert
+                | Grow
+                | Shrink
+                | Separate
+                | Move { .. }
+                | Operation::Single
         )
     }
 

@@ -101,9 +101,11 @@ impl Trial<'_> {
                     if is_noticed && !std::mem::replace(&mut has_begun, true) {
                         self.announced.push((announced(&text), now()..f64::MAX));
                     }
-                    if stage.title.starts_with("stop edge-1 on")
-                        && text.contains("is the only member of edge")
-                    {
+                    let outages = [("stop edge-1 on", "edge"), ("pg-1, pg-exporter-1 on", "pg")];
+                    if outages.iter().any(|(title, component)| {
+                        stage.title.starts_with(title)
+                            && text.contains(&format!("is the only member of {component}"))
+                    }) {
                         self.announced.push((&Kind::ALL, now() - 1.0..f64::MAX));
                     }
                     if self.moves_virtual_ip(&text, &stage) {
