@@ -67,6 +67,16 @@ upgrade() {
     says "nothing to do" lurus rollout fresh
 }
 
+# On node-2, Compose dies while the old container stops. On node-3, the new one is left with the name that it has at first.
+interrupt_compose() {
+    on node-2 sh -ec 'pkill -STOP -x etcd
+        docker compose -f /opt/lurus/fresh/docker-compose.yml up -d --no-deps --force-recreate etcd-2 >/dev/null 2>&1 &
+        timeout 30 sh -c "until docker ps --all | grep -q _lurus-fresh-etcd-2; do sleep 0.1; done"
+        pkill -KILL -x docker-compose
+        pkill -CONT -x etcd'
+    on node-3 docker rename lurus-fresh-etcd-3-1 0123456789ab_lurus-fresh-etcd-3-1
+}
+
 image_from_folder() {
     local name image
     writing
@@ -80,7 +90,11 @@ image_from_folder() {
     done
     lurus images fresh --save "$work/images"
     [ "$(find "$work/images" -empty | wc -l)" = 3 ] || fail "images that the folder has were saved again"
+    interrupt_compose
     rolled_out --images "$work/images"
+    for host in "${hosts[@]}"; do
+        if on "$host" docker ps --all --format '{{.Names}}' | grep _lurus-; then fail "a container on $host keeps its temporary name"; fi
+    done
 }
 
 no_write_lost() {

@@ -670,9 +670,23 @@ keep_older_files() {
     [ ! -e "$state/replaced" ] || keep_attempt
 }
 
+# Compose makes a member's new container as ID_NAME, and renames it once the old one is gone. After an interruption it does neither.
+repair_container_names() {
+    command -v docker > /dev/null || return 0
+    all=$(docker ps --all --filter label=com.docker.compose.project=lurus-recommended --format '{{.Names}}') || return
+    for temporary in $(printf '%s\n' "$all" | grep -E '^[0-9a-f]{12}_lurus-recommended-'); do
+        if printf '%s\n' "$all" | grep -qxF "${temporary#*_}"; then
+            docker rm "$temporary" > /dev/null || return
+        else
+            docker rename "$temporary" "${temporary#*_}" || return
+        fi
+    done
+}
+
 take() {
     find_folder
     make_state
+    repair_container_names || echo "a container may still have a temporary name" >&2
     # The new files may be the repair of ones that Compose cannot read.
     note_hashes || echo "the containers cannot be compared with the older files" >&2
     if [ ! -e "$folder/docker-compose.yml" ]; then
