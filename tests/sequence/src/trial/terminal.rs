@@ -13,7 +13,7 @@ use super::Trial;
 use crate::machines::output;
 use crate::output::{Outcome, Stage, is_preparation};
 use crate::requests::{Kind, announced, now};
-use crate::step::{Disturbance, Moment};
+use crate::step::{Disturbance, Moment, Operation};
 
 /// After so many seconds in one stage the operator presses Ctrl-C: if the cause is plain to see, and if not.
 const PATIENCE_WITH_FAULT: f64 = 90.0;
@@ -101,11 +101,12 @@ impl Trial<'_> {
                     if is_noticed && !std::mem::replace(&mut has_begun, true) {
                         self.announced.push((announced(&text), now()..f64::MAX));
                     }
-                    let outages = [("stop edge-1 on", "edge"), ("pg-1, pg-exporter-1 on", "pg")];
-                    if outages.iter().any(|(title, component)| {
-                        stage.title.starts_with(title)
-                            && text.contains(&format!("is the only member of {component}"))
-                    }) {
+                    let stops_only_edge = stage.title.starts_with("stop edge-1 on")
+                        && text.contains("is the only member of edge");
+                    let restarts_only_pg = self.step.operation == Operation::Single
+                        && stage.title.starts_with("pg-1, pg-exporter-1 on")
+                        && text.contains("is the only member of pg");
+                    if stops_only_edge || restarts_only_pg {
                         self.announced.push((&Kind::ALL, now() - 1.0..f64::MAX));
                     }
                     if self.moves_virtual_ip(&text, &stage) {
