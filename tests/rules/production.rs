@@ -2,6 +2,7 @@
 
 use lurus_spec::__private::undeclared_risk;
 use lurus_spec::check::check;
+use lurus_spec::plan::Cost;
 use lurus_spec::prelude::*;
 
 use crate::compiled::codes;
@@ -67,4 +68,17 @@ fn a_volume_on_the_only_host_needs_a_backup_too() {
         warnings.contains("add `.of(&wiki)` to `backups`"),
         "{warnings}"
     );
+}
+
+#[test]
+fn etcd_does_not_shrink_to_one_member() {
+    let compiled = lurus_spec::ir::compile_plans(&alone()).unwrap();
+    let mut workloads = compiled.plans["hosts"].workloads.iter();
+    let etcd = workloads.find(|group| group.name.as_str() == "etcd");
+    let cost = compiled.record.left(etcd.unwrap(), 2);
+    let Some(Cost::DataDanger(why)) = cost else {
+        panic!("{cost:?}");
+    };
+    // `rollout` refuses also after `etcdctl member remove`, so that is no way out.
+    assert!(why.to_string().ends_with(": keep three members"), "{why}");
 }

@@ -20,8 +20,8 @@ pub(super) fn resizing(members: usize) -> Resizing {
     let spare = members.saturating_sub(1);
     let too_many_leave = match spare {
         0 => Words::new(
-            "one member is no majority of the old ones, so etcd loses quorum when these stop: first remove them with `etcdctl member remove`, as `rollout` does on hosts",
-            "一个成员不足原有成员的多数，这些成员停止后将无法写入：先用 `etcdctl member remove` 把它们移出集群，主机上的 `rollout` 就是这样做的",
+            "one member is no majority of the old ones, so etcd loses quorum when these stop: keep three members",
+            "一个成员不足原有成员的多数，这些成员停止后将无法写入：请保留三个成员",
         ),
         _ => Words::new(
             format!(
