@@ -2,7 +2,6 @@
 
 use lurus_spec::__private::undeclared_risk;
 use lurus_spec::check::check;
-use lurus_spec::plan::Cost;
 use lurus_spec::prelude::*;
 
 use crate::compiled::codes;
@@ -72,6 +71,7 @@ fn a_volume_on_the_only_host_needs_a_backup_too() {
 
 #[test]
 fn etcd_does_not_shrink_to_one_member() {
+    use lurus_spec::plan::Cost;
     let compiled = lurus_spec::ir::compile_plans(&alone()).unwrap();
     let mut workloads = compiled.plans["hosts"].workloads.iter();
     let etcd = workloads.find(|group| group.name.as_str() == "etcd");
