@@ -86,6 +86,19 @@ impl Outcome {
         }
         advice
     }
+
+    /// The runbook's commands for the scheduled backups and restore tests whose last run has failed, if this is a `status`.
+    pub(crate) fn backups_to_repeat(&self) -> Vec<String> {
+        let commands = self.text.lines().filter_map(|line| {
+            let line = line.strip_prefix("not ready: backups-")?;
+            let line = line.strip_suffix(": the last run failed")?;
+            let (task, host) = line.split_once(" on ")?;
+            Some(format!(
+                "ssh {host} sudo systemctl start lurus-shop-backups-{task}"
+            ))
+        });
+        commands.collect()
+    }
 }
 
 /// What a line does: `rollout`, `unlock`, `rotate`, `restore` and so on.
@@ -154,6 +167,20 @@ fix the cause and run the command again"
         ];
         assert_eq!(outcome.advice(), expected);
         assert!(outcome.is_refusal());
+    }
+
+    #[test]
+    fn only_failed_backups_are_repeated() {
+        let status = Outcome {
+            line: "cargo xtask status shop --on hosts".into(),
+            text: "not ready: backups-nats on node-3: the last run failed
+not ready: backups-1 on node-3: fails its readiness check
+not ready: report on node-1: the last run failed"
+                .into(),
+            code: Some(1),
+        };
+        let expected = ["ssh node-3 sudo systemctl start lurus-shop-backups-nats"];
+        assert_eq!(status.backups_to_repeat(), expected);
     }
 
     #[test]

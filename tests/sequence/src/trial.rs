@@ -293,6 +293,13 @@ impl Trial<'_> {
                 return Ok(None);
             }
             println!("$ {STATUS}\n{}", status.text);
+            // Timers follow the clock, so a backup may have fallen into the disturbance.
+            if self.fault.has_struck {
+                for line in status.backups_to_repeat() {
+                    println!("$ {line}");
+                    self.site.must(&line)?;
+                }
+            }
             let advice = status.advice().into_iter().next();
             let is_unfinished = status.text.contains("\nunfinished: ");
             if self.fault.has_struck && advice.is_some() && (is_unfinished || advice == earlier) {
