@@ -3,7 +3,7 @@
 # With `--sample`, it only tests itself.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-release=23861955
+release=ca06fb8a
 # The modules that the release both hides and calls unstable, and that the manual does not use.
 unstable=(lurus_spec::ir lurus_spec::plan::ir lurus_spec::plan::automation)
 here=$PWD/tests/api

@@ -9,7 +9,7 @@
 //! With `WORKER_CRASHES=yes`, the worker of that application exits some seconds after each start.
 //! `MAILER` adds a service with a third-party secret. `BUCKET_URL` replaces both clusters with those of the test of restores.
 //! With `OFFSITE`, it is the object store of the cluster in `offsite.rs` instead.
-//! `FORMER` takes the description that release 0.5.0 wrote. `VARIANT` and `ACME_ROOT` are explained in `variants.rs`.
+//! `FORMER` takes the description that release 0.6.0 wrote. `VARIANT` and `ACME_ROOT` are explained in `variants.rs`.
 //! `KUBERNETES_STAGE` takes the clusters of `kubernetes.rs`.
 //! Out: the commands, for the edited description.
 
@@ -46,7 +46,7 @@ fn main() -> ExitCode {
             return vec![variants::cluster(&variant)];
         }
         let clusters = match std::env::var("FORMER") {
-            Ok(_) => shop_0_5::clusters(),
+            Ok(_) => shop_0_6::clusters(),
             Err(_) => shop::clusters(),
         };
         let clusters = clusters.into_iter().map(edited);

@@ -75,7 +75,7 @@ impl Settings {
 fn production(settings: Settings) -> Cluster {
     let hosts = Vec::from_iter(settings.pairs("host").map(|(name, _)| HostRef::new(name)));
     let system = match settings.get("template") {
-        Some("released") => shop_0_5::system,
+        Some("released") => shop_0_6::system,
         _ => shop::system,
     };
     let mut shop = system(settings.cluster("shop", "host"), &hosts, "shop.example.com");

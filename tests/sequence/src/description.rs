@@ -7,6 +7,7 @@ use crate::machines::Host;
 use crate::one_server::BUCKET;
 
 const PINS: &str = include_str!("../../../xtask/lurus/template/spec/images.toml");
+/// A team keeps its pins through upgrades. These differ from those of 0.6.0 only in the Debian release, which the step `debian` changes.
 const RELEASED_PINS: &str = include_str!("../../releases/23861955/spec/images.toml");
 /// The light cluster also has products that the template lacks.
 const EXAMPLE_PINS: &str = include_str!("../../../spec/images.toml");

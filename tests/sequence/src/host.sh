@@ -71,15 +71,6 @@ leave_etcd() {
     etcd "etcd-$1" member remove "$id" || ! etcd "etcd-$1" endpoint health
 }
 
-# The gate of 0.5.0's virtual IP does not expect a name such as eth0@if5.
-hide_veth_peers() {
-    install /dev/stdin /usr/local/sbin/ip <<'END'
-#!/bin/sh
-[ "$1" = -brief ] || exec /usr/bin/ip "$@"
-/usr/bin/ip "$@" | sed 's/@if[0-9]*//'
-END
-}
-
 # Twenty for each core. They end by themselves if the test is killed.
 start_busy_loops() {
     systemd-run --quiet --unit busy --collect --property RuntimeMaxSec=300 --property StandardOutput=null \

@@ -84,11 +84,6 @@ impl Site {
         let tags = (0..TAGS).map(|release| site.description.application(release));
         output(prepare.arg(site.folder()).args(tags))?;
         site.machines.install(&hosts)?;
-        if *start == Operation::StartLightReleased {
-            for &host in &hosts {
-                site.machines.ask(host, &["hide_veth_peers"])?;
-            }
-        }
         if has_uploads {
             one_server::create_bucket(&site)?;
         }
@@ -201,7 +196,7 @@ impl Site {
         self.write_description()?;
         let diff = self.read("cargo xtask diff --cluster shop --summary")?.text;
         fs::write(self.machines.path("diff"), &diff)?;
-        self.must(match is_move && (self.is_released || hosts.len() == 1) {
+        self.must(match is_move && hosts.len() == 1 {
             true => "cargo xtask gen --allow-danger=shop",
             false => "cargo xtask gen",
         })?;

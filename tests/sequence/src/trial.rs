@@ -75,10 +75,6 @@ pub(crate) fn run(site: &mut Site, step: &Step) -> Result<String> {
             site.shell(ROLLOUT).status()?.success(),
             "`{ROLLOUT}` failed"
         );
-        if step.operation == Operation::StartLightReleased {
-            // The rollout of 0.5.0 leaves the first backups of these stores to their timers.
-            site.must("cargo xtask backup shop")?;
-        }
     } else if step.operation == Operation::Rebuild {
         rebuild::run(site)?;
     } else if step.operation == Operation::Debian {

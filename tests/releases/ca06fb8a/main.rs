@@ -1,0 +1,3 @@
+fn main() -> std::process::ExitCode {
+    lurus::run(shop_0_6::clusters)
+}
