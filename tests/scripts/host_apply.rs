@@ -96,3 +96,29 @@ fn each_change_gets_its_own_commands_or_a_refusal() {
     }
     assert!(failures.is_empty(), "{failures:#?}");
 }
+
+#[test]
+fn an_unfinished_or_abandoned_restore_keeps_every_step_out() {
+    let root = folder(&[]);
+    let (new, state) = (root.path().join("new"), root.path().join("state"));
+    write(&cluster(|pg| pg), &new);
+    fs::create_dir(&state).unwrap();
+    for file in ["settings.txt", ".env"] {
+        fs::write(new.join(file), "").unwrap();
+    }
+    // Every step that changes something begins with `verify`, which asks Docker only after the marks.
+    let main = r#"state=$PWD/../state addresses=''; look() { fail "it may begin"; }; main verify"#;
+    let script = fs::read_to_string(new.join("apply.sh")).unwrap();
+    fs::write(new.join("apply.sh"), script.replace("main \"$@\"", main)).unwrap();
+    for (mark, expected) in [
+        ("history", "it may begin"),
+        ("procedure", "is unfinished"),
+        ("procedure-abandoned", "may lose data"),
+    ] {
+        fs::write(state.join(mark), "{}\n").unwrap();
+        let output = Command::new("sh").arg(new.join("apply.sh")).output();
+        let said = String::from_utf8(output.unwrap().stderr).unwrap();
+        assert!(said.contains(expected), "{mark}: {said}");
+        fs::remove_file(state.join(mark)).unwrap();
+    }
+}

@@ -17,7 +17,7 @@ use crate::check::{CheckedPlan, Cluster, check, in_place};
 use crate::observe::alerts::Alerts;
 use crate::observe::hosts::{LOCAL, Observed};
 use crate::observe::journal::Journals;
-use crate::step::{Purpose, Reason, Restart, Stage, Step, Watch};
+use crate::step::{Action, Purpose, Reason, Restart, Stage, Step, Watch};
 use crate::system::outcome::{Failure, refuse};
 use crate::system::target::On;
 
@@ -114,10 +114,7 @@ impl<'a> InPlace<'a> {
             let is_remedy =
                 matches!(&chosen[..], [(_, only)] if sick.contains(&only.name.as_str()));
             let has_data = chosen.iter().any(|(group, _)| !group.volumes.is_empty());
-            if has_data && self.on == On::Hosts {
-                // An abandoned restore may have left a member with half of its data.
-                self.journals.must_be_finished()?;
-            }
+            self.must_be_fit_to_start(chosen.iter().map(|(group, _)| *group))?;
             if has_data && !sick.is_empty() && !is_remedy && !anyway {
                 refuse(vec![format!(
                     "{} is not healthy ({}): restart only the member that is stuck, or add `--anyway` to accept an outage",
@@ -149,6 +146,25 @@ impl<'a> InPlace<'a> {
         }
         stages.retain(|stage| !stage.is_empty());
         check(plan, self.on, self.cluster(&self.leaders), stages, anyway)
+    }
+
+    /// An unfinished or abandoned restore may have left a member with half of its data.
+    fn must_be_fit_to_start<'w>(
+        &self,
+        mut groups: impl Iterator<Item = &'w Workload>,
+    ) -> Result<(), Failure> {
+        match self.on == On::Hosts && groups.any(|group| !group.volumes.is_empty()) {
+            true => self.journals.must_be_finished(),
+            false => Ok(()),
+        }
+    }
+
+    /// The groups with a member on one of these hosts.
+    fn groups_on(&self, hosts: &[&HostState]) -> impl Iterator<Item = &Workload> {
+        let members = self.plan.members();
+        members
+            .filter(|(_, one)| hosts.iter().any(|host| host.name == one.host.as_str()))
+            .map(|(group, _)| group)
     }
 
     fn must_reach(&self, names: &[&Name]) -> Result<(), Failure> {
@@ -204,6 +220,9 @@ impl<'a> InPlace<'a> {
                     "{name} is a task that has no schedule on {on}"
                 )));
             };
+            if matches!(step.action, Action::Start(_)) {
+                self.must_be_fit_to_start([*workload].into_iter())?;
+            }
             stages.push(step.alone());
         }
         // An outage is what the operator asks for, so it is only announced.
@@ -253,6 +272,7 @@ impl<'a> InPlace<'a> {
         chosen: &[&HostState],
         updates: bool,
     ) -> Result<CheckedPlan, Failure> {
+        self.must_be_fit_to_start(self.groups_on(chosen))?;
         self.must_afford(chosen)?;
         self.check_hosts(self.maintenance(updates).reboots(chosen))
     }
@@ -263,6 +283,7 @@ impl<'a> InPlace<'a> {
     }
 
     pub(crate) fn end_maintenance(&self, host: &HostState) -> Result<CheckedPlan, Failure> {
+        self.must_be_fit_to_start(self.groups_on(&[host]))?;
         let mut others = self.hosts.iter().filter(|other| other.name != host.name);
         // A host that was replaced meanwhile gets its members from a rollout, which needs this one back first.
         let is_empty = |other: &HostState| {

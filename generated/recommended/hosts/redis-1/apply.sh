@@ -360,6 +360,9 @@ verify() {
     for mark in maintenance procedure; do
         [ ! -e "$state/$mark" ] || fail "a $mark on $host is unfinished: see \`cargo xtask status $cluster --on hosts\`"
     done
+    [ ! -s "$state/procedure-abandoned" ] ||
+        fail "a restore was abandoned, and members that start on $host may lose data: see \`cargo xtask status $cluster --on hosts\`." \
+            "If that names no restore, $host was down when it ended: delete $state/procedure-abandoned"
     refusals=''
     look
     if [ -n "$containers" ] && [ ! -e "$base/apply.sh" ] && [ ! -e "$state/first" ]; then

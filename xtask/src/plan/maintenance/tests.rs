@@ -3,7 +3,9 @@ use crate::backend::runtime;
 use crate::check as safety;
 use crate::fixture::template::assert_commands;
 use crate::observe::facts::HostFacts;
+use crate::observe::journal::{Journal, Journals};
 use crate::observe::reply::Replies;
+use crate::plan::in_place::InPlace;
 
 fn plan(on: On) -> Plan {
     crate::fixture::minimal().plans[on.name()].clone()
@@ -219,4 +221,33 @@ fn the_host_of_the_last_ready_instance_does_not_reboot() {
         refusal.contains("billing-2 on node-2 is the only member"),
         "{refusal}"
     );
+}
+
+#[test]
+fn no_host_starts_its_members_after_an_abandoned_restore() {
+    let plan = plan(On::Hosts);
+    let hosts = ["node-1", "node-2", "node-3"].map(|name| host(&plan, name, ""));
+    let mut cluster = InPlace {
+        plan: &plan,
+        on: On::Hosts,
+        runtime: runtime::of(On::Hosts, &plan),
+        hosts: hosts.into(),
+        silent: Vec::new(),
+        states: Ok(runtime::States::new()),
+        leaders: [].into(),
+        alerts: None,
+        journals: Journals::default(),
+        anyway: true,
+    };
+    let refusals = |cluster: &InPlace<'_>| {
+        let host = &cluster.hosts[0];
+        let plans = [
+            cluster.end_maintenance(host),
+            cluster.reboot(&[host], false),
+        ];
+        plans.map(|plan| format!("{:?}", plan.err()).contains("may lose data"))
+    };
+    assert_eq!(refusals(&cluster), [false, false]);
+    cluster.journals.abandoned.push(Journal::default());
+    assert_eq!(refusals(&cluster), [true, true]);
 }
