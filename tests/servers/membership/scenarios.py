@@ -107,6 +107,9 @@ class Scenarios:
         for member in self.store.running():
             if member.host != "3":
                 member.stop()
+                # Newer Consul servers have no raft.db: their log is in raft/wal.
+                for log in member.root.glob("consul/data/raft/raft.db"):
+                    log.rename(log.with_name("wal"))
         survivor = f"{self.name}-3"
         eventually("no quorum", lambda: (not self.store.ask(self.store.members[survivor], "has_quorum")[0], "it has one"))
         succeeded, said = self.store.recover(survivor)
