@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/client.sh
 . tests/rollout/client.sh
 
-scenarios=(new_hosts lint first_start refused six_changes second_run failures copied_by_rsync no_write_lost)
+scenarios=(new_hosts lint first_start refused check_beside_a_play six_changes second_run failures copied_by_rsync no_write_lost)
 program=shop-edited package=tests/shop
 programs() { get_programs shop shop-edited; }
 mapfile -t numbers < <(seq "${HOSTS:-3}")
@@ -45,9 +45,9 @@ without_failed_request() {
     if grep -vx 200 "$work/requests"; then fail "requests have failed"; fi
 }
 
-# play_fails TEXT
+# play_fails TEXT [ARGUMENT…]
 play_fails() {
-    if play >"$work/said" 2>&1; then fail "the playbook has succeeded"; fi
+    if play "${@:2}" >"$work/said" 2>&1; then fail "the playbook has succeeded"; fi
     grep -F -- "$1" "$work/said" || fail "the playbook does not say '$1': $(<"$work/said")"
 }
 
@@ -99,7 +99,19 @@ first_start() {
 refused() {
     describe ROUND=1 BROKEN=encryption
     play_fails "this changes the encryption of cache"
-    on node-1 test ! -e $home/migrate-web.sh || fail "a refused change has brought files"
+    describe BROKEN=
+    if [ "${#hosts[@]}" -gt 1 ]; then play_fails "rollout shop --without node-1" --limit '!node-1'; fi
+    for host in "${hosts[@]}"; do on "$host" test ! -e $home/migrate-web.sh || fail "a refused change has brought files to $host"; done
+}
+
+# The copy of the refused play stands for that of a play which is still running.
+check_beside_a_play() {
+    local copy
+    copy=$(on node-1 sh -c "ls -d $home.state/incoming.*")
+    on node-1 sh -c "mkdir $home.state/incoming.old && touch -d '2 days ago' $home.state/incoming.old"
+    play --check
+    on node-1 test -e "${copy%%$'\n'*}/apply.sh" || fail "--check has deleted the files of another play"
+    on node-1 test ! -e $home.state/incoming.old || fail "an old copy with secrets stays"
 }
 
 six_changes() {

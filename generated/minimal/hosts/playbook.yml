@@ -11,11 +11,20 @@
   any_errors_fatal: true
   check_mode: false
   tasks:
+    # Migrations and the checks of a store run on one host each, and would be skipped with it.
+    - name: Refuse to leave hosts out
+      vars:
+        absent: "{{ groups['all'] | difference(ansible_play_hosts_all) | sort }}"
+      ansible.builtin.fail:
+        msg: >-
+          Nothing was changed, because this playbook needs every host, and `--limit` leaves out {{ absent | join(', ') }}.
+          To deploy while hosts are down, run `cargo xtask rollout minimal --without {{ absent | join(' --without ') }}`.
+      when: absent | length > 0
     - name: Look for an earlier deployment
       ansible.builtin.stat:
         path: "/opt/lurus/minimal.state/applied"
       register: applied
-    # Each run has a folder of its own, so that two runs cannot mix their files.
+    # Each run has a folder of its own, so that two runs cannot mix their files. A younger one may belong to a run that is under way.
     - name: Copy the folder of the host
       vars:
         names: ""
@@ -26,9 +35,10 @@
         cmd: |
           set -eo pipefail
           install -d -m 700 /opt/lurus/minimal.state
-          rm -rf /opt/lurus/minimal.state/incoming.*
+          find /opt/lurus/minimal.state -maxdepth 1 -name 'incoming.*' -mtime +0 -exec rm -rf {} +
           cd "$(mktemp -d /opt/lurus/minimal.state/incoming.XXXXXX)"
           base64 -d | tar --no-same-owner -xzf -
+          touch .
           pwd
         executable: /bin/bash
         stdin: "{{ lookup('ansible.builtin.pipe', pack) }}"
@@ -38,7 +48,7 @@
     - name: Tell a first start from a change
       vars:
         deployed: "{{ ansible_play_hosts | map('extract', hostvars, ['applied', 'stat', 'exists']) | select | list }}"
-        is_first: "{{ deployed | length == 0 and ansible_play_hosts | length == groups['all'] | length }}"
+        is_first: "{{ deployed | length == 0 }}"
       ansible.builtin.set_fact:
         apply_sh: sh {{ incoming.stdout }}/apply.sh {{ '--first-start' if is_first else '' }}
         deployed_hosts: "{{ [] if is_first else groups['all'] }}"
