@@ -53,6 +53,10 @@ pub(super) struct Backend {
     pub(super) interval: Option<u64>,
     /// Whether only the master of these Redis servers may be used.
     pub(super) has_master: bool,
+    /// Whether its clients may wait for messages without sending any, so that `session_timeout` does not apply.
+    pub(super) has_subscribers: bool,
+    /// Whether its check is a service's readiness check, which says nothing about the requests that are running.
+    pub(super) is_service: bool,
     pub(super) servers: Vec<Server>,
     /// The other ports of Redis servers that serve both plaintext and TLS.
     pub(super) twin: Option<Twin>,
@@ -62,9 +66,11 @@ pub(super) fn backends(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Backen
     let balanced = haproxy.balanced.iter().map(|set| &set.value);
     balanced
         .filter_map(|balanced| {
-            let (group, port) = lowering.endpoint(&balanced.endpoint)?.group()?;
+            let endpoint = lowering.endpoint(&balanced.endpoint)?;
+            let ((group, port), protocol) = (endpoint.group()?, endpoint.protocol);
             let peers = lowering.peers(group, port).into_iter();
             let path = lowering.readiness(group, port).map(str::to_owned);
+            let path = path.filter(|_| !lowering.is_tls(group, port));
             Some(Backend {
                 name: balanced.proxy(),
                 bind: format!(
@@ -72,10 +78,12 @@ pub(super) fn backends(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Backen
                     Symbol::OwnBind,
                     Symbol::OwnPort(balanced.name.into())
                 ),
-                path: path.filter(|_| !lowering.is_tls(group, port)),
+                is_service: path.is_some(),
+                path,
                 host: lowering.probe_headers(group).remove("Host"),
                 interval: None,
                 has_master: false,
+                has_subscribers: matches!(protocol, "redis" | "nats"),
                 twin: None,
                 servers: peers
                     .map(|peer| Server {

@@ -1,9 +1,11 @@
 -- Makes new connections wait while it is not known where they belong: after a reload, and during a planned switchover.
--- Also carries the servers' health over a reload, and keeps a primary whose check is only slow.
+-- Also carries the servers' health over a reload, and keeps a primary whose check is only slow, and closes the sessions of services.
 
 local HEALTH_FILE = "/tmp/haproxy.health"
 -- In seconds: how long a new process may take to find the primary, and how long a primary's checks may time out.
 local WARM_UP, PATIENCE = 4, 30
+-- In seconds: how long an unready instance of a service keeps its sessions while another one is ready.
+local STRAGGLING = 10
 
 local held_until = 0
 local started = os.time()
@@ -69,7 +71,8 @@ local function member_of(backend, name)
     return backend .. "/" .. name:gsub("%-tls$", "")
 end
 
--- By member, the name of its line that is up, or "-". HAProxy's own state file would also bring back former ports.
+-- By member, the name of its line that is up; "-" if it is down, or "?" if it keeps its sessions all the same.
+-- HAProxy's own state file would also bring back former ports.
 local function read_health()
     local health, file = {}, io.open(HEALTH_FILE)
     if file then
@@ -94,7 +97,7 @@ end
 local function restore_health(servers)
     local health = read_health()
     for _, one in ipairs(servers) do
-        if health[one.member] == "-" then
+        if health[one.member] == "-" or health[one.member] == "?" then
             one.server:check_force_down()
         elseif health[one.member] == one.name then
             one.server:check_force_up()
@@ -127,15 +130,22 @@ local function review_primary(one, has_successor)
     end
 end
 
+-- Instances that share a store become unready together, and still serve what needs no store. Closing their sessions helps only if the
+-- instance is gone, or if another one stays ready.
+local function keeps_sessions(one, has_ready_peer)
+    one.straggles_since = has_ready_peer and (one.straggles_since or now()) or nil
+    return not one.check:find("L4") and now() < (one.straggles_since or math.huge) + STRAGGLING
+end
+
 local function follow_checks(servers)
     local health, passes = {}, {}
     for _, one in ipairs(servers) do
         local stats = one.server:get_stats()
-        one.is_up, one.check = stats.status:find("^UP"), stats.check_status or ""
+        one.is_up, one.is_down, one.check = stats.status:find("^UP"), stats.status:find("^DOWN"), stats.check_status or ""
         if one.is_up then
             health[one.member] = one.name
             passes[one.backend] = passes[one.backend] or one.check:find("L7OK")
-        elseif stats.status:find("^DOWN") then
+        elseif one.is_down then
             health[one.member] = health[one.member] or "-"
         end
     end
@@ -143,6 +153,12 @@ local function follow_checks(servers)
     for _, one in ipairs(servers) do
         if one.is_up and one.has_role then
             review_primary(one, passes[one.backend])
+        elseif not (one.is_service and one.is_down) then
+            one.straggles_since = nil
+        elseif keeps_sessions(one, passes[one.backend]) then
+            health[one.member] = "?"
+        else
+            one.server:shut_sess()
         end
         has_changed = has_changed or saved[one.member] ~= health[one.member]
     end
@@ -155,8 +171,10 @@ core.register_task(function()
     local servers = {}
     for backend, proxy in pairs(core.backends) do
         local has_role = backend == "postgres_rw" or backend:find("^redis%-[^.]*$")
+        local is_service = backend:find("%.") and core.backends[backend .. ":any"]
         for name, server in pairs(proxy.servers) do
-            table.insert(servers, { backend = backend, name = name, member = member_of(backend, name), server = server, has_role = has_role })
+            local member = member_of(backend, name)
+            table.insert(servers, { backend = backend, name = name, member = member, server = server, has_role = has_role, is_service = is_service })
         end
     end
     restore_health(servers)

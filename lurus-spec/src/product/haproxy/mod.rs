@@ -118,7 +118,7 @@ pub struct HaProxy {
     )]
     read_connections: Option<Setting<u32>>,
     /// How long a session may be idle in both directions before it is closed, in seconds. A running query counts as
-    /// idle.
+    /// idle. Sessions with Redis and NATS may be idle for 24 days, because subscribers send nothing.
     #[option(default_value = "30m", cost = "reload")]
     session_timeout: Option<Setting<Duration>>,
 }

@@ -85,6 +85,7 @@ pub(super) fn backends(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Backen
             // It stays healthy during an election.
             path: Some("/healthz?js-enabled-only=true".to_owned()),
             interval: Some(INTERVAL),
+            has_subscribers: true,
             servers: servers.collect(),
             ..Backend::default()
         })

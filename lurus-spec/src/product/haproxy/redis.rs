@@ -78,6 +78,8 @@ pub(super) fn backends(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Backen
             interval: None,
             // A single server says nothing to who has no password, and need not.
             has_master: clients.reach == Reach::Role,
+            has_subscribers: true,
+            is_service: false,
             servers: servers(port),
             twin: twin.map(|port| Twin {
                 is_tls: lowering.is_tls(group, port),
