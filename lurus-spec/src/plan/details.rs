@@ -244,6 +244,8 @@ pub struct WorkloadDetails {
     pub secret_files: Vec<&'static str>,
     /// `NAME.log`, which is rotated to `NAME-….log`. Each line has its time in ISO 8601 and UTC.
     pub(crate) access_log: Option<String>,
+    /// Kernel settings for the machines of the target `hosts` only. A member's [`kernel`](super::Workload::kernel) overrides them.
+    pub(crate) host_kernel: Vec<super::KernelSetting>,
     pub(crate) past_server: Option<PastServer>,
     pub(crate) removal_guard: Option<RemovalGuard>,
     pub(crate) derived: Vec<Derived>,

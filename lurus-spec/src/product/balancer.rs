@@ -43,6 +43,40 @@ pub(in crate::product) fn destinations<'r>(
     destinations
 }
 
+/// `/api` for a route `/api/`, which takes that path too, unless one of these routes has it.
+pub(in crate::product) fn bare_path<'r, 'o>(
+    route: &'r Route,
+    mut routes: impl Iterator<Item = &'o Route>,
+) -> Option<&'r str> {
+    let bare = route.path.as_str().strip_suffix('/')?;
+    let is_free = !routes.any(|other| other.path.as_str() == bare);
+    (is_free && !bare.is_empty() && !route.is_grpc()).then_some(bare)
+}
+
+/// Whether an instance of a balancer sends the requests for an endpoint to another host.
+pub(in crate::product) fn leaves_host(
+    lowering: &Lowering<'_>,
+    balancer: &Name,
+    endpoint: &EndpointRef,
+) -> bool {
+    lowering.entry(endpoint).is_some_and(|(group, _)| {
+        let mut servers = lowering.members(group).iter();
+        servers.any(|server| {
+            let mut instances = lowering.members(balancer).iter();
+            instances.any(|instance| instance.host != server.host)
+        })
+    })
+}
+
+/// Ends a connection 25 s after it sent something to a lost host. Keepalive does not cover that.
+pub(in crate::product) fn retransmissions() -> KernelSetting {
+    KernelSetting {
+        key: "net.ipv4.tcp_retries2",
+        value: "6".to_owned(),
+        why: "A request that the edge sends to a lost host fails after 25 s instead of 15 minutes. This applies to all TCP connections of this host.",
+    }
+}
+
 /// The endpoints to which a sticky route leads.
 pub(in crate::product) fn sticky<'r>(
     routes: impl Iterator<Item = &'r Route>,

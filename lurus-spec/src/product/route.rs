@@ -88,6 +88,7 @@ pub struct VirtualHost {
 }
 
 /// Sends requests whose path begins with `path` to an endpoint. If several routes match, the longest path gets the request.
+/// A route `/api/` also takes `/api`.
 /// A route to a port named `grpc` forwards gRPC: `Route::new("/shop.Orders/", api.port("grpc"))`.
 #[derive(Clone, Debug)]
 pub struct Route {

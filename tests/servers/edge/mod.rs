@@ -1,10 +1,12 @@
 //! The generated Nginx and Caddy as the edge, with real requests: behind proxies, sticky sessions, gRPC, redirects and headers.
 
+mod connections;
 mod directives;
 mod framework;
 mod network;
 mod options;
 mod outages;
+mod paths;
 mod under_load;
 
 use std::collections::BTreeSet;

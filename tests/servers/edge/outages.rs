@@ -188,10 +188,7 @@ fn behind_both_proxies_unready_instances_serve_only_if_all_are_unready() {
     make_unready(&network, &[2]);
     eventually(|| shell(&edge, "sh /tmp/nginx.sh ejected") == "caddy-2:web");
     make_unready(&network, &[1, 3]);
-    for host in ["10.0.1.11", "10.0.1.13"] {
-        network.wait_for("000", CLIENT, host, &["http://caddy:8080/"]);
-    }
-    network.wait_for("https", CLIENT, EDGE, &[HTTPS]);
+    eventually(|| shell(&edge, "sh /tmp/nginx.sh ejected").is_empty());
     // The workers of the last reload end.
     sleep(Duration::from_secs(2));
     assert_serves(&network);

@@ -95,12 +95,18 @@ pub(super) struct Redirection {
 /// A route.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Handler {
-    pub(super) path: String,
+    /// Its path with a `*`, or the name of a matcher for `paths`.
+    pub(super) matcher: String,
+    /// Empty if `matcher` is a path.
+    pub(super) paths: String,
     /// `address:port` of each server, joined by spaces.
     pub(super) servers: String,
     /// How many these are.
     pub(super) count: usize,
     pub(super) is_checked_through: bool,
+    /// Whether the edge checks it, and this host has no other instance to choose.
+    pub(super) is_only_server: bool,
+    pub(super) leaves_host: bool,
     pub(super) counts_failures: bool,
     /// The errors after which a request goes to any server, as an expression; empty if only the edge can do better.
     pub(super) unsent: &'static str,
@@ -153,11 +159,11 @@ pub(super) fn lower(caddy: &Caddy, lowering: &Lowering<'_>) -> Vec<Workload> {
         mount: checked(KEPT),
         size: Size::mib(64),
     });
-    // A reload closes Nginx's idle connections, which fails a POST that is just being sent. With another script than that of 0.5.0,
+    // A reload closes Nginx's idle connections, which fails a POST that is just being sent. With another script than that of 0.6.0,
     // the upgrade drains and restarts these instances instead.
     let mut start = include_str!("start.sh").to_owned();
     if is_behind_nginx(caddy, lowering) && meta.hosts().len() > 1 {
-        start += "# Nginx drains this instance before it restarts.\n";
+        start += "# Nginx drains this instance before it restarts, so that no request fails.\n";
     }
     vec![Workload {
         user: Some(USER.to_owned()),
@@ -247,10 +253,8 @@ fn configuration(caddy: &Caddy, lowering: &Lowering<'_>) -> Configuration {
         to: set.value.to.value.to_string(),
     });
     let default_name = caddy.domains.first().map(|set| set.value.to_string());
-    let routes: Vec<Handler> = routes
-        .into_iter()
-        .map(|route| handler(caddy, route, lowering))
-        .collect();
+    let denied = lowering.denied_paths(&caddy.site(caddy.domains.first()));
+    let routes = handlers(caddy, &routes, &denied, lowering);
     let counts: BTreeSet<usize> = routes.iter().map(|route| route.count).collect();
     let is_recent = is_since(&lowering.image(&caddy.meta), &CLOSES_LATER);
     Configuration {
@@ -270,7 +274,7 @@ fn configuration(caddy: &Caddy, lowering: &Lowering<'_>) -> Configuration {
         proxy_protocol: access.proxy_protocol,
         default_name: default_name.unwrap_or_default(),
         redirects: redirects.collect(),
-        denied: DeniedPath::pattern(&lowering.denied_paths(&caddy.site(caddy.domains.first()))),
+        denied: DeniedPath::pattern(&denied),
         admin: ADMIN,
         bind: Symbol::OwnBind.token(),
         sites: sites(caddy, lowering),
@@ -343,6 +347,39 @@ fn public_bind(caddy: &Caddy, lowering: &Lowering<'_>) -> String {
     }
 }
 
+fn handlers(
+    caddy: &Caddy,
+    routes: &[&Route],
+    denied: &[DeniedPath],
+    lowering: &Lowering<'_>,
+) -> Vec<Handler> {
+    let bare = |route| {
+        balancer::bare_path(route, caddy.routes())
+            .filter(|_| !denied.iter().any(|path| path.matches(route.path.as_str())))
+    };
+    let has_bare_paths = routes.iter().any(|route| bare(route).is_some());
+    let handlers = routes.iter().enumerate().map(|(at, route)| {
+        let mut handler = handler(caddy, route, lowering);
+        // Caddy moves matchers of one path before those of two, so all get two.
+        if has_bare_paths {
+            let second = bare(route).unwrap_or(route.path.as_str());
+            handler.paths = format!("{} {second}", handler.matcher);
+            handler.matcher = format!("@route-{}", at + 1);
+        }
+        handler
+    });
+    handlers.collect()
+}
+
+/// Whether the requests of a route go to other hosts.
+pub(super) fn leaves_host(caddy: &Caddy, route: &Route, lowering: &Lowering<'_>) -> bool {
+    let name = &caddy.meta.name.value;
+    !matches!(
+        lowering.reached(name, &route.to),
+        Some(Reached::Beside { .. })
+    ) && balancer::leaves_host(lowering, name, &route.to)
+}
+
 fn handler(caddy: &Caddy, route: &Route, lowering: &Lowering<'_>) -> Handler {
     let name = &caddy.meta.name.value;
     let reached = lowering.reached(name, &route.to);
@@ -381,9 +418,10 @@ fn handler(caddy: &Caddy, route: &Route, lowering: &Lowering<'_>) -> Handler {
     // Only a closed connection tells the edge to try another host, and a second failure here would be a response.
     let edge_retries = is_behind_nginx && is_local && lowering.members(name).len() > 1;
     let can_retry = count > 1 && is_since(&lowering.image(&caddy.meta), &KEEPS_BODIES);
-    let unsent = if is_checked_through {
-        r#"{err.status_code} == 503 && {header.X-None-Ready} == "1""#
-    } else if edge_retries {
+    let unsent = if is_checked_through && count > 1 {
+        // The edge's check, which has no X-Forwarded-For, has to fail.
+        r#"{err.status_code} == 503 && ({header.X-Readiness-Check} != "1" || {header.X-Forwarded-For} != "")"#
+    } else if is_checked_through || edge_retries {
         ""
     } else if can_retry {
         r#"{err.status_code} == 503 || {err.message}.startsWith("dial ")"#
@@ -394,6 +432,8 @@ fn handler(caddy: &Caddy, route: &Route, lowering: &Lowering<'_>) -> Handler {
     Handler {
         count,
         is_checked_through,
+        is_only_server: is_checked_through && count == 1,
+        leaves_host: leaves_host(caddy, route, lowering),
         counts_failures: count > 1 && !avoids_dead_servers,
         unsent,
         // Concurrent requests share the turns, so one request may get the same server again.
@@ -401,7 +441,8 @@ fn handler(caddy: &Caddy, route: &Route, lowering: &Lowering<'_>) -> Handler {
         health_headers: headers
             .map(|(name, value)| format!("{name} {value}"))
             .collect(),
-        path: route.path.to_string(),
+        matcher: format!("{}*", route.path),
+        paths: String::new(),
         servers,
         health: health.unwrap_or_default().to_owned(),
         timeout: time(caddy.patience(route).value),

@@ -296,7 +296,7 @@ impl Component for Caddy {
         lower::lower(self, lowering)
     }
 
-    fn lower_details(&self, _lowering: &Lowering<'_>, details: &mut Details) {
+    fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
         let [_, (https, _)] = OPEN;
         let sites = self
             .domains
@@ -305,6 +305,12 @@ impl Component for Caddy {
         let details = details.workload_mut(&self.meta.name.value);
         details.access_log = Some(lower::access_log(self));
         details.sites = sites.collect();
+        if self
+            .routes()
+            .any(|route| lower::leaves_host(self, route, lowering))
+        {
+            details.host_kernel = vec![balancer::retransmissions()];
+        }
         details.needs_proxy_protocol = self.access().proxy_protocol;
     }
 

@@ -73,7 +73,7 @@ fn the_longest_path_comes_first() {
     let cluster = whole(caddy);
     let text = file(&cluster, "hosts/node-1/config/caddy-1/caddy/Caddyfile");
     let at = |handler: &str| text.find(handler).unwrap();
-    assert!(at("handle /v1/* {") < at("handle /* {"));
+    assert!(at("@route-1 path /v1/* /v1\n") < at("@route-2 path /* /\n"));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! An author's directives beside the generated ones: how they are merged, and the rules about them.
 
 pub(super) mod inheritance;
-mod location;
+pub(super) mod location;
 pub(super) mod repeats;
 pub(super) mod routing;
 

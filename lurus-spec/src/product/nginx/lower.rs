@@ -16,7 +16,8 @@ use crate::product::nginx::access::Proxies;
 use crate::product::nginx::directives::inheritance::Block;
 use crate::product::nginx::draining::is_checked_through;
 use crate::product::nginx::{
-    EXPORTER_MEMORY, HTTP, HTTPS, METRICS, Nginx, Route, STATUS, VirtualHost, acme, headers,
+    EXPORTER_MEMORY, HTTP, HTTPS, METRICS, Nginx, Route, STATUS, VirtualHost, acme, bare_path,
+    directives, headers,
 };
 use crate::template;
 use crate::words::Words;
@@ -39,8 +40,8 @@ pub(super) struct Configuration {
     /// Its path. Empty if it is off.
     pub(super) access_log: String,
     pub(super) logs_errors_only: bool,
-    /// The upstreams of the services that are checked through a proxy.
-    pub(super) checked_through: Vec<String>,
+    /// The directives that turn on TCP keepalive towards the services.
+    pub(super) keepalive: Vec<&'static str>,
     pub(super) http_port: String,
     pub(super) https_port: String,
     /// The port in the URL to which plain HTTP is redirected, such as `:8443`. Empty for port 443.
@@ -140,6 +141,8 @@ pub(super) struct Host {
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Location {
     pub(super) path: String,
+    /// Its path without the final slash, if it takes that too.
+    pub(super) bare: Option<String>,
     pub(super) upstream: String,
     pub(super) timeout: String,
     pub(super) streaming: bool,
@@ -342,12 +345,8 @@ fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
     let floating = lowering.floating(name);
     let bind = Symbol::OwnBind.token();
     let https = nginx.https_port_or_default().value.get();
-    let (upstreams, checked_through) = upstreams(nginx, lowering);
     let proxies = Proxies::of(nginx, lowering);
     let mut generated = headers::of_edge(&proxies);
-    if !checked_through.is_empty() {
-        generated.push("proxy_set_header X-None-Ready $none_ready;".to_owned());
-    }
     generated.push(format!(
         "limit_conn clients {};",
         nginx.most_client_requests()
@@ -365,7 +364,7 @@ fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
             _ => nginx.access_log_path(),
         },
         logs_errors_only: nginx.log_errors_only.is_some(),
-        checked_through,
+        keepalive: keepalive(nginx),
         proxies,
         default_certificate: first.certificate.clone(),
         default_key: first.key.clone(),
@@ -400,14 +399,23 @@ fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
         max_body: size(nginx.largest_body().0),
         tries: nginx.tries_or_default().value,
         scrapers: scrapers(nginx, lowering),
-        upstreams,
+        upstreams: upstreams(nginx, lowering),
         hosts,
     }
 }
 
-/// All upstreams, and the names of those whose service is checked through a proxy.
-fn upstreams(nginx: &Nginx, lowering: &Lowering<'_>) -> (Vec<Upstream>, Vec<String>) {
-    let (mut all, mut checked_through) = (Vec::new(), Vec::new());
+/// Nginx refuses a directive that the author has in the same block.
+fn keepalive(nginx: &Nginx) -> Vec<&'static str> {
+    let own = directives::statements(&nginx.directives);
+    let grpc = nginx.routes().any(Route::is_grpc);
+    let mut names = vec!["proxy_socket_keepalive"];
+    names.extend(grpc.then_some("grpc_socket_keepalive"));
+    names.retain(|name| own.iter().all(|statement| statement.name() != *name));
+    names
+}
+
+fn upstreams(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Upstream> {
+    let mut all = Vec::new();
     for endpoint in destinations(nginx.routes()).into_keys() {
         // A client has to reach the same proxy before that can pick the same instance on its host.
         let further = lowering.declaration(&endpoint.component);
@@ -430,7 +438,6 @@ fn upstreams(nginx: &Nginx, lowering: &Lowering<'_>) -> (Vec<Upstream>, Vec<Stri
         }
         for (name, sticky, service) in parts {
             let service = service.filter(|service| is_checked_through(endpoint, service, lowering));
-            checked_through.extend(service.map(|_| name.clone()));
             let servers = servers(endpoint, lowering, |member| match service {
                 Some(service) => format!("{member}:{} {member}", service.component),
                 None => member.to_owned(),
@@ -456,7 +463,7 @@ fn upstreams(nginx: &Nginx, lowering: &Lowering<'_>) -> (Vec<Upstream>, Vec<Stri
             ..Upstream::default()
         });
     }
-    (all, checked_through)
+    all
 }
 
 fn asset_upstream(endpoint: &EndpointRef) -> String {
@@ -545,9 +552,17 @@ fn choice(endpoint: &EndpointRef, lowering: &Lowering<'_>) -> Option<Choice> {
     }
     let mut ways: Vec<_> = lowering.endpoint(endpoint)?.hands_on.iter().collect();
     ways.sort_by_key(|way| std::cmp::Reverse(way.path.len()));
-    let chosen = ways.into_iter().map(|way| Chosen {
+    let pattern = |path: &str| {
+        let bare = path.strip_suffix('/').filter(|bare| !bare.is_empty());
+        let pattern = match bare.filter(|bare| ways.iter().all(|way| way.path != *bare)) {
+            Some(bare) => format!("{bare}(?:/|$)"),
+            None => path.to_owned(),
+        };
         // The dot is the only character of a path with a special meaning in a regular expression.
-        pattern: way.path.replace('.', r"\."),
+        pattern.replace('.', r"\.")
+    };
+    let chosen = ways.iter().map(|way| Chosen {
+        pattern: pattern(&way.path),
         upstream: upstream_of(endpoint, &way.to),
     });
     Some(Choice {
@@ -576,7 +591,8 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, http: &Block, lowering: &Lowe
         false => [Content::CHAIN, Content::KEY],
     };
     let proxies = Proxies::of(nginx, lowering);
-    let denied = lowering.denied_paths(&host.site());
+    let mut denied = lowering.denied_paths(&host.site());
+    denied.extend(bare_path::denied(host, &denied, lowering));
     let server = http.inner(
         nginx,
         &headers::of_host(nginx, host),
@@ -592,6 +608,7 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, http: &Block, lowering: &Lowe
     let location = |route: &Route| Location {
         directives: directives(route),
         path: route.path.to_string(),
+        bare: bare_path::of(host, route).map(str::to_owned),
         upstream: match choice(&route.to, lowering) {
             _ if route.assets => asset_upstream(&route.to),
             Some(choice) => format!("${}", choice.variable),

@@ -6,6 +6,7 @@
 
 mod access;
 mod acme;
+mod bare_path;
 mod check;
 mod directives;
 mod dns;

@@ -1,8 +1,10 @@
 //! The sites of an edge, and how to tell that the servers behind them answer.
 
 use crate::component::Lowering;
-use crate::plan::{Body, ClientProbe, ConfigFile, Cost, Text, WorkloadDetails, checked};
-use crate::product::balancer::destinations;
+use crate::plan::{
+    Body, ClientProbe, ConfigFile, Cost, KernelSetting, Text, WorkloadDetails, checked,
+};
+use crate::product::balancer::{destinations, leaves_host, retransmissions};
 use crate::product::nginx::access::Proxies;
 use crate::product::nginx::sizes::ON_DISK;
 use crate::product::nginx::{HTTPS, Nginx, VirtualHost, directives, draining};
@@ -10,6 +12,11 @@ use crate::product::nginx::{HTTPS, Nginx, VirtualHost, directives, draining};
 pub(super) fn describe(nginx: &Nginx, lowering: &Lowering<'_>, details: &mut WorkloadDetails) {
     details.summary = Some(draining::summary());
     details.access_log = Some(nginx.access_log_path());
+    let mut endpoints = destinations(nginx.routes()).into_keys();
+    if endpoints.any(|to| leaves_host(lowering, &nginx.meta.name.value, to)) {
+        details.host_kernel = Vec::from(keepalive_timers());
+        details.host_kernel.push(retransmissions());
+    }
     details.derived = nginx.derived(&lowering.site);
     if nginx.buffer_on_disk.is_some() {
         details.container.disk_scratch = Some(checked(ON_DISK));
@@ -35,6 +42,20 @@ pub(super) fn describe(nginx: &Nginx, lowering: &Lowering<'_>, details: &mut Wor
             }
         }
     }
+}
+
+/// Nginx has no timers of its own for its connections to servers.
+fn keepalive_timers() -> [KernelSetting; 3] {
+    [
+        ("net.ipv4.tcp_keepalive_intvl", "5", "The seconds between two TCP keepalive probes."),
+        ("net.ipv4.tcp_keepalive_probes", "3", "How many of them may go unanswered."),
+        (
+            "net.ipv4.tcp_keepalive_time",
+            "10",
+            "With these three timers, Nginx ends a stream from a lost host after 25 s. They apply to all programs of this host that use keepalive.",
+        ),
+    ]
+    .map(|(key, value, why)| KernelSetting { key, value: value.to_owned(), why })
 }
 
 /// The path with which a site is probed, and a regular expression for the statuses that pass.

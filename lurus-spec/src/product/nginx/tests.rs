@@ -35,7 +35,7 @@ fn the_template_reads_what_it_is_given() {
         addresses: vec![String::new()],
         scrapers: vec![String::new()],
         acme: vec![String::new()],
-        checked_through: vec![String::new()],
+        keepalive: vec![""],
         proxies: Proxies {
             networks: vec![String::new()],
             protocol: false,
@@ -321,7 +321,7 @@ fn a_service_that_fails_takes_no_server_from_another() {
     let name = "hosts/node-1/config/nginx-1/nginx/nginx.conf";
     let text = file(&behind_caddy(["/", "/v1.0/"]), name);
     let chosen = r"map $uri $to_my_caddy_http {
-        ~*^/v1\.0/ my-caddy.http.service-18101.http;
+        ~*^/v1\.0(?:/|$) my-caddy.http.service-18101.http;
         ~*^/ my-caddy.http.service-18100.http;
         default my-caddy.http;
     }";

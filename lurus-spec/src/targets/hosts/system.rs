@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::file_tree::{File, FileTree, Impact, header};
 use crate::literal::HostName;
-use crate::plan::{KernelSetting, Member, Plan, Symbol, Workload};
+use crate::plan::{KernelSetting, Member, Plan, Symbol, Workload, ir};
 use crate::targets::hosts::machine::{Machine, Machines};
 use crate::targets::hosts::time_servers::TimeServers;
 use crate::targets::hosts::{Hosts, baseline, differences, inside, journal, names, rollout, task};
@@ -16,7 +16,7 @@ use crate::yaml::{Node, document, map, seq};
 
 /// The function that gives the files of a host's system, once for each host.
 pub(super) fn trees(
-    plan: &Plan,
+    plan: &ir::Plan,
     time_servers: &TimeServers<'_>,
     fill: &dyn Fn(&Member, &Symbol) -> String,
 ) -> impl FnMut(&HostName, &Machine<'_>) -> FileTree {
@@ -52,11 +52,18 @@ pub(super) fn trees(
 /// Settings of a kernel, with the members that need each.
 type Wanted = BTreeMap<KernelSetting, BTreeSet<String>>;
 
+/// Adds a setting, unless its key has another value already.
+fn want_by_default(wanted: &mut Wanted, setting: KernelSetting, reader: &str) {
+    let is_other = |other: &KernelSetting| other.key == setting.key && other.value != setting.value;
+    if !wanted.keys().any(is_other) {
+        wanted.entry(setting).or_default().insert(reader.to_owned());
+    }
+}
+
 /// The file with the settings of a host's kernel: those of every host, and those that its members need.
 fn settings(plan: &Plan, mut wanted: Wanted) -> File {
     for setting in baseline::kernel() {
-        let readers = wanted.entry(setting).or_default();
-        readers.insert("the host itself".to_owned());
+        want_by_default(&mut wanted, setting, "the host itself");
     }
     let mut text = format!("# {}\n", header(&plan.cluster));
     for KernelSetting { key, value, why } in wanted.keys() {
@@ -132,7 +139,7 @@ pub(super) fn inventory(plan: &Plan, machines: &Machines<'_>, names: &str) -> Fi
 const LOW_PORTS: &str = "net.ipv4.ip_unprivileged_port_start";
 
 /// The settings that members need of their hosts' kernels.
-fn wanted(plan: &Plan) -> BTreeMap<&HostName, Wanted> {
+fn wanted(plan: &ir::Plan) -> BTreeMap<&HostName, Wanted> {
     let mut hosts: BTreeMap<_, Wanted> = BTreeMap::new();
     for (workload, member) in plan.members() {
         let own = workload.kernel.iter().cloned();
@@ -140,6 +147,15 @@ fn wanted(plan: &Plan) -> BTreeMap<&HostName, Wanted> {
             let wanted = hosts.entry(&member.host).or_default();
             let members = wanted.entry(setting).or_default();
             members.insert(member.name.to_string());
+        }
+    }
+    for (workload, member) in plan.members() {
+        for setting in &plan.details.workload(&workload.name).host_kernel {
+            want_by_default(
+                hosts.entry(&member.host).or_default(),
+                setting.clone(),
+                member.name.as_str(),
+            );
         }
     }
     hosts.values_mut().for_each(with_lowest_port);

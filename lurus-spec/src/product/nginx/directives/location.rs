@@ -5,16 +5,21 @@ use crate::product::nginx::lower::upstream;
 use crate::product::statement::Statement;
 
 /// A `location` that clients can request.
-pub(super) struct Location<'a> {
+pub(in crate::product::nginx) struct Location<'a> {
     /// `=`, `^~`, `~` or `~*`; empty for a plain prefix.
     pub(super) modifier: &'a str,
     /// A path, or a regular expression.
-    pub(super) path: &'a str,
+    pub(in crate::product::nginx) path: &'a str,
     children: Vec<Statement<'a>>,
 }
 
 impl<'a> Location<'a> {
     pub(super) fn of(statement: &Statement<'a>) -> Option<Self> {
+        Self::any(statement).filter(|own| !own.path.starts_with('@') && !own.has("internal"))
+    }
+
+    /// Also one that only Nginx itself can request.
+    pub(in crate::product::nginx) fn any(statement: &Statement<'a>) -> Option<Self> {
         let (modifier, path) = match statement.words[..] {
             ["location", modifier, path] => (modifier, path),
             ["location", both] => ["=", "~*", "~", ""]
@@ -22,19 +27,18 @@ impl<'a> Location<'a> {
                 .find_map(|modifier| Some((modifier, both.strip_prefix(modifier)?)))?,
             _ => return None,
         };
-        let location = Self {
+        Some(Self {
             modifier,
             path,
             children: statement.children(),
-        };
-        (!path.starts_with('@') && !location.has("internal")).then_some(location)
+        })
     }
 
     fn has(&self, name: &str) -> bool {
         self.children.iter().any(|child| child.name() == name)
     }
 
-    pub(super) fn is_pattern(&self) -> bool {
+    pub(in crate::product::nginx) fn is_pattern(&self) -> bool {
         self.modifier.starts_with('~')
     }
 

@@ -1,0 +1,48 @@
+//! A route `/api/` also takes `/api`, its bare path. Nginx would otherwise redirect that itself.
+//!
+//! Such a request is routed as `/api/`, so that every denial and access rule for that applies, and gets its own path back last.
+
+use super::VirtualHost;
+use super::directives::location::Location;
+use super::directives::statements;
+use crate::component::Lowering;
+use crate::plan::DeniedPath;
+use crate::product::balancer;
+use crate::product::nginx::Route;
+use crate::product::statement::Statement;
+
+/// `None` also if a `location` of the author's has that path, or if an internal redirect could reach what clients must not.
+pub(super) fn of<'r>(host: &VirtualHost, route: &'r Route) -> Option<&'r str> {
+    let bare = balancer::bare_path(route, host.routes.iter())?;
+    let is_internal = |statement: &Statement<'_>| {
+        let mut all = statement.flattened().into_iter();
+        all.any(|one| one.name() == "internal")
+    };
+    let interferes = |statement: &Statement<'_>| {
+        Location::any(statement).is_some_and(|own| {
+            own.path == bare
+                || (own.is_pattern() || own.path == route.path.as_str()) && is_internal(statement)
+        })
+    };
+    let is_taken = statements(&host.directives).iter().any(interferes)
+        || statements(&route.directives).iter().any(is_internal);
+    (!is_taken).then_some(bare)
+}
+
+/// The bare paths of denied routes of a proxy behind this site, which would pass them on.
+pub(super) fn denied(
+    host: &VirtualHost,
+    denied: &[DeniedPath],
+    lowering: &Lowering<'_>,
+) -> Vec<DeniedPath> {
+    let proxies = balancer::destinations(host.routes.iter()).into_keys();
+    let ways = proxies
+        .filter_map(|to| lowering.endpoint(to))
+        .flat_map(|found| &found.hands_on);
+    let is_denied = |path: &str| denied.iter().any(|one| one.matches(path));
+    ways.filter(|way| is_denied(&way.path))
+        .filter_map(|way| way.path.strip_suffix('/'))
+        .filter(|bare| !bare.is_empty() && !is_denied(bare))
+        .map(|bare| DeniedPath::Exact(bare.to_owned()))
+        .collect()
+}
