@@ -50,7 +50,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: node-1
-      lurus.config: "f235423e94a79052"
+      lurus.config: "8630c67d7260abbf"
   caddy-2:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -100,7 +100,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: node-2
-      lurus.config: "4d497049ffd5b249"
+      lurus.config: "90ebabc61a4c57ba"
   caddy-3:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -150,7 +150,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: node-3
-      lurus.config: "fef4dfc6d5433243"
+      lurus.config: "f2ccf61cec95be38"
   nginx-1:
     image: "nginx:1.30.8-alpine"
     user: "101:101"
@@ -210,7 +210,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: node-1
-      lurus.config: "a6cfde9869ce7353"
+      lurus.config: "b177e6a5f56ba5e1"
   nginx-2:
     image: "nginx:1.30.8-alpine"
     user: "101:101"
@@ -270,7 +270,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: node-2
-      lurus.config: "a6cfde9869ce7353"
+      lurus.config: "b177e6a5f56ba5e1"
   nginx-3:
     image: "nginx:1.30.8-alpine"
     user: "101:101"
@@ -330,7 +330,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: node-3
-      lurus.config: "a6cfde9869ce7353"
+      lurus.config: "b177e6a5f56ba5e1"
   nginx-exporter-1:
     image: "nginx/nginx-prometheus-exporter:1.5.3"
     command:

@@ -324,7 +324,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: node-1
-      lurus.config: "7f5555b0490aefe4"
+      lurus.config: "9b12400dcc053185"
   nats-proxy-2:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -378,7 +378,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: node-2
-      lurus.config: "7f5555b0490aefe4"
+      lurus.config: "9b12400dcc053185"
   nats-proxy-3:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -432,7 +432,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: node-3
-      lurus.config: "7f5555b0490aefe4"
+      lurus.config: "9b12400dcc053185"
   nats-streams:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"

@@ -219,7 +219,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-1
-      lurus.config: "0a274fefad7a86c8"
+      lurus.config: "72fb4c8f51002c79"
   haproxy-2:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -276,7 +276,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-2
-      lurus.config: "0a274fefad7a86c8"
+      lurus.config: "72fb4c8f51002c79"
   haproxy-3:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -333,7 +333,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-3
-      lurus.config: "0a274fefad7a86c8"
+      lurus.config: "72fb4c8f51002c79"
   pg-1:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:

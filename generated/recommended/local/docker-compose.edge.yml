@@ -50,7 +50,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: app-1
-      lurus.config: "17f94b42c02d624d"
+      lurus.config: "f9c9d8e868c7d797"
   caddy-2:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -100,7 +100,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: app-2
-      lurus.config: "34c304dffc2708b7"
+      lurus.config: "99462aaf0749e937"
   caddy-3:
     image: "caddy:2.11.9-alpine"
     user: "1000:1000"
@@ -150,7 +150,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: app-3
-      lurus.config: "fc2ae4507a6903dc"
+      lurus.config: "2a9617c1ed8e8d8b"
   nginx-1:
     image: "nginx:1.30.8-alpine"
     user: "101:101"
@@ -210,7 +210,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: app-1
-      lurus.config: "d4c71ace7470d2a8"
+      lurus.config: "0cb51c35368ba868"
   nginx-2:
     image: "nginx:1.30.8-alpine"
     user: "101:101"
@@ -270,7 +270,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: app-2
-      lurus.config: "d4c71ace7470d2a8"
+      lurus.config: "0cb51c35368ba868"
   nginx-3:
     image: "nginx:1.30.8-alpine"
     user: "101:101"
@@ -330,7 +330,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: app-3
-      lurus.config: "d4c71ace7470d2a8"
+      lurus.config: "0cb51c35368ba868"
   nginx-exporter-1:
     image: "nginx/nginx-prometheus-exporter:1.5.3"
     command:

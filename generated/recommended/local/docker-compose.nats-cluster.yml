@@ -324,7 +324,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: app-1
-      lurus.config: "727aee4e483d1924"
+      lurus.config: "2105a9dc6fbdad7f"
   nats-proxy-2:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -378,7 +378,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: app-2
-      lurus.config: "727aee4e483d1924"
+      lurus.config: "2105a9dc6fbdad7f"
   nats-proxy-3:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -432,7 +432,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: app-3
-      lurus.config: "727aee4e483d1924"
+      lurus.config: "2105a9dc6fbdad7f"
   nats-streams:
     image: "nats:2.14.10-alpine"
     user: "1000:1000"

@@ -219,7 +219,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: app-1
-      lurus.config: "da5c3066868f0d9f"
+      lurus.config: "cbc290158f3b5a98"
   haproxy-2:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -276,7 +276,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: app-2
-      lurus.config: "da5c3066868f0d9f"
+      lurus.config: "cbc290158f3b5a98"
   haproxy-3:
     image: "haproxy:2.8.28-alpine"
     command:
@@ -333,7 +333,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: app-3
-      lurus.config: "da5c3066868f0d9f"
+      lurus.config: "cbc290158f3b5a98"
   pg-1:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:

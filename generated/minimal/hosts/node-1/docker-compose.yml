@@ -156,7 +156,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: node-1
-      lurus.config: "85c6fa639aed995d"
+      lurus.config: "71c88bd3ab1ce4d6"
   consul-1:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"

@@ -156,7 +156,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: node-3
-      lurus.config: "85c6fa639aed995d"
+      lurus.config: "71c88bd3ab1ce4d6"
   clickhouse-1:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     user: "101:101"

@@ -107,7 +107,7 @@ services:
     labels:
       lurus.component: caddy
       lurus.host: app-2
-      lurus.config: "4e0353f37f59f634"
+      lurus.config: "8c64b45528a6514e"
   consul-agents-app-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"

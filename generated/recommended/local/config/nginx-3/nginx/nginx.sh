@@ -38,7 +38,6 @@ render() {
         is_server && !($NF in drained) && (check in fails) && ready[upstream] {
             if (check in silent && ready[upstream] < busy[upstream]) sub(/ max_fails=0/, " max_fails=3"); else sub(/ max_fails/, " down max_fails")
         }
-        $NF == "none-ready" && !ready[$(NF - 1)] { sub(/""/, "1") }
         $1 == "proxy_temp_path" { is_on_disk = $2 !~ /^\/tmp/ }
         crowded && $1 == "proxy_max_temp_file_size" { sub(/ [0-9]+m;/, " 0;") }
         crowded && is_on_disk && $1 == "proxy_request_buffering" { sub(/ on;/, " off;") }

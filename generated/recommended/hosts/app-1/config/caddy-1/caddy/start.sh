@@ -5,4 +5,4 @@
 set -eu
 cp /usr/bin/caddy /tmp/caddy-copy
 exec /tmp/caddy-copy run --config /etc/caddy/Caddyfile --adapter caddyfile
-# Nginx drains this instance before it restarts.
+# Nginx drains this instance before it restarts, so that no request fails.
