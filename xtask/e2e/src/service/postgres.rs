@@ -97,12 +97,11 @@ impl Postgres {
         let (component, role) = (&entry.component, &entry.role);
         let mut steps = Vec::new();
         if !self.pool.is_empty() {
-            let title = format!("{component}: the DSN of applications points to the pool");
-            let leads = self.given_to(&self.pool).map(drop);
+            let title = format!("{component}: the DSN of an application points to the pool");
+            let leads = self.to_pool().map(drop);
             let missing = || {
                 anyhow!(
-                    "no connections/*.env has a DSN for {}: write `cluster.connection_files(&service)` for a service that uses it",
-                    entry.database
+                    "no connections/*.env has a DSN for the pool: write `cluster.connection_files(&service)` for a service that uses it"
                 )
             };
             steps.push((title, leads.ok_or_else(missing)));

@@ -30,7 +30,7 @@ const SERVED: Duration = Duration::from_secs(10);
 impl Postgres {
     /// Returns `None` unless there are two applications with their own databases.
     pub async fn crowd(&self) -> Option<CheckResult> {
-        let (given, member) = self.given_to(&self.pool)?;
+        let (given, member) = self.to_pool()?;
         // The other application has a database whose name does not begin with this one, because names of read-only connections
         // do.
         let is_other = |other: &&Config| {
@@ -38,7 +38,7 @@ impl Postgres {
             leads_to(other, member) && !name.starts_with(&self.entry.database)
         };
         let other = self.others.iter().find(is_other)?;
-        let (crowd, other) = [given, other]
+        let (crowd, other) = [&given, other]
             .map(|config| toward(config, member.address))
             .into();
         let title = format!(

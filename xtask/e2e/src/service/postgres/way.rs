@@ -23,12 +23,27 @@ impl Postgres {
 
     /// Every member of the pool, with the settings from an application's connection string.
     pub(super) fn pooled(&self) -> Vec<(&AddressedMember, Config)> {
-        let Some((given, _)) = self.given_to(&self.pool) else {
+        let Some((given, _)) = self.to_pool() else {
             return Vec::new();
         };
         let pool = self.pool.iter();
-        let ways = pool.map(|member| (member, toward(given, member.address)));
+        let ways = pool.map(|member| (member, toward(&given, member.address)));
         ways.collect()
+    }
+
+    /// An application's connection string that leads to the pool, with its member. If only the applications of other databases use
+    /// the pool, it is one of theirs with the test's database and role.
+    pub(super) fn to_pool(&self) -> Option<(Config, &AddressedMember)> {
+        if let Some((given, member)) = self.given_to(&self.pool) {
+            return Some((given.clone(), member));
+        }
+        let (other, member) = first_to(&self.others, &self.pool)?;
+        let mut config = other.clone();
+        config
+            .user(&self.entry.role)
+            .password(&self.password)
+            .dbname(&self.entry.database);
+        Some((config, member))
     }
 
     /// The first connection string of an application that leads to one of `members`, with this member.
@@ -36,10 +51,7 @@ impl Postgres {
         &'a self,
         members: &'a [AddressedMember],
     ) -> Option<(&'a Config, &'a AddressedMember)> {
-        self.given.iter().find_map(|given| {
-            let member = members.iter().find(|member| leads_to(given, member));
-            Some((given, member?))
-        })
+        first_to(&self.given, members)
     }
 
     /// The settings for the application's role, without a connection string.
@@ -59,6 +71,16 @@ impl Postgres {
             None => toward(&config, address),
         }
     }
+}
+
+fn first_to<'a>(
+    all: &'a [Config],
+    members: &'a [AddressedMember],
+) -> Option<(&'a Config, &'a AddressedMember)> {
+    all.iter().find_map(|given| {
+        let member = members.iter().find(|member| leads_to(given, member));
+        Some((given, member?))
+    })
 }
 
 /// Whether clients of an entry speak TLS. This client verifies names in every mode.
