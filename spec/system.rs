@@ -43,12 +43,10 @@ pub(crate) struct Layout<'a> {
 
 /// The data layer, as applications refer to it.
 struct Data {
-    /// For application connections.
+    /// Only for clients whose driver is known to be safe with transaction pooling.
     pool: PgBouncerRef,
-    /// For backups.
+    /// For all other clients, through HAProxy.
     postgres: PatroniRef,
-    /// For migrations, which need a session of their own and so bypass the pool.
-    primary: SqlEndpoint,
     redis: RedisClusterRef,
     nats: NatsRef,
     logs: ClickHouseRef,
@@ -179,7 +177,6 @@ fn data(cluster: &mut Cluster, layout: &Layout<'_>) -> Data {
     );
     Data {
         pool,
-        primary: postgres.primary(),
         postgres,
         redis,
         nats,
@@ -217,7 +214,10 @@ fn postgres(cluster: &mut Cluster, layout: &Layout<'_>) -> (PatroniRef, PgBounce
         PgBouncer::new("pgbouncer")
             .stack("pg-ha")
             .on(layout.app.iter().copied())
-            .postgres(&pg),
+            .postgres(&pg)
+            // The rest of each host's connections is for the services that bypass it.
+            .direct_connections(24)
+            .read_pool_size(1),
     );
     (pg, pool)
 }
@@ -272,8 +272,12 @@ fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Appl
             .user(10001)
             .port("http", port)
             .env("PORT", Own::port("http"))
-            .env("PG_DSN", dsn(data.pool.primary(), database))
-            .env("PG_REPLICA_DSN", dsn(data.pool.replica(), database))
+            // Not through PgBouncer, whose transaction pooling gives lib/pq the answers to other queries.
+            .env("PG_DSN", dsn(data.postgres.primary(), database))
+            .env("PG_REPLICA_DSN", dsn(data.postgres.replica(), database))
+            // Give `SetMaxOpenConns` these numbers: database/sql has no limit of its own.
+            .pool(data.postgres.primary(), 4)
+            .pool(data.postgres.replica(), 2)
             .env("REDIS_ADDRS", data.redis.addresses())
             .env("REDIS_PASSWORD", data.redis.password())
             .env("REDIS_TLS", data.redis.tls())
@@ -286,18 +290,10 @@ fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Appl
             .metrics("/metrics")
             .memory("256MiB")
     };
-    // These two run the schema migrations of their databases.
-    let migrates = |service: Service, database: &'static str| {
-        service.env("PG_MIGRATION_DSN", dsn(data.primary.clone(), database))
-    };
-    let provider = cluster.add(migrates(
+    let provider = cluster.add(
         service("provider", images::PROVIDER, 18110, "lurus_provider").reaches("0.0.0.0/0", 443),
-        "lurus_provider",
-    ));
-    let billing = cluster.add(migrates(
-        service("billing", images::BILLING, 18120, "lurus_billing"),
-        "lurus_billing",
-    ));
+    );
+    let billing = cluster.add(service("billing", images::BILLING, 18120, "lurus_billing"));
     let gateway = cluster.add(
         service("gateway", images::GATEWAY, 18100, "lurus_provider")
             .replicas(2)
@@ -327,12 +323,13 @@ fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Appl
             .user(1000)
             .port("http", 3000)
             .env("PORT", Own::port("http"))
+            // Its driver is pgx with the simple protocol, which transaction pooling does not harm.
             .env("SQL_DSN", dsn(data.pool.primary(), "lurus_provider"))
             .env("NODE_TYPE", Own::first_else("master", "slave"))
             // Without the first, an instance never sees settings that were changed through another one.
             .env("MEMORY_CACHE_ENABLED", "true")
             .env("SYNC_FREQUENCY", "60")
-            // It would take every connection of the pool that it shares with the other services.
+            // By default it opens up to 1,000, which is all that PgBouncer admits.
             .env("SQL_MAX_OPEN_CONNS", "50")
             .env("SQL_MAX_IDLE_CONNS", "10")
             .pool(data.pool.primary(), 50)

@@ -1,7 +1,6 @@
 //! What people read: the README, the reference, the runbooks and their wording.
 
 mod book;
-mod example;
 mod readme;
 mod reference;
 mod repository;

@@ -9,9 +9,8 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-proxy-1:4223"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_billing?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-1:5000/lurus_billing?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_billing_ro?sslmode=disable"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-1:5000/lurus_billing?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-1:5001/lurus_billing?sslmode=disable"
       PORT: "18120"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -72,9 +71,8 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-proxy-2:4223"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_billing?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-2:5000/lurus_billing?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_billing_ro?sslmode=disable"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-2:5000/lurus_billing?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-2:5001/lurus_billing?sslmode=disable"
       PORT: "18120"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -135,9 +133,8 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-proxy-3:4223"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_billing?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-3:5000/lurus_billing?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_billing_ro?sslmode=disable"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-3:5000/lurus_billing?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-3:5001/lurus_billing?sslmode=disable"
       PORT: "18120"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -198,8 +195,8 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-proxy-1:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-1:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-1:5001/lurus_provider?sslmode=disable"
       PORT: "18100"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -270,8 +267,8 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-proxy-1:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-1:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-1:5001/lurus_provider?sslmode=disable"
       PORT: "18101"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -342,8 +339,8 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-proxy-2:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-2:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-2:5001/lurus_provider?sslmode=disable"
       PORT: "18100"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -414,8 +411,8 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-proxy-2:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-2:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-2:5001/lurus_provider?sslmode=disable"
       PORT: "18101"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -486,8 +483,8 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-proxy-3:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-3:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-3:5001/lurus_provider?sslmode=disable"
       PORT: "18100"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -558,8 +555,8 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-proxy-3:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-3:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-3:5001/lurus_provider?sslmode=disable"
       PORT: "18101"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -632,8 +629,8 @@ services:
       CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@clickhouse-1:9000/logs"
       CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run sh generated/minimal/local/secrets.sh}@clickhouse-1:9000/lurus_logs"
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-proxy-1:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-1:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-1:5001/lurus_provider?sslmode=disable"
       PORT: "18130"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -697,8 +694,8 @@ services:
       CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@clickhouse-1:9000/logs"
       CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run sh generated/minimal/local/secrets.sh}@clickhouse-1:9000/lurus_logs"
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-proxy-2:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-2:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-2:5001/lurus_provider?sslmode=disable"
       PORT: "18130"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -762,8 +759,8 @@ services:
       CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@clickhouse-1:9000/logs"
       CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run sh generated/minimal/local/secrets.sh}@clickhouse-1:9000/lurus_logs"
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-proxy-3:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-3:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-3:5001/lurus_provider?sslmode=disable"
       PORT: "18130"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -1014,9 +1011,8 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-proxy-1:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-1:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-1:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-1:5001/lurus_provider?sslmode=disable"
       PORT: "18110"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -1077,9 +1073,8 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-proxy-2:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-2:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-2:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-2:5001/lurus_provider?sslmode=disable"
       PORT: "18110"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -1140,9 +1135,8 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-proxy-3:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-3:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-3:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-3:5001/lurus_provider?sslmode=disable"
       PORT: "18110"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -1203,8 +1197,8 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}@nats-proxy-1:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-1:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@haproxy-1:5001/lurus_provider?sslmode=disable"
       PORT: "18140"
       REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"

@@ -763,7 +763,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: node-1
-      lurus.config: "bc725d1da0c7731b"
+      lurus.config: "4c00b9066646bca9"
   pgbouncer-2:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -816,7 +816,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: node-2
-      lurus.config: "609a2268daf11db2"
+      lurus.config: "4316f8a2152e1af4"
   pgbouncer-3:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -869,7 +869,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: node-3
-      lurus.config: "b178646847969032"
+      lurus.config: "69e1d1739c8fa4ef"
   pgbouncer-exporter-1:
     image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:

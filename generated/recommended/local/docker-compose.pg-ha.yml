@@ -763,7 +763,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: app-1
-      lurus.config: "63ae05a40c2ccc92"
+      lurus.config: "56deb9f9396e3f75"
   pgbouncer-2:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -816,7 +816,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: app-2
-      lurus.config: "e647bd59eba68203"
+      lurus.config: "abc38f0c8541b1d1"
   pgbouncer-3:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -869,7 +869,7 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: app-3
-      lurus.config: "342f10498b9f089c"
+      lurus.config: "3747bf262d7ad4e9"
   pgbouncer-exporter-1:
     image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:

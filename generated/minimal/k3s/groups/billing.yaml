@@ -179,11 +179,9 @@ spec:
             - name: NATS_URL
               value: "nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-1.nats.lurus-minimal.svc.cluster.local:4222,nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-2.nats.lurus-minimal.svc.cluster.local:4222,nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-3.nats.lurus-minimal.svc.cluster.local:4222"
             - name: PG_DSN
-              value: "postgresql://lurus:$(LURUS_SECRET_PG_APP_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_billing?sslmode=disable"
-            - name: PG_MIGRATION_DSN
               value: "postgresql://lurus:$(LURUS_SECRET_PG_APP_PASSWORD)@minimal-pg.lurus-minimal.svc.cluster.local:5432/lurus_billing?sslmode=disable"
             - name: PG_REPLICA_DSN
-              value: "postgresql://lurus:$(LURUS_SECRET_PG_APP_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_billing_ro?sslmode=disable"
+              value: "postgresql://lurus:$(LURUS_SECRET_PG_APP_PASSWORD)@pg-replica.lurus-minimal.svc.cluster.local:5432/lurus_billing?sslmode=disable"
             - name: PORT
               value: "18120"
             - name: REDIS_ADDRS
@@ -318,14 +316,6 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: pg
-              app.kubernetes.io/instance: minimal
-      ports:
-        - protocol: TCP
-          port: sql
-    - to:
-        - podSelector:
-            matchLabels:
-              app.kubernetes.io/name: pgbouncer
               app.kubernetes.io/instance: minimal
       ports:
         - protocol: TCP

@@ -193,9 +193,9 @@ spec:
             - name: NATS_URL
               value: "nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-1.nats.lurus-minimal.svc.cluster.local:4222,nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-2.nats.lurus-minimal.svc.cluster.local:4222,nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-3.nats.lurus-minimal.svc.cluster.local:4222"
             - name: PG_DSN
-              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider?sslmode=disable"
+              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@minimal-pg.lurus-minimal.svc.cluster.local:5432/lurus_provider?sslmode=disable"
             - name: PG_REPLICA_DSN
-              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider_ro?sslmode=disable"
+              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@pg-replica.lurus-minimal.svc.cluster.local:5432/lurus_provider?sslmode=disable"
             - name: PORT
               value: "18130"
             - name: REDIS_ADDRS
@@ -333,7 +333,7 @@ spec:
     - to:
         - podSelector:
             matchLabels:
-              app.kubernetes.io/name: pgbouncer
+              app.kubernetes.io/name: pg
               app.kubernetes.io/instance: minimal
       ports:
         - protocol: TCP

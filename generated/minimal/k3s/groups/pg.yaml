@@ -820,6 +820,14 @@ spec:
               app.kubernetes.io/instance: minimal
         - podSelector:
             matchLabels:
+              app.kubernetes.io/name: gateway
+              app.kubernetes.io/instance: minimal
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: log
+              app.kubernetes.io/instance: minimal
+        - podSelector:
+            matchLabels:
               app.kubernetes.io/name: pg-exporter
               app.kubernetes.io/instance: minimal
         - podSelector:
@@ -829,6 +837,10 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: provider
+              app.kubernetes.io/instance: minimal
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: sync
               app.kubernetes.io/instance: minimal
       ports:
         - protocol: TCP

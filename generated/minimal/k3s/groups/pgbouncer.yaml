@@ -84,7 +84,7 @@ spec:
         app.kubernetes.io/part-of: pg-ha
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "f108db19ba4eddef"
+        lurus/config: "458af149aaf381ea"
     spec:
       serviceAccountName: pgbouncer
       automountServiceAccountToken: false
@@ -246,31 +246,11 @@ spec:
     - from:
         - podSelector:
             matchLabels:
-              app.kubernetes.io/name: billing
-              app.kubernetes.io/instance: minimal
-        - podSelector:
-            matchLabels:
-              app.kubernetes.io/name: gateway
-              app.kubernetes.io/instance: minimal
-        - podSelector:
-            matchLabels:
-              app.kubernetes.io/name: log
-              app.kubernetes.io/instance: minimal
-        - podSelector:
-            matchLabels:
               app.kubernetes.io/name: new-api
               app.kubernetes.io/instance: minimal
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: pgbouncer-exporter
-              app.kubernetes.io/instance: minimal
-        - podSelector:
-            matchLabels:
-              app.kubernetes.io/name: provider
-              app.kubernetes.io/instance: minimal
-        - podSelector:
-            matchLabels:
-              app.kubernetes.io/name: sync
               app.kubernetes.io/instance: minimal
       ports:
         - protocol: TCP

@@ -3,8 +3,8 @@ clickhouse:
   owner_dsn: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD}@clickhouse-1:9000/lurus_logs"
   url: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD}@clickhouse-1:9000/logs"
 database:
-  primary_dsn: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
-  replica_dsn: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD}@pgbouncer-1:6432/lurus_provider_ro?sslmode=disable"
+  primary_dsn: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD}@haproxy-1:5000/lurus_provider?sslmode=disable"
+  replica_dsn: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD}@haproxy-1:5001/lurus_provider?sslmode=disable"
 nats:
   authority: ""
   url: "nats://app:${NATS_APP_PASSWORD}@nats-proxy-1:4223"

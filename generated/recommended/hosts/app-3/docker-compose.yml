@@ -9,9 +9,8 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:4223"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:6432/lurus_billing?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:5000/lurus_billing?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:6432/lurus_billing_ro?sslmode=disable"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:5000/lurus_billing?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:5001/lurus_billing?sslmode=disable"
       PORT: "18120"
       REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
@@ -164,8 +163,8 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:5001/lurus_provider?sslmode=disable"
       PORT: "18100"
       REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
@@ -233,8 +232,8 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:5001/lurus_provider?sslmode=disable"
       PORT: "18101"
       REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
@@ -353,8 +352,8 @@ services:
       CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets recommended}@10.0.2.52:9000/logs"
       CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run cargo xtask secrets recommended}@10.0.2.52:9000/lurus_logs"
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:6432/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:5001/lurus_provider?sslmode=disable"
       PORT: "18130"
       REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
@@ -716,9 +715,8 @@ services:
       - /app/placeholder.sh
     environment:
       NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:6432/lurus_provider?sslmode=disable"
-      PG_MIGRATION_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:6432/lurus_provider_ro?sslmode=disable"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:5000/lurus_provider?sslmode=disable"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.43:5001/lurus_provider?sslmode=disable"
       PORT: "18110"
       REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"

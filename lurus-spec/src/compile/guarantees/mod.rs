@@ -67,6 +67,7 @@ pub(super) fn derive(checked: &Checked<'_>, plans: &[&Plan], found: &Report) -> 
     let is_monitored = all.iter().any(|one| one.component.collects());
     for one in &all {
         reach::add(one, &all, &mut facts);
+        reach::add_pooling(one, &all, &mut facts);
         sites::add(one, &all, &mut facts);
         privilege::add(one, &mut facts);
         failures::recovery(checked, one, &mut facts);

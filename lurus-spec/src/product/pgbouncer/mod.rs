@@ -32,8 +32,9 @@ pub(super) use check::writes_at;
 
 /// PgBouncer: a PostgreSQL connection pooler on each application's host.
 ///
-/// A client borrows a server connection for one transaction (transaction pooling), unless `session_mode` is set. Session state (`SET`, `LISTEN`, advisory locks,
-/// temporary tables) is lost in the next transaction; protocol-level prepared statements are kept. Migrations must
+/// A client borrows a server connection for one transaction (transaction pooling), unless `session_mode` is set. That is not safe for every
+/// driver: **Go's lib/pq gets the answers to other queries, and loses writes, without an error**. Session state (`SET`, `LISTEN`, advisory locks,
+/// temporary tables) is lost in the next transaction; named prepared statements of the protocol are kept. Migrations must
 /// bypass the pool: give them `pg.primary().dsn(…)` in a separate variable, which connection files then list as
 /// `database.migration_dsn`.
 #[derive(Component, Clone, Debug)]
@@ -78,7 +79,8 @@ pub struct PgBouncer {
     #[option(default_value = "4", cost = "reload", plain)]
     direct_connections: Option<Setting<u32>>,
     /// Session pooling: a client keeps its server connection until it disconnects. Then `LISTEN`, `SET`, advisory locks and temporary
-    /// tables work, but no more clients are served at a time than there are connections: all others wait.
+    /// tables work, but no more clients are served at a time than there are connections: all others wait. Without it, Go's lib/pq gets the
+    /// answers to other queries unless its DSN has `binary_parameters=yes`, and so does pgx without its statement cache (`describe_exec`).
     #[option(default_value = "false", cost = "reload", plain)]
     session_mode: Option<Setting<bool>>,
     /// Number of prepared statements that are kept for each connection. With 0, clients must not use prepared
@@ -122,7 +124,7 @@ const STATS_USER: &str = "stats";
 
 #[lurus_macros::manual]
 impl PgBouncerRef {
-    /// The databases, for writes and for reads that must see the latest writes.
+    /// The databases, for writes and for reads that must see the latest writes. Give Go's lib/pq `pg.primary()` instead, or set `session_mode`.
     pub fn primary(&self) -> SqlEndpoint {
         SqlEndpoint::new(EndpointRef::new(self, PRIMARY))
     }

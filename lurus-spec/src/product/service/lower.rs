@@ -152,6 +152,26 @@ fn connections(service: &Service, env: &BTreeMap<EnvName, Text>, lowering: &Lowe
         .map(|(section, entries)| (section, map(entries))))
 }
 
+/// For whoever copies a connection string that leads to a transaction pool.
+pub(super) fn pooling_warnings(service: &Service, lowering: &Lowering<'_>) -> Vec<String> {
+    let is_pooled = |endpoint| {
+        let found = lowering.endpoint(endpoint);
+        found.is_some_and(|found| found.pools_transactions)
+    };
+    let variables = Vec::from_iter(service.environment());
+    let pooled = variables
+        .iter()
+        .filter(|(_, value, _)| value.endpoints().any(is_pooled));
+    let names = Vec::from_iter(pooled.map(|(name, ..)| name.as_str()));
+    if names.is_empty() {
+        return Vec::new();
+    }
+    vec![
+        format!("These use transaction pooling: {}.", names.join(", ")),
+        "Go's lib/pq without binary_parameters=yes, and pgx without its statement cache, then get the answers to other queries.".to_owned(),
+    ]
+}
+
 /// Addresses are a list, everything else is text.
 fn node(value: &Value, text: &Text) -> Node {
     let tokens = text.tokens();

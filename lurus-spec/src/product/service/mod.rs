@@ -1019,7 +1019,9 @@ impl Component for Service {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
-        details.workload_mut(&self.meta.name.value).container = lower::container(self, lowering);
+        let own = details.workload_mut(&self.meta.name.value);
+        own.container = lower::container(self, lowering);
+        own.connection_warnings = lower::pooling_warnings(self, lowering);
     }
 
     fn operations(&self, lowering: &Lowering<'_>) -> Vec<Procedure> {

@@ -3,8 +3,8 @@ clickhouse:
   owner_dsn: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD}@10.0.2.52:9000/lurus_logs"
   url: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD}@10.0.2.52:9000/logs"
 database:
-  primary_dsn: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD}@10.0.1.42:6432/lurus_provider?sslmode=disable"
-  replica_dsn: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD}@10.0.1.42:6432/lurus_provider_ro?sslmode=disable"
+  primary_dsn: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD}@10.0.1.42:5000/lurus_provider?sslmode=disable"
+  replica_dsn: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD}@10.0.1.42:5001/lurus_provider?sslmode=disable"
 nats:
   authority: ""
   url: "nats://app:${NATS_APP_PASSWORD}@10.0.1.42:4223"
