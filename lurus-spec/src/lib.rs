@@ -108,7 +108,7 @@ pub mod __private {
     pub use crate::model::statements::Statements;
     pub use crate::plan::details::{
         Condition, DataSecrets, Derived, access_log, conditions, data_secrets, derived,
-        member_list, past_server, removal_guard, temporary_login,
+        member_list, past_server, removal_guard, setup, temporary_login,
     };
     pub use crate::plan::expected::{expected_patterns, interchangeable_names};
     pub use crate::plan::member_list::{Entry, Listed, MemberList};
@@ -135,4 +135,5 @@ pub mod __private {
     pub use crate::targets::k3s::migration::skip_migration;
     pub use crate::targets::k3s::state::{kubectl_diff, ordered_secrets, secret_manifests};
     pub use crate::targets::local::machine::{CHECK_MACHINE, PORT_OFFSET, PORT_PREFIX};
+    pub use crate::targets::local::state::local_state;
 }

@@ -28,6 +28,7 @@ pub(crate) mod pulls;
 mod random_options;
 mod refused;
 pub(crate) mod scale;
+mod setup;
 mod sizes;
 mod stacks;
 mod team_rules;

@@ -60,11 +60,15 @@ has_effects() {
         settings=$(on "node-$number" docker exec "lurus-shop-pg-$number-1" psql -At -c 'SHOW work_mem' -c 'SHOW max_connections' | xargs)
         [ "$settings" = "$2" ] || fail "pg-$number has $settings"
         [ "$(on "node-$number" docker exec "lurus-shop-web-$number-1" sh -c "echo \$RELEASE")" = "$1" ] || fail "web-$number runs another release"
+        set_up_at "$number" >/dev/null
     done
     [[ $(on node-1 curl -fsS http://10.0.0.11:9090/api/v1/rules) == *"report$1"* ]] || fail "Prometheus has no rules for report$1"
     on node-1 systemctl --quiet is-active "lurus-shop-report$1.timer" || fail "report$1 has no timer"
     [ "$(for host in "${hosts[@]}"; do on "$host" journalctl --output cat; done | grep -cx "migrated to $1")" = 1 ] || fail "the migration has not run exactly once"
 }
+
+# set_up_at NUMBER: when the setup of that instance succeeded.
+set_up_at() { on "node-$1" docker exec "lurus-shop-web-$1-1" cat /tmp/owner || fail "web-$1 is not set up"; }
 
 install_tools() { on "$1" sh -c 'apt-get -qq update && DEBIAN_FRONTEND=noninteractive apt-get -qq --yes install python3 rsync' >/dev/null 2>&1; }
 
@@ -85,11 +89,13 @@ new_hosts() {
 lint() { "${laptop[@]}" env --chdir "$work" ansible-lint --offline --strict --profile production "$folder/playbook.yml"; }
 
 first_start() {
-    local number
+    local number opened
     play_fails "would start empty"
     refuses "cache-1 would start empty" apply_by_rsync 300
     play -e first_start=true
+    opened=$(date +%s --date "$(on node-1 docker inspect --format '{{.Created}}' lurus-shop-edge-1-1)")
     for number in "${numbers[@]}"; do
+        [ "$(set_up_at "$number")" -le "$opened" ] || fail "the first edge has started before web-$number was set up"
         has_firewall "node-$number" shop
         [ "$(get "$number" /admin1)" = 200 ] || fail "edge-$number does not serve the application"
     done
@@ -143,6 +149,9 @@ failures() {
     containers | diff "$work/containers" - || fail "members have changed after a failed migration"
     describe BROKEN=release
     refuses "web-1 runs its former release again" apply_by_rsync 20
+    describe BROKEN=setup
+    refuses "web-1 runs its former release again" apply_by_rsync 20
+    grep -qF "no owner" "$work/said" || fail "apply.sh does not show why the setup fails"
     describe BROKEN=
     apply_by_rsync 300
     eventually is_clean

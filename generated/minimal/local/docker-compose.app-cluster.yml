@@ -877,6 +877,7 @@ services:
     labels:
       lurus.component: new-api
       lurus.host: node-1
+      lurus.setup: "2325846e4945ab7c"
   new-api-2:
     image: "calciumion/new-api:v1.0.0-rc.51"
     user: "1000:1000"
@@ -940,6 +941,7 @@ services:
     labels:
       lurus.component: new-api
       lurus.host: node-2
+      lurus.setup: "2325846e4945ab7c"
   new-api-3:
     image: "calciumion/new-api:v1.0.0-rc.51"
     user: "1000:1000"
@@ -1003,6 +1005,7 @@ services:
     labels:
       lurus.component: new-api
       lurus.host: node-3
+      lurus.setup: "2325846e4945ab7c"
   provider-1:
     image: "busybox:1.37.0"
     user: "10001:10001"

@@ -4,7 +4,9 @@ include:
   - docker-compose.app-cluster.yml
   - docker-compose.backups.yml
   - docker-compose.consul.yml
-  - docker-compose.edge.yml
+  - path:
+      - docker-compose.edge.yml
+      - start-order.edge.yml
   - docker-compose.monitoring.yml
   - docker-compose.nats-cluster.yml
   - docker-compose.pg-ha.yml
@@ -63,6 +65,135 @@ services:
         serves new-api-1 sh -c 'at=$$1 probe=$$2; shift 2; exec nc -w 4 "$${at%:*}" "$${at##*:}" -e sh -c "$$probe" sh "$$@"' sh 10.0.0.223:3000 'path=$$1; shift; printf '\''%s\r\n'\'' "GET $$path HTTP/1.1" "$$@" '\''Connection: close'\'' '\'''\''; IFS=$$(printf '\'' \r'\''); next() { read -r -t 4 name value _; }; next || { echo "GET $$path got no answer" >&2 && exit 1; }; case $$value in [23]??) ;; *) echo "GET $$path returned $$value" >&2 && exit 1 ;; esac; while next && [ -n "$$name" ]; do case $$name$$value in [Ll]ocation:https://*) to=/$${value#https://*/} ;; esac; done; [ "$${to:-}" != "$$path" ] || { echo "GET $$path redirects to HTTPS: let the application trust X-Forwarded-Proto" >&2 && exit 1; }' /api/status 'Host: api.lurus.cn' 'X-Forwarded-Proto: https'
         serves new-api-2 sh -c 'at=$$1 probe=$$2; shift 2; exec nc -w 4 "$${at%:*}" "$${at##*:}" -e sh -c "$$probe" sh "$$@"' sh 10.0.0.137:3000 'path=$$1; shift; printf '\''%s\r\n'\'' "GET $$path HTTP/1.1" "$$@" '\''Connection: close'\'' '\'''\''; IFS=$$(printf '\'' \r'\''); next() { read -r -t 4 name value _; }; next || { echo "GET $$path got no answer" >&2 && exit 1; }; case $$value in [23]??) ;; *) echo "GET $$path returned $$value" >&2 && exit 1 ;; esac; while next && [ -n "$$name" ]; do case $$name$$value in [Ll]ocation:https://*) to=/$${value#https://*/} ;; esac; done; [ "$${to:-}" != "$$path" ] || { echo "GET $$path redirects to HTTPS: let the application trust X-Forwarded-Proto" >&2 && exit 1; }' /api/status 'Host: api.lurus.cn' 'X-Forwarded-Proto: https'
         serves new-api-3 sh -c 'at=$$1 probe=$$2; shift 2; exec nc -w 4 "$${at%:*}" "$${at##*:}" -e sh -c "$$probe" sh "$$@"' sh 10.0.0.178:3000 'path=$$1; shift; printf '\''%s\r\n'\'' "GET $$path HTTP/1.1" "$$@" '\''Connection: close'\'' '\'''\''; IFS=$$(printf '\'' \r'\''); next() { read -r -t 4 name value _; }; next || { echo "GET $$path got no answer" >&2 && exit 1; }; case $$value in [23]??) ;; *) echo "GET $$path returned $$value" >&2 && exit 1 ;; esac; while next && [ -n "$$name" ]; do case $$name$$value in [Ll]ocation:https://*) to=/$${value#https://*/} ;; esac; done; [ "$${to:-}" != "$$path" ] || { echo "GET $$path redirects to HTTPS: let the application trust X-Forwarded-Proto" >&2 && exit 1; }' /api/status 'Host: api.lurus.cn' 'X-Forwarded-Proto: https'
+  new-api-1_setup:
+    image: "calciumion/new-api:v1.0.0-rc.51"
+    user: "1000:1000"
+    environment:
+      CRYPTO_SECRET: "${NEW_API_CRYPTO_SECRET:?run sh generated/minimal/local/secrets.sh}"
+      MEMORY_CACHE_ENABLED: "true"
+      NODE_TYPE: master
+      PORT: "3000"
+      ROOT_PASSWORD: "${NEW_API_ROOT_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      SESSION_COOKIE_SECURE: "true"
+      SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
+      SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run sh generated/minimal/local/secrets.sh}"
+      SHUTDOWN_TIMEOUT_SECONDS: "300"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
+      SQL_MAX_IDLE_CONNS: "10"
+      SQL_MAX_OPEN_CONNS: "50"
+      SYNC_FREQUENCY: "60"
+    network_mode: "service:new-api-1"
+    init: true
+    read_only: true
+    tmpfs:
+      - "/tmp:size=256m,uid=1000,gid=1000"
+    cap_drop:
+      - ALL
+    security_opt:
+      - "no-new-privileges:true"
+    stop_grace_period: "305s"
+    mem_limit: "512m"
+    ulimits:
+      nofile: 16384
+    logging:
+      driver: json-file
+      options:
+        max-size: "50m"
+        max-file: "5"
+    entrypoint:
+      - sh
+      - "-c"
+      - "page=http://127.0.0.1:$$PORT/api/setup; wget -q -O /dev/null --header \"Content-Type: application/json\" --post-data \"{\\\"username\\\":\\\"root\\\",\\\"password\\\":\\\"$$ROOT_PASSWORD\\\",\\\"confirmPassword\\\":\\\"$$ROOT_PASSWORD\\\"}\" $$page; wget -q -O - $$page | grep -q status.:true"
+    restart: "on-failure:11"
+    depends_on:
+      new-api-1:
+        condition: service_healthy
+  new-api-2_setup:
+    image: "calciumion/new-api:v1.0.0-rc.51"
+    user: "1000:1000"
+    environment:
+      CRYPTO_SECRET: "${NEW_API_CRYPTO_SECRET:?run sh generated/minimal/local/secrets.sh}"
+      MEMORY_CACHE_ENABLED: "true"
+      NODE_TYPE: slave
+      PORT: "3000"
+      ROOT_PASSWORD: "${NEW_API_ROOT_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      SESSION_COOKIE_SECURE: "true"
+      SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
+      SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run sh generated/minimal/local/secrets.sh}"
+      SHUTDOWN_TIMEOUT_SECONDS: "300"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
+      SQL_MAX_IDLE_CONNS: "10"
+      SQL_MAX_OPEN_CONNS: "50"
+      SYNC_FREQUENCY: "60"
+    network_mode: "service:new-api-2"
+    init: true
+    read_only: true
+    tmpfs:
+      - "/tmp:size=256m,uid=1000,gid=1000"
+    cap_drop:
+      - ALL
+    security_opt:
+      - "no-new-privileges:true"
+    stop_grace_period: "305s"
+    mem_limit: "512m"
+    ulimits:
+      nofile: 16384
+    logging:
+      driver: json-file
+      options:
+        max-size: "50m"
+        max-file: "5"
+    entrypoint:
+      - sh
+      - "-c"
+      - "page=http://127.0.0.1:$$PORT/api/setup; wget -q -O /dev/null --header \"Content-Type: application/json\" --post-data \"{\\\"username\\\":\\\"root\\\",\\\"password\\\":\\\"$$ROOT_PASSWORD\\\",\\\"confirmPassword\\\":\\\"$$ROOT_PASSWORD\\\"}\" $$page; wget -q -O - $$page | grep -q status.:true"
+    restart: "on-failure:11"
+    depends_on:
+      new-api-2:
+        condition: service_healthy
+  new-api-3_setup:
+    image: "calciumion/new-api:v1.0.0-rc.51"
+    user: "1000:1000"
+    environment:
+      CRYPTO_SECRET: "${NEW_API_CRYPTO_SECRET:?run sh generated/minimal/local/secrets.sh}"
+      MEMORY_CACHE_ENABLED: "true"
+      NODE_TYPE: slave
+      PORT: "3000"
+      ROOT_PASSWORD: "${NEW_API_ROOT_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+      SESSION_COOKIE_SECURE: "true"
+      SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
+      SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run sh generated/minimal/local/secrets.sh}"
+      SHUTDOWN_TIMEOUT_SECONDS: "300"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/minimal/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
+      SQL_MAX_IDLE_CONNS: "10"
+      SQL_MAX_OPEN_CONNS: "50"
+      SYNC_FREQUENCY: "60"
+    network_mode: "service:new-api-3"
+    init: true
+    read_only: true
+    tmpfs:
+      - "/tmp:size=256m,uid=1000,gid=1000"
+    cap_drop:
+      - ALL
+    security_opt:
+      - "no-new-privileges:true"
+    stop_grace_period: "305s"
+    mem_limit: "512m"
+    ulimits:
+      nofile: 16384
+    logging:
+      driver: json-file
+      options:
+        max-size: "50m"
+        max-file: "5"
+    entrypoint:
+      - sh
+      - "-c"
+      - "page=http://127.0.0.1:$$PORT/api/setup; wget -q -O /dev/null --header \"Content-Type: application/json\" --post-data \"{\\\"username\\\":\\\"root\\\",\\\"password\\\":\\\"$$ROOT_PASSWORD\\\",\\\"confirmPassword\\\":\\\"$$ROOT_PASSWORD\\\"}\" $$page; wget -q -O - $$page | grep -q status.:true"
+    restart: "on-failure:11"
+    depends_on:
+      new-api-3:
+        condition: service_healthy
   distributed_wait:
     image: "nginx:1.30.8-alpine"
     pull_policy: never
@@ -70,4 +201,10 @@ services:
     network_mode: none
     depends_on:
       nginx_ready:
+        condition: service_completed_successfully
+      new-api-1_setup:
+        condition: service_completed_successfully
+      new-api-2_setup:
+        condition: service_completed_successfully
+      new-api-3_setup:
         condition: service_completed_successfully

@@ -137,6 +137,10 @@
       register: migrations
       changed_when: "'changed: ' in migrations.stdout"
       throttle: 1
+    - name: Start and set up new instances before any edge learns of them
+      ansible.builtin.command: "{{ apply_sh }} setup"
+      register: setup
+      changed_when: "'changed: ' in setup.stdout"
 
 - name: Update the services
   hosts: all

@@ -24,6 +24,8 @@ pub struct Container {
     pub(crate) entrypoint: Vec<String>,
     /// The same for the migration.
     pub(crate) migration_entrypoint: Vec<String>,
+    /// The command that has to succeed in a new container before users reach it; empty if there is none.
+    pub(crate) setup: Vec<String>,
     /// Whether the image's entrypoint has to be PID 1.
     pub(crate) has_own_init: bool,
     /// Linux capabilities, without `CAP_`.

@@ -105,6 +105,11 @@ pub fn access_log<'d>(details: &'d Details, workload: &Name) -> Option<&'d str> 
     details.workload(workload).access_log.as_deref()
 }
 
+/// The command that sets up each new member of a workload; empty if there is none.
+pub fn setup<'d>(details: &'d Details, workload: &Name) -> &'d [String] {
+    &details.workload(workload).container.setup
+}
+
 /// The values of a workload that follow from the inventory.
 pub fn derived<'d>(details: &'d Details, workload: &Name) -> &'d [Derived] {
     &details.workload(workload).derived

@@ -1,6 +1,6 @@
 //! The template with six ordinary changes, none of which `docker compose up` puts into effect.
 //!
-//! `ROUND=0` is the template, and each later round has other values. `BROKEN` is `migration`, `release` or `encryption`.
+//! `ROUND=0` is the template, and each later round has other values. `BROKEN` is `migration`, `release`, `setup` or `encryption`.
 
 use lurus::model::Described as _;
 use lurus::prelude::*;
@@ -10,6 +10,9 @@ use super::edit;
 use crate::variable;
 
 const DOMAIN: &str = "shop.example.com";
+/// Needs the running instance, fails at its first try, and notes when it has succeeded.
+const SETUP: &str = "wget -q -O /dev/null http://127.0.0.1:$PORT/ || exit; \
+    [ -e /tmp/tried ] || ! touch /tmp/tried || exit; [ -e /tmp/owner ] || date +%s > /tmp/owner";
 
 pub(super) fn cluster() -> Cluster {
     let hosts = &ALL[..variable("HOSTS").unwrap_or(ALL.len())];
@@ -18,6 +21,7 @@ pub(super) fn cluster() -> Cluster {
     edit(&mut shop, |web: Service| {
         web.file("/www/admin1", "open\n")
             .file("/www/admin2", "open\n")
+            .setup(["sh", "-c", SETUP])
     });
     // The scheduled service has one host. Dropping the claim in a later round would change Patroni's timers too.
     shop.survives.clear();
@@ -51,6 +55,7 @@ pub(super) fn cluster() -> Cluster {
         match broken.as_str() {
             "migration" => web.migrate(["sh", "-c", "echo no such table; exit 3"]),
             "release" => web.entrypoint(["false"]),
+            "setup" => web.setup(["sh", "-c", "echo no owner; exit 3"]),
             _ => web.migrate(["sh", "-c", "echo migrated to $RELEASE"]),
         }
     });

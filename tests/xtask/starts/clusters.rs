@@ -100,6 +100,7 @@ pub(super) fn edge() -> Cluster {
             .file("/www/index.html", "It runs.\n")
             .command(["busybox", "httpd", "-f", "-p", "18110", "-h", "/www"])
             .readiness(Check::http("/"))
+            .setup(["wget", "-q", "-O", "/dev/null", "http://127.0.0.1:18110/"])
             .probe_with(ProbeTool::Wget),
     );
     let caddy = cluster.add(

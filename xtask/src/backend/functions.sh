@@ -132,6 +132,12 @@ serves() {
     done
 }
 
+# patiently COMMAND…: gives each of its probes as much time as a gate.
+patiently() (
+    probe_limit=${attempt_limit:?}
+    "$@"
+)
+
 # soon COMMAND: succeeds if a member passes its health check within a few seconds. Docker would not run it before ten have passed.
 soon() {
     echo "waiting a few seconds for the health check to pass" >&2

@@ -13,7 +13,7 @@ use lurus_spec::ir::Plan;
 use lurus_spec::plan::Workload;
 use lurus_spec::targets::Target;
 
-pub(crate) use self::docker::{ANY, keeps_up, ready, serves};
+pub(crate) use self::docker::{ANY, keeps_up, ready, serves, set_up};
 pub(crate) use self::hosts::OnHosts;
 pub(crate) use self::k3s::OnK3s;
 pub(crate) use self::local::OnLocal;

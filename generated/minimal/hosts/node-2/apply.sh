@@ -5,12 +5,13 @@
 #
 #   apply.sh [--first-start] [STEP…]     without steps: all from `system` to `services`
 #
-#   verify       fails if the change needs `cargo xtask rollout`, and changes nothing. The next five steps begin with this
+#   verify       fails if the change needs `cargo xtask rollout`, and changes nothing. The next six steps begin with this
 #   system       packages, system files and the firewall. After new firewall rules it exits with 75: run it again within a minute,
 #                through a new connection, or they are rolled back
 #   images       pulls or builds images, and validates configuration. It reads registry passwords as VARIABLE=PASSWORD lines
 #   stores       installs the files, and updates what applications need
 #   migrations   runs those that are due, if this is the first host of their service
+#   setup        starts and sets up new instances of services with a setup. With several hosts, take it on all before `services`
 #   services     updates applications, edges and collectors of metrics, and removes what is no longer described
 #   check        waits until the stores can spare a member. A store's checks run on its first host
 #   check-all    waits for the checks of all components, once every host is done
@@ -190,7 +191,9 @@ done' sh pg-2 http://10.0.1.12:8008; }
     member pgbouncer-exporter-2 stores server
     visit
     member new-api-2 services application
+    precedes_edges=yes
     start_limit=180
+    setup() { awaits_setup docker exec lurus-minimal-new-api-2-1 sh -c 'page=http://127.0.0.1:$PORT/api/setup; wget -q -O /dev/null --header "Content-Type: application/json" --post-data "{\"username\":\"root\",\"password\":\"$ROOT_PASSWORD\",\"confirmPassword\":\"$ROOT_PASSWORD\"}" $page; wget -q -O - $page | grep -q status.:true'; }
     serves() { sh -c 'to=$("$@") || exit; case $to in https://*) [ "/${to#https://*/}" != "$0" ] || { echo "GET $0 redirects to HTTPS: let the application trust X-Forwarded-Proto" >&2; exit 1; } ;; esac' /api/status curl -fsSg -m 4 -o /dev/null -w '%{redirect_url}' -H 'Host: api.lurus.cn' -H 'X-Forwarded-Proto: https' --noproxy 10.0.0.12 http://10.0.0.12:3000/api/status; }
     drain() { if_running nginx-2 docker exec lurus-minimal-nginx-2-1 sh -c '[ ! -e /tmp/nginx.sh ] || exec sh /tmp/nginx.sh drain "$@"' sh 300 new-api-2; }
     put_back() { if_running nginx-2 docker exec lurus-minimal-nginx-2-1 sh -c '[ ! -e /tmp/nginx.sh ] || exec sh /tmp/nginx.sh enable "$@"' sh 0 new-api-2; }
@@ -684,7 +687,7 @@ is_running() { is_listed 'running '; }
 
 # member NAME STEP KIND: begins the description of a member. `visit` ends it.
 member() {
-    member=$1 member_step=$2 kind=$3 container=$project-$1-1 has_peers='' has_data='' dockerfile='' timer='' start_limit=900 settles=0
+    member=$1 member_step=$2 kind=$3 container=$project-$1-1 has_peers='' has_data='' precedes_edges='' dockerfile='' timer='' start_limit=900 settles=0
     costs() { :; }
     validate() { :; }
     is_primary() { false; }
@@ -693,6 +696,7 @@ member() {
     drain() { :; }
     put_back() { :; }
     serves() { :; }
+    setup() { :; }
 }
 visit() { if [ "${wanted_step:-$member_step}" = "$member_step" ]; then "$visitor"; fi; }
 
@@ -737,6 +741,9 @@ await_member() {
     [ "$kind" != scheduled ] || return 0
     awaits "$member to become ready" "$start_limit" is_ready || show_log
 }
+
+# awaits_setup COMMAND…
+awaits_setup() { awaits "$member to get set up" "$start_limit" timeout 120 "$@" || show_log; }
 
 show_log() {
     echo "the last lines of the log of $member:" >&2
@@ -805,7 +812,8 @@ replace_container() {
     if [ "$kind" = task ] || [ "$is_first_start:$member_step" = yes:stores ]; then return; fi
     if [ "$kind" != application ] || ! is_running; then
         await_member
-    elif ! await_member || ! stays_up; then
+        setup
+    elif ! await_member || ! setup || ! stays_up; then
         sh rollout.sh revert "$member"
         await_member && put_back
         fail "$member runs its former release again"
@@ -821,20 +829,33 @@ update_member() {
         replace_container
     elif [ "$kind" != task ]; then
         run_costs reload
-        [ "$is_first_start:$member_step" = yes:stores ] || await_member
+        if [ "$is_first_start:$member_step" != yes:stores ]; then
+            await_member
+            # An interrupted run may have started it.
+            setup
+        fi
     fi
     # An interrupted run may have left it drained.
     put_back
     if is_running; then run_costs last; fi
 }
 
-# update STEP
+# An edge on another host may learn of a new instance as soon as that host takes `services`.
+start_before_edges() {
+    if [ "$member_step" = stores ]; then
+        setup
+    elif [ -n "$precedes_edges" ] && [ -z "$(service_lines "$base" "$member")" ]; then
+        update_member
+    fi
+}
+
+# update FUNCTION [STEP]
 update() {
     [ -e docker-compose.yml ] || return 0
     look
     described=$(service_hashes "$project" "$home" "$state")
     current=$(container_hashes "$project" | cut -d ' ' -f 1,2 | grep -xF -- "$described" || true)
-    each_member update_member "$1"
+    each_member "$@"
 }
 
 prepare_member() {
@@ -871,9 +892,10 @@ migrate() {
     sh "$next/$2" --once
 }
 
+orphans() { printf '%s\n' "$containers" | cut -d ' ' -f 1 | grep -vxF -- "$(each_member name_member)" || true; }
+
 remove_orphans() {
-    described=$(each_member name_member)
-    for orphan in $(printf '%s\n' "$containers" | cut -d ' ' -f 1 | grep -vxF -- "$described" || true); do
+    for orphan in $(orphans); do
         changed "$orphan is removed"
         docker stop "$project-$orphan-1" > /dev/null
         docker rm --volumes "$project-$orphan-1" > /dev/null
@@ -980,16 +1002,24 @@ run_step() {
             ;;
         stores)
             install_files
-            update stores
+            update update_member stores
             ;;
         migrations) migrations ;;
+        setup)
+            migrations
+            install_files
+            # A new member may need the port of an old one, which serves until `services`.
+            [ -n "$(orphans)" ] || update start_before_edges
+            ;;
         services)
             # Once this step is done, the migrations count as run.
             migrations
             install_files
             # First, because a new member may need the port of an old one.
             remove_orphans
-            update services
+            # A first start does not wait for the applications that a migration needs.
+            each_member setup stores
+            update update_member services
             is_installed || sh rollout.sh 'done'
             ;;
     esac
@@ -1009,7 +1039,7 @@ main() {
             fixed) fixed_values ;;
             verify) verify ;;
             check | check-all) check "$step" ;;
-            system | images | stores | migrations | services)
+            system | images | stores | migrations | setup | services)
                 stage
                 cd "$next"
                 run_step "$step"

@@ -996,6 +996,7 @@ services:
     labels:
       lurus.component: new-api
       lurus.host: node-2
+      lurus.setup: "2325846e4945ab7c"
   nginx-2:
     image: "nginx:1.30.8-alpine"
     user: "101:101"

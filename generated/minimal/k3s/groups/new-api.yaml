@@ -210,6 +210,15 @@ spec:
               memory: "512Mi"
             limits:
               memory: "512Mi"
+          startupProbe:
+            exec:
+              command:
+                - sh
+                - "-c"
+                - "page=http://127.0.0.1:$$PORT/api/setup; wget -q -O /dev/null --header \"Content-Type: application/json\" --post-data \"{\\\"username\\\":\\\"root\\\",\\\"password\\\":\\\"$$ROOT_PASSWORD\\\",\\\"confirmPassword\\\":\\\"$$ROOT_PASSWORD\\\"}\" $$page; wget -q -O - $$page | grep -q status.:true"
+            periodSeconds: 5
+            timeoutSeconds: 120
+            failureThreshold: 180
           readinessProbe:
             httpGet:
               path: /api/status
@@ -373,6 +382,15 @@ spec:
               memory: "512Mi"
             limits:
               memory: "512Mi"
+          startupProbe:
+            exec:
+              command:
+                - sh
+                - "-c"
+                - "page=http://127.0.0.1:$$PORT/api/setup; wget -q -O /dev/null --header \"Content-Type: application/json\" --post-data \"{\\\"username\\\":\\\"root\\\",\\\"password\\\":\\\"$$ROOT_PASSWORD\\\",\\\"confirmPassword\\\":\\\"$$ROOT_PASSWORD\\\"}\" $$page; wget -q -O - $$page | grep -q status.:true"
+            periodSeconds: 5
+            timeoutSeconds: 120
+            failureThreshold: 180
           readinessProbe:
             httpGet:
               path: /api/status

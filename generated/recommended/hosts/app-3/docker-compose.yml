@@ -510,6 +510,7 @@ services:
     labels:
       lurus.component: new-api
       lurus.host: app-3
+      lurus.setup: "2325846e4945ab7c"
   nginx-3:
     image: "nginx:1.30.8-alpine"
     user: "101:101"

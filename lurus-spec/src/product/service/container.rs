@@ -256,6 +256,7 @@ impl Service {
             .migrate_entrypoint
             .as_ref()
             .or(self.entrypoint.as_ref());
+        let setup = self.setup.as_ref().filter(|_| self.schedule.is_none());
         let named = self.capabilities.iter().map(|set| set.value);
         let implied = self.drops_to_user.iter().flat_map(|_| TO_DROP_PRIVILEGES);
         let sized = self.sized_scratch.iter().map(|set| &set.value);
@@ -265,6 +266,7 @@ impl Service {
             has_unknown_image: true,
             entrypoint: self.entrypoint.as_ref().map(words).unwrap_or_default(),
             migration_entrypoint: of_migration.map(words).unwrap_or_default(),
+            setup: setup.map(words).unwrap_or_default(),
             has_own_init: self.own_init_or_default().value,
             capabilities: named.chain(implied).collect(),
             allows_setuid: self.allow_setuid_or_default().value,

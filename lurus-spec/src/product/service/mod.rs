@@ -146,12 +146,12 @@ pub struct Service {
         call = r#".command(["serve", "--verbose"])"#
     )]
     command: Option<Setting<WordList>>,
-    /// A command that sets up each instance once, before users reach it. Use it for a program that makes its first
-    /// visitor the owner. The runbook lists it among the checks, which come before anything routes users to the service.
-    /// The command must be idempotent. Its exit status says whether the instance is set up.
+    /// A command that sets up each new instance, before an edge sends users to it. Use it for a program that makes its first
+    /// visitor the owner. It runs in the running instance, and is repeated until it exits with 0, so it must be idempotent.
+    /// A run may take two minutes.
     #[option(
         default = "nothing",
-        cost = "nothing",
+        cost = "recreate",
         manual,
         call = r#".setup(["shop", "create-owner"])"#
     )]
@@ -587,9 +587,9 @@ impl Service {
         self
     }
 
-    /// Sets up each instance by running this command inside it once, before users reach it.
+    /// Sets up each new instance by running this command inside it, before an edge sends users to it.
     ///
-    /// Default: nothing. A change restarts nothing.
+    /// Default: nothing. A change recreates the container.
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
     pub fn setup<T: Into<String>>(mut self, words: impl Arguments<T>) -> Self {

@@ -14,6 +14,8 @@ pub(in crate::targets) enum Helper {
     Migration,
     /// Exits once a workload serves its clients.
     Ready,
+    /// Runs the setup of a member.
+    Setup,
     /// Has no container. `up --wait` fails when a container exits, even with 0, unless some service depends on its completion.
     Wait,
 }
@@ -25,7 +27,13 @@ impl Helper {
     }
 
     pub(super) fn is_one(service: &str) -> bool {
-        let all = [Self::Image, Self::Migration, Self::Ready, Self::Wait];
+        let all = [
+            Self::Image,
+            Self::Migration,
+            Self::Ready,
+            Self::Setup,
+            Self::Wait,
+        ];
         all.iter().any(|helper| service.ends_with(helper.suffix()))
     }
 
@@ -34,6 +42,7 @@ impl Helper {
             Self::Image => "_image",
             Self::Migration => "_migration",
             Self::Ready => "_ready",
+            Self::Setup => "_setup",
             Self::Wait => "_wait",
         }
     }

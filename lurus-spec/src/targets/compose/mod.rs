@@ -548,6 +548,7 @@ impl Deployed<'_> {
                 identity.label(MIGRATION),
                 command_digest(self.workload, self.container()),
             )
+            .with_some(identity.label("setup"), self.setup_digest())
             .with_some(
                 identity.label(CLIENT_AUTH),
                 client_auth(self.plan, self.workload),

@@ -22,6 +22,12 @@ impl<'a> Deployed<'a> {
         &self.plan.details_of(self.workload).container
     }
 
+    /// A setup runs in new containers, so another command has to make some.
+    pub(super) fn setup_digest(&self) -> Option<String> {
+        let words = &self.container().setup;
+        (!words.is_empty()).then(|| digest(words.join("\0").as_bytes())[..16].to_owned())
+    }
+
     pub(super) fn entrypoint(&self, words: &[String]) -> Node {
         let own: Vec<String> = match words {
             [] => Vec::from_iter(self.workload.program.map(str::to_owned)),

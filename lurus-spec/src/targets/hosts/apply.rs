@@ -31,6 +31,8 @@ pub(super) struct Scripts<'p> {
     index: &'p Index<'p>,
     /// The components that change after the migrations.
     services: BTreeSet<&'p Name>,
+    /// The services with a setup, and what they need.
+    before_edges: BTreeSet<Name>,
     fixed: Vec<String>,
     /// The calls of `gate`.
     gates: BTreeMap<&'p HostName, Vec<String>>,
@@ -42,6 +44,7 @@ impl<'p> Scripts<'p> {
             plan,
             index,
             services: services(plan),
+            before_edges: before_edges(plan),
             fixed: fixed::lines(plan),
             gates: BTreeMap::new(),
         };
@@ -207,6 +210,17 @@ fn services(plan: &Plan) -> BTreeSet<&Name> {
         }
     }
     late
+}
+
+fn before_edges(plan: &Plan) -> BTreeSet<Name> {
+    let mut early = BTreeSet::new();
+    for own in &plan.workloads {
+        if !plan.details_of(own).container.setup.is_empty() {
+            early.extend(plan.needs_of(&own.component));
+            early.insert(own.component.clone());
+        }
+    }
+    early
 }
 
 fn function(name: &str, commands: &[String]) -> String {

@@ -13,6 +13,8 @@ const LONGEST_PAUSE: Duration = Duration::secs(60);
 /// How long a member may take until its first answer. A member that reads a large volume is slow, not stuck, and would never
 /// finish if it were restarted meanwhile.
 const LONGEST_START: Duration = Duration::secs(15 * 60);
+/// How long one run of a setup may take, as on hosts.
+const LONGEST_SETUP: Duration = Duration::secs(120);
 
 impl Template<'_> {
     /// The readiness probe: over the network if possible, otherwise a command inside the pod.
@@ -49,7 +51,10 @@ impl Template<'_> {
     /// The liveness probe: whether a member has to be restarted. Clients switch to its peers long before that.
     pub(super) fn live(&self) -> Option<Node> {
         let probe = self.workload.live.as_ref()?;
-        Some(self.timed(self.asked(probe), LONGEST_PAUSE))
+        // A setup takes the startup probe, and may succeed before the program answers.
+        let delay = self.setup().map(|_| whole_seconds(self.longest_start()));
+        let live = self.timed(self.asked(probe), LONGEST_PAUSE);
+        Some(live.with_some("initialDelaySeconds", delay))
     }
 
     /// A probe that kills a migration at its timeout. A Job's deadline would include the wait for the stores, and delete the log.
@@ -66,11 +71,31 @@ impl Template<'_> {
         Some(closed)
     }
 
-    /// The startup probe: until it succeeds once, the liveness probe does not run.
+    /// The startup probe: until it succeeds once, the pod gets no requests, and the liveness probe does not run.
     pub(super) fn startup(&self) -> Option<Node> {
-        let probe = self.workload.live.as_ref()?;
+        self.setup().or_else(|| {
+            let probe = self.workload.live.as_ref()?;
+            Some(self.timed(self.asked(probe), self.longest_start()))
+        })
+    }
+
+    fn longest_start(&self) -> Duration {
         let described = self.workload.start_timeout.unwrap_or(LONGEST_START);
-        Some(self.timed(self.asked(probe), described.max(LONGEST_START)))
+        described.max(LONGEST_START)
+    }
+
+    /// The setup of a service, as a probe.
+    fn setup(&self) -> Option<Node> {
+        const PERIOD: u64 = 5;
+        let words = &self.settings().setup;
+        (!words.is_empty() && !self.is_migration).then(|| {
+            let command = seq(words.iter().map(|word| word.replace('$', "$$")));
+            let failures = self.longest_start().as_secs() / PERIOD;
+            map([("exec", map([("command", command)]))])
+                .with("periodSeconds", int(PERIOD))
+                .with("timeoutSeconds", whole_seconds(LONGEST_SETUP))
+                .with("failureThreshold", int(failures))
+        })
     }
 
     /// A probe with the times of the member's health, which fails for good after `allowed` at the earliest.

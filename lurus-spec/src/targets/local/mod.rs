@@ -10,6 +10,7 @@ mod migration;
 mod render;
 mod secrets;
 mod startup;
+pub(crate) mod state;
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,10 +19,10 @@ use crate::component::Rule;
 use crate::file_tree::FileTree;
 use crate::literal::{Cidr, Name, Port};
 use crate::model::{Identity, Inventory, TargetFeature};
-use crate::plan::{Act, Member, Plan, Platform, PortName, Symbol, Text, ir};
-use crate::targets::compose::{self, all_at_once, command, of_project};
+use crate::plan::{Act, Details, Member, Plan, Platform, PortName, Symbol, Text, ir};
+use crate::targets::compose::{self, command};
 use crate::targets::migration::by_hand;
-use crate::targets::{Access, BookStep, Kept, Names, SecretCopies, Target, each, shell};
+use crate::targets::{Access, BookStep, Kept, Names, SecretCopies, Target, each};
 use crate::words::Words;
 
 use render::Engine;
@@ -188,22 +189,7 @@ impl Local {
     /// The line that asks the engine what runs of a cluster, and what its compose file describes. [`compose::answers`] reads the
     /// output.
     pub fn state(plan: &Plan, file: &str) -> String {
-        let [containers, (name, mut services)] = of_project(plan, file);
-        // In older releases of Compose, a digest covers `depends_on`, unless the container is created with `--no-deps`. So a member that
-        // waits for a migration has two valid digests. The last is that of `cargo xtask up`, and the file of its stack gives it.
-        let mut stacks: BTreeSet<&Name> = plan.workloads.iter().map(|own| &own.stack).collect();
-        stacks.retain(|stack| startup::after_migrations(plan, stack).is_some());
-        let folder = file.rsplit_once('/').map_or(".", |(folder, _)| folder);
-        for stack in &stacks {
-            let file = format!("{folder}/{}", render::file_name(stack.as_str()));
-            let [_, (_, of_stack)] = of_project(plan, &file);
-            services += &format!(" && {of_stack}");
-        }
-        if !stacks.is_empty() {
-            services = shell::line(["sh", "-c", &services]);
-        }
-        let restarts = compose::ObservedContainer::restarts(plan.identity());
-        all_at_once(&[containers, ("restarts", restarts), (name, services)])
+        state::local_state(&ir::Plan::new(plan.clone(), Details::default()), file)
     }
 
     /// The number at which each port of a member is published on the loopback address.

@@ -25,9 +25,9 @@ pub(super) fn render(plan: &ir::Plan) -> FileTree {
     for (stack, workloads) in &stacks {
         engine.stack(&mut tree, &mut scripts, plan, stack, workloads);
         let file = file_name(stack.as_str());
-        include.push(match startup::after_migrations(plan, stack) {
+        include.push(match startup::start_order(plan, stack) {
             Some(order) => {
-                let path = format!("after-migrations.{stack}.yml");
+                let path = format!("start-order.{stack}.yml");
                 tree.put(
                     path.clone(),
                     File::text(document(&header(&plan.cluster), &order)),
@@ -111,16 +111,29 @@ impl<'a> Engine<'a> {
 
     /// A [one-off service](Deployed::one_off) like the first member, without what only one container can have: its address and ports.
     pub(super) fn one_off(&self, plan: &ir::Plan, workload: &Workload, without: &[&str]) -> Node {
+        let networks = seq(self.networks(workload).iter().map(Name::to_string));
+        let (first, network) = (&workload.members[0], map([("networks", networks)]));
+        self.one_off_of(plan, workload, first, network, without)
+    }
+
+    /// The same for any member, and with these keys for its network.
+    pub(super) fn one_off_of(
+        &self,
+        plan: &ir::Plan,
+        workload: &Workload,
+        member: &Member,
+        network: Node,
+        without: &[&str],
+    ) -> Node {
         let deployed = Deployed {
             plan,
             workload,
-            member: &workload.members[0],
+            member,
             fill: &|member, symbol| self.fill(member, symbol),
             beside: &|_| false,
             delivery: Delivery::Replaced,
         };
-        let networks = seq(self.networks(workload).iter().map(Name::to_string));
-        deployed.one_off(map([("networks", networks)]), without)
+        deployed.one_off(network, without)
     }
 
     /// A member joins the network on which it listens, and the networks of all members that it connects to.

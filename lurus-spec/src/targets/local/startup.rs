@@ -5,7 +5,7 @@
 
 use crate::literal::Name;
 use crate::plan::ir::Plan;
-use crate::plan::{self, Kind, Workload};
+use crate::plan::{self, Kind, Member, Workload};
 use crate::targets::compose::Helper;
 use crate::targets::local::WHOLE;
 use crate::targets::local::render::Engine;
@@ -39,6 +39,11 @@ pub(super) fn helpers(engine: &Engine<'_>, plan: &Plan, file: &str) -> Vec<(Stri
         }
         services.push((name, service));
     }
+    for (workload, member) in with_setup(plan).filter(|_| file == WHOLE) {
+        let name = Helper::Setup.of(&member.name);
+        services.push((name.clone(), setup(engine, plan, workload, member)));
+        awaited.push((name, workload));
+    }
     if let Some((_, first)) = awaited.first() {
         let needs = awaited.iter().map(|(name, _)| (name.clone(), COMPLETED));
         let service = map([("image", first.image.to_string())])
@@ -51,8 +56,9 @@ pub(super) fn helpers(engine: &Engine<'_>, plan: &Plan, file: &str) -> Vec<(Stri
     services
 }
 
-/// The override with which the members of a stack wait for their migrations; `None` if none does.
-pub(super) fn after_migrations(plan: &plan::Plan, stack: &Name) -> Option<Node> {
+/// The override with which the members of a stack wait for migrations and setups; `None` if none does.
+pub(super) fn start_order(plan: &Plan, stack: &Name) -> Option<Node> {
+    let set_up = Vec::from_iter(with_setup(plan));
     let migrating = plan.migrations().map(|(workload, _)| workload);
     let migrating: Vec<_> = migrating.filter(|own| !is_guarded(plan, own)).collect();
     let members = plan.members().filter(|(workload, _)| {
@@ -60,10 +66,53 @@ pub(super) fn after_migrations(plan: &plan::Plan, stack: &Name) -> Option<Node> 
     });
     let services = map(members.filter_map(|(workload, member)| {
         let awaited = migrating.iter().filter(|own| workload.awaits(own));
-        let needs = depends_on(awaited.map(|own| (Helper::Migration.of(&own.name), COMPLETED)));
+        let migrations = awaited.map(|own| Helper::Migration.of(&own.name));
+        let setups = set_up
+            .iter()
+            .filter(|(own, _)| routes_to(plan, workload, own));
+        let setups = setups.map(|(_, one)| Helper::Setup.of(&one.name));
+        let needs = depends_on(migrations.chain(setups).map(|name| (name, COMPLETED)));
         (!needs.is_empty()).then(|| (member.name.to_string(), map([("depends_on", needs)])))
     }));
     (!services.is_empty()).then(|| map([("services", services)]))
+}
+
+fn with_setup(plan: &Plan) -> impl Iterator<Item = (&Workload, &Member)> {
+    let members = plan.members();
+    members.filter(|(own, _)| !plan.details_of(own).container.setup.is_empty())
+}
+
+/// Whether a workload may bring users to a service.
+fn routes_to(plan: &Plan, workload: &Workload, service: &Workload) -> bool {
+    let mut turns = plan.order.iter();
+    workload.connections.is_none()
+        && turns.any(|turn| {
+            turn.component == workload.component
+                && !turn.watches
+                && turn.after.contains(&service.component)
+        })
+}
+
+/// Compose cannot run a command in a member, so a second container shares its network. Docker repeats it, as the image may have no shell.
+fn setup(engine: &Engine<'_>, plan: &Plan, workload: &Workload, member: &Member) -> Node {
+    // Docker doubles its delay from 0.1 s, which takes ten tries to reach its limit of a minute.
+    let start = workload.start_timeout.map_or(0, |time| time.as_secs());
+    let restart = format!("on-failure:{}", 11 + start / 60);
+    let condition = match workload.health {
+        Some(_) => "service_healthy",
+        None => "service_started",
+    };
+    let network = map([("network_mode", format!("service:{}", member.name))]);
+    let without = ["entrypoint", "hostname", "extra_hosts"];
+    let words = &plan.details_of(workload).container.setup;
+    engine
+        .one_off_of(plan, workload, member, network, &without)
+        .with("entrypoint", verbatim(words))
+        .with("restart", restart)
+        .with(
+            "depends_on",
+            depends_on([(member.name.to_string(), condition)]),
+        )
 }
 
 /// Whether a store may refuse the migration. Compose cannot ask the store, so it must not run the migration.

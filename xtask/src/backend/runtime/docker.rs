@@ -1,7 +1,9 @@
 //! What `hosts` and `local` share: the waits for containers.
 
+use lurus_spec::__private::setup;
 use lurus_spec::ir::Plan;
-use lurus_spec::plan::{Kind, Member, Workload};
+use lurus_spec::plan::{Act, Kind, Member, Workload};
+use lurus_spec::targets::Target;
 use lurus_spec::targets::compose::{Container, ServiceKind};
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
@@ -65,6 +67,21 @@ pub(crate) fn serves(
         seconds,
         [&what, &asks],
     ))
+}
+
+/// The line that repeats the setup of an instance until it succeeds; `None` if it has none. An empty host is this machine.
+pub(crate) fn set_up(
+    target: &dyn Target,
+    plan: &Plan,
+    host: &str,
+    (workload, member): (&Workload, &Member),
+    seconds: Option<u64>,
+) -> Option<String> {
+    let words = Some(setup(&plan.details, &workload.name)).filter(|words| !words.is_empty())?;
+    let command = target.command(plan, member, &Act::Run(words.to_vec()))?;
+    let seconds = start_limit(workload, seconds);
+    let line = passes(plan, host, member, seconds, ["get set up", &command]);
+    Some(format!("patiently {line}"))
 }
 
 /// The line that repeats a check of a member until it succeeds. `what` says in words what the command `asks`.

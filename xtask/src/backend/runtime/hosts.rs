@@ -9,7 +9,9 @@ use lurus_spec::targets::Target;
 use lurus_spec::targets::compose::{FILL_SECRETS, has_secret_files};
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
-use super::docker::{goal, keeps_up, passes, ready, serves, stays_up, twice, with_container};
+use super::docker::{
+    goal, keeps_up, passes, ready, serves, set_up, stays_up, twice, with_container,
+};
 use super::{PATIENCE, Runtime, start_limit};
 use crate::step::{Reason, Restart};
 use crate::system::remote::Root;
@@ -167,6 +169,8 @@ impl Runtime for OnHosts<'_> {
         let (mut lines, mut slow) = (Vec::new(), Vec::new());
         for one in own {
             lines.extend(serves(plan, one.workload, one.member, self.patience));
+            let instance = (one.workload, one.member);
+            lines.extend(set_up(&Hosts, plan, one.host(), instance, self.patience));
             lines.extend(stays_up(plan, one.host(), one, self.patience));
             if !one.is_running && one.reason == Reason::Changed {
                 lines.extend(keeps_up(plan, one.workload, one.member, self.patience));

@@ -6,7 +6,7 @@ use lurus_spec::targets::Target;
 use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::local::Local;
 
-use super::docker::{goal, passes, ready, stays_up, twice, with_container};
+use super::docker::{goal, passes, ready, set_up, stays_up, twice, with_container};
 use super::{Runtime, start_limit};
 use crate::backend::drain;
 use crate::step::{Reason, Restart};
@@ -111,6 +111,7 @@ impl Runtime for OnLocal<'_> {
                 check.map(|asks| passes(plan, "", one.member, seconds, [what, &asks])),
                 stays_up(plan, "", one, None),
                 ready(plan, "", &[one.name()], goal(one)),
+                set_up(&Local, plan, "", (one.workload, one.member), None),
             ]
         });
         lines.flatten().collect()

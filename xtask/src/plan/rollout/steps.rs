@@ -24,7 +24,7 @@ use super::membership;
 use super::turnover::Arrival;
 use crate::backend::checks::When;
 use crate::backend::drain;
-use crate::backend::runtime::{ANY, OnHosts, keeps_up, ready, serves};
+use crate::backend::runtime::{ANY, OnHosts, keeps_up, ready, serves, set_up};
 use crate::changes::Action;
 use crate::changes::relocated::is_rebuilt;
 use crate::observe::alerts::Alerts;
@@ -510,11 +510,14 @@ impl<'p> Builder<'p, '_> {
             let serves = serves(self.plan, workload, member, self.known.patience);
             let serves =
                 serves.or_else(|| keeps_up(self.plan, workload, member, self.known.patience));
+            let instance = (workload, member);
+            let set_up = set_up(&Hosts, self.plan, host, instance, self.known.patience);
             let ready = ready(self.plan, host, &[name], ANY);
+            let waits = [serves, set_up, ready].into_iter().flatten();
             let put_back = drain::put_back(&Hosts, self.plan, &[member], self.known.without);
             Step::new(
                 step::Action::Resume(Subject::of(workload, member)),
-                serves.into_iter().chain(ready).chain(put_back).collect(),
+                waits.chain(put_back).collect(),
             )
         });
         let steps: Vec<Step> = steps.collect();

@@ -3,12 +3,13 @@
 #
 #   apply.sh [--first-start] [STEP…]     without steps: all from `system` to `services`
 #
-#   verify       fails if the change needs `cargo xtask rollout`, and changes nothing. The next five steps begin with this
+#   verify       fails if the change needs `cargo xtask rollout`, and changes nothing. The next six steps begin with this
 #   system       packages, system files and the firewall. After new firewall rules it exits with 75: run it again within a minute,
 #                through a new connection, or they are rolled back
 #   images       pulls or builds images, and validates configuration. It reads registry passwords as VARIABLE=PASSWORD lines
 #   stores       installs the files, and updates what applications need
 #   migrations   runs those that are due, if this is the first host of their service
+#   setup        starts and sets up new instances of services with a setup. With several hosts, take it on all before `services`
 #   services     updates applications, edges and collectors of metrics, and removes what is no longer described
 #   check        waits until the stores can spare a member. A store's checks run on its first host
 #   check-all    waits for the checks of all components, once every host is done

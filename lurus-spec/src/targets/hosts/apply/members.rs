@@ -52,6 +52,9 @@ impl Scripts<'_> {
         } else if !workload.volumes.is_empty() && workload.kind == Kind::Service {
             lines.push("has_data=yes".to_owned());
         }
+        if step == "services" && self.before_edges.contains(&workload.component) {
+            lines.push("precedes_edges=yes".to_owned());
+        }
         if workload.to_build().is_some() {
             lines.push(format!(
                 "dockerfile={}/Dockerfile",
@@ -77,7 +80,7 @@ impl Scripts<'_> {
         &self,
         workload: &Workload,
         member: &Member,
-    ) -> [(&'static str, Option<String>); 5] {
+    ) -> [(&'static str, Option<String>); 6] {
         let details = self.plan.details_of(workload);
         let ask = |words: Option<&Vec<_>>| words.map(|words| self.ask(member, words));
         let tries = workload
@@ -90,8 +93,11 @@ impl Scripts<'_> {
             shell::line(run.chain(words.iter().map(String::as_str)))
         });
         let serves = readiness::check(workload, member, &details.probe_headers);
+        let setup = Some(&details.container.setup).filter(|words| !words.is_empty());
+        let setup = setup.map(|words| format!("awaits_setup {}", self.run(member, words)));
         [
             ("validate", validate),
+            ("setup", setup),
             ("serves", serves.map(|[_, command]| command)),
             ("is_primary", ask(workload.leads.as_ref())),
             ("switch_over", ask(workload.switchover.as_ref())),

@@ -98,16 +98,24 @@ run_step() {
             ;;
         stores)
             install_files
-            update stores
+            update update_member stores
             ;;
         migrations) migrations ;;
+        setup)
+            migrations
+            install_files
+            # A new member may need the port of an old one, which serves until `services`.
+            [ -n "$(orphans)" ] || update start_before_edges
+            ;;
         services)
             # Once this step is done, the migrations count as run.
             migrations
             install_files
             # First, because a new member may need the port of an old one.
             remove_orphans
-            update services
+            # A first start does not wait for the applications that a migration needs.
+            each_member setup stores
+            update update_member services
             is_installed || sh rollout.sh 'done'
             ;;
     esac
@@ -127,7 +135,7 @@ main() {
             fixed) fixed_values ;;
             verify) verify ;;
             check | check-all) check "$step" ;;
-            system | images | stores | migrations | services)
+            system | images | stores | migrations | setup | services)
                 stage
                 cd "$next"
                 run_step "$step"

@@ -327,7 +327,7 @@ fn a_host_is_done_only_after_its_renewed_certificates_are_verified() {
     assert_eq!(*done, Hosts::roll(plan, "node-1", "done"));
 }
 
-/// The example, with a service that migrates and a scheduled task.
+/// The example, with a service that migrates and has a setup, and a scheduled task.
 fn with_services() -> Compiled {
     use lurus_spec::prelude::{HostRef, ImageRef, Service};
 
@@ -341,7 +341,12 @@ fn with_services() -> Compiled {
             .user(1000)
             .memory("16MiB")
     };
-    cluster.add(service("web").on(nodes).migrate(["migrate"]));
+    cluster.add(
+        service("web")
+            .on(nodes)
+            .migrate(["migrate"])
+            .setup(["create-owner"]),
+    );
     cluster.add(service("cron").on(nodes).schedule("03:00"));
     lurus_spec::ir::compile(&cluster).unwrap()
 }
@@ -392,6 +397,29 @@ fn a_migration_runs_before_the_first_instance_of_a_release() {
     let held = "hold-timers/web";
     let both = released_with_migration(&["etcd-1", "web-1", "web-2"], &[]);
     assert_eq!(both, [held, "restart/etcd-1", "ssh node-1", one, two]);
+}
+
+#[test]
+fn each_instance_is_set_up_also_if_an_interrupted_rollout_has_started_it() {
+    let compiled = with_services();
+    let plan = &compiled.plans[Hosts.name()];
+    let web: Name = "web".parse().unwrap();
+    let round = Round {
+        component: web.to_string(),
+        hosts: vec![("node-2".to_owned(), vec!["web-2".to_owned()])],
+    };
+    let facts = facts(&["web-1"], "i");
+    let hosts = [("node-1", &facts), ("node-2", &facts)].into();
+    let images = SavedImages::default();
+    let known = Known {
+        resumed: ["web-1".to_owned()].into(),
+        ..known(&[], &images)
+    };
+    let stages = stages(plan, &hosts, &[Action::Start(&web, round, false)], &known);
+    let steps = stages.into_iter().flat_map(|stage| stage.steps);
+    let sets_up = |step: &Step| step.lines.concat().contains("create-owner");
+    let ids = Vec::from_iter(steps.filter(sets_up).map(|step| step.action.id()));
+    assert_eq!(ids, ["resume/web-1", "restart/web-2"]);
 }
 
 #[test]

@@ -1,0 +1,29 @@
+//! The line that asks Docker what runs of a cluster, and what its Compose files describe.
+
+use std::collections::BTreeSet;
+
+use super::{render, startup};
+use crate::literal::Name;
+use crate::plan::ir;
+use crate::targets::compose::{self, all_at_once, of_project};
+use crate::targets::shell;
+
+/// [`Local::state`](super::Local::state), for a plan with its details.
+pub fn local_state(plan: &ir::Plan, file: &str) -> String {
+    let [containers, (name, mut services)] = of_project(plan, file);
+    // In older releases of Compose, a digest covers `depends_on`, unless the container is created with `--no-deps`. So a member that
+    // waits for a migration or a setup has two valid digests. The last is that of `cargo xtask up`, and the file of its stack gives it.
+    let mut stacks: BTreeSet<&Name> = plan.workloads.iter().map(|own| &own.stack).collect();
+    stacks.retain(|stack| startup::start_order(plan, stack).is_some());
+    let folder = file.rsplit_once('/').map_or(".", |(folder, _)| folder);
+    for stack in &stacks {
+        let file = format!("{folder}/{}", render::file_name(stack.as_str()));
+        let [_, (_, of_stack)] = of_project(plan, &file);
+        services += &format!(" && {of_stack}");
+    }
+    if !stacks.is_empty() {
+        services = shell::line(["sh", "-c", &services]);
+    }
+    let restarts = compose::ObservedContainer::restarts(plan.identity());
+    all_at_once(&[containers, ("restarts", restarts), (name, services)])
+}
