@@ -9,7 +9,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 PAGES = {
     "/api/health": json.dumps({"database": "ok", "version": "12.4.15", "commit": "mock"}, indent=2),
-    "/api/setup": '{"data":{"status":true},"success":true}',
+    "/api/setup": '{"data":{"status":false},"success":true}',
     "/api/status": '{"success":true}',
     "/metrics": "mock_info 1\n",
 }
@@ -25,7 +25,10 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body)
 
-    do_POST = do_GET
+    def do_POST(self) -> None:
+        if self.path == "/api/setup":
+            PAGES[self.path] = PAGES[self.path].replace("false", "true")
+        self.do_GET()
 
 
 ThreadingHTTPServer(("", int(sys.argv[1])), Handler).serve_forever(poll_interval=60)

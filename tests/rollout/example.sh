@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The whole cluster `minimal` of this repository on three hosts with its three networks: the first rollout, requests through the virtual IP,
 # and ten minutes without an alert. It needs the machine to itself. `hosts.sh` describes the arguments. Needs what `machines.sh` needs, curl and openssl.
+# GO=1 cuts the cluster to its stores, its edge and a gateway in Go, which goes through switchovers and the loss of a host.
 # shellcheck disable=SC2034
 set -euo pipefail
 shopt -s inherit_errexit
@@ -8,10 +9,14 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/hosts.sh
 . tests/rollout/hosts.sh
 
-scenarios=(new_hosts first_rollout restore_tests no_alerts pages large_requests billing_is_private)
+scenarios=(new_hosts first_rollout restore_tests no_alerts has_owner pages large_requests billing_is_private)
 program=xtask package=.
 certificate=$work/generated/minimal/provided/lurus-cn
 programs() { copy_programs lurus-example xtask; }
+if [ -n "${GO:-}" ]; then
+    # shellcheck source=tests/rollout/application/go/scenarios.sh
+    . tests/rollout/application/go/scenarios.sh
+fi
 
 new_hosts() {
     touch "$work/settings"
@@ -63,6 +68,11 @@ no_alerts() {
 edge() {
     "${laptop[@]}" curl --silent --show-error --fail --max-time 120 --noproxy '*' --cacert "$certificate/tls.crt" \
         --resolve "$1:443:10.0.0.100" "https://$1$2" "${@:3}"
+}
+
+has_owner() {
+    local number
+    for number in 1 2 3; do says '"status":true' on "node-$number" curl --silent --show-error "http://10.0.0.1$number:3000/api/setup"; done
 }
 
 pages() {

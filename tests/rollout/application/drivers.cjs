@@ -1,20 +1,32 @@
 // Connects with the Node.js drivers in the arguments and the variables of an application, then with a name that no certificate has.
+// Four clients share each driver, and every answer has to be that of its own query.
 const assert = require("node:assert/strict");
 const { readFileSync } = require("node:fs");
 const { setTimeout: sleep } = require("node:timers/promises");
 
 const ENCRYPTED = "SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()";
 
-async function pg({ Client }, url) {
-  const client = new Client({ connectionString: url });
-  await client.connect();
-  assert.equal((await client.query(ENCRYPTED)).rows[0].ssl, true);
-  await client.end();
+// Each client has a statement of its own, so that one which runs with another's arguments shows.
+const statement = (client) => `SELECT '${client}' || $1::text AS answer`;
+
+async function concurrently(echo) {
+  const ask = async (client) => {
+    for (let number = 0; number < 250; number++) assert.equal(await echo(client, `query ${number}`), `${client}query ${number}`);
+  };
+  await Promise.all([0, 1, 2, 3].map((number) => ask(`client ${number}, `)));
+}
+
+async function pg({ Pool }, url) {
+  const pool = new Pool({ connectionString: url });
+  assert.equal((await pool.query(ENCRYPTED)).rows[0].ssl, true);
+  await concurrently(async (client, query) => (await pool.query(statement(client), [query])).rows[0].answer);
+  await pool.end();
 }
 
 async function postgres(connect, url) {
   const sql = connect(url);
   assert.equal((await sql.unsafe(ENCRYPTED))[0].ssl, true);
+  await concurrently(async (client, query) => (await sql.unsafe(statement(client), [query]))[0].answer);
   await sql.end();
 }
 
@@ -23,6 +35,7 @@ async function ioredis(Redis, url) {
   await new Promise((resolve, reject) => client.on("ready", resolve).on("error", reject));
   await client.set("drivers", "node", "EX", 60);
   assert.equal(await client.get("drivers"), "node");
+  await concurrently((own, query) => client.echo(own + query));
   await client.quit();
 }
 
@@ -39,6 +52,8 @@ async function nats({ connect }, urls) {
       if (reached.add(client.info.server_name).size === servers.length) break;
       await client.reconnect();
     }
+    client.subscribe("drivers.node", { callback: (_, request) => request.respond(request.data) });
+    await concurrently(async (own, query) => (await client.request("drivers.node", Buffer.from(own + query), { timeout: 20_000 })).string());
     await client.close();
   }
 }
@@ -54,12 +69,12 @@ const DRIVERS = {
 async function main() {
   for (const driver of process.argv.slice(2)) {
     const [connect, variable] = DRIVERS[driver];
-    const limit = setTimeout(() => assert.fail(`${driver} has not reached every server within a minute`), 60_000);
+    const limit = setTimeout(() => assert.fail(`${driver} has not finished within three minutes`), 180_000);
     const url = process.env[variable];
     await connect(require(driver), url);
     await assert.rejects(connect(require(driver), url.replaceAll("@", "@wrong-")), /Host: wrong-\S+ is not in the cert's altnames/);
     clearTimeout(limit);
-    console.log(`${driver} connects, and refuses a wrong name`);
+    console.log(`${driver} gets 1000 of 1000 answers right, and refuses a wrong name`);
   }
   // A refused driver may keep its socket.
   process.exit(0);

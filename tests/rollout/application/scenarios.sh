@@ -14,6 +14,7 @@ nats_image=$(sed -n 's/^nats = "\(.*\)"/\1/p' spec/images.toml)
 prepare_drivers() {
     docker image inspect "$nats_image" >/dev/null 2>&1 || docker pull --quiet "$nats_image"
     get_drivers >/dev/null 2>&1 &
+    "$application/go/build.sh" >/dev/null 2>&1 &
 }
 
 # Installs them once.
@@ -65,11 +66,13 @@ remove_by_hand() {
 }
 
 drivers() {
-    local number
+    local number go
     get_drivers
+    go=$("$application/go/build.sh")/drivers
     # On node-2, PostgreSQL is behind the local HAProxy and Redis is on another host.
     as_container node-2 lurus-shop-web-2-1 "$tools/bin/python" "$application/drivers.py"
     as_container node-2 lurus-shop-web-2-1 "$tools/bin/node" "$application/drivers.cjs" pg ioredis
+    as_container node-2 lurus-shop-web-2-1 "$go" lib/pq pgx redigo
 
     # A copy of the repository gets the services of `edited.rs`. The three NATS hosts are three more addresses of node-1.
     # shellcheck disable=SC2034
@@ -91,6 +94,7 @@ drivers() {
     by_hand shop node-1 reports-1
     as_container node-1 drivers-reports-1-1 "$tools/bin/node" "$application/drivers.cjs" postgres
     as_container node-1 drivers-worker-1-1 "$tools/bin/node" "$application/drivers.cjs" nats @nats-io/transport-node
+    as_container node-1 drivers-worker-1-1 "$go" nats.go
     remove_by_hand
 }
 
