@@ -106,6 +106,7 @@ pub mod __private {
     };
     pub use crate::model::requirements::with_patroni_requirements;
     pub use crate::model::statements::Statements;
+    pub use crate::plan::cost::ONLY_REMOVED;
     pub use crate::plan::details::{
         Condition, DataSecrets, Derived, access_log, conditions, data_secrets, derived,
         member_list, past_server, removal_guard, setup, temporary_login,

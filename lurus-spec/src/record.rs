@@ -14,6 +14,7 @@ mod leaves;
 mod leftover;
 mod moved;
 mod order;
+pub(crate) mod places;
 mod renamed;
 pub(crate) mod resized;
 pub(crate) mod supposed;

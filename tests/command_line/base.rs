@@ -172,3 +172,42 @@ impl Place {
         self.git(&["checkout", "--quiet", "--force", "main"]);
     }
 }
+
+#[test]
+fn a_dangerous_revert_fails_until_the_printed_command_has_run() {
+    for is_removed in [false, true] {
+        let place = Place::with("clickhouse");
+        as_if_said(&place, "component clickhouse retention", "90d");
+        if is_removed {
+            let compose = "name: other\nservices: {}\nvolumes:\n  data: {}\n";
+            place.leave_behind("other/local/docker-compose.distributed.yml", compose);
+        }
+        place.commit();
+        // As git does in a revert, this restores the files and records no consent.
+        place.run("gen --allow-danger", 0);
+        std::fs::remove_dir_all(place.path("../consent")).unwrap();
+        let comment = place.run("diff --base main --markdown", 0).out;
+        place
+            .run("diff --base main --deny-dangers", 1)
+            .says("has no consent");
+        let commands = Vec::from_iter(
+            comment
+                .lines()
+                .filter_map(|line| line.strip_prefix("  cargo xtask ")),
+        );
+        assert_eq!(commands.len(), 1 + usize::from(is_removed), "{comment}");
+        for command in commands {
+            let words = Command::new("sh")
+                .args(["-c", &format!("printf '%s\\n' {command}")])
+                .output()
+                .unwrap();
+            End::of(
+                place
+                    .command("")
+                    .args(String::from_utf8(words.stdout).unwrap().lines()),
+                0,
+            );
+        }
+        place.run("diff --base main --deny-dangers", 0);
+    }
+}

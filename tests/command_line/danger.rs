@@ -102,7 +102,7 @@ fn members_that_change_hosts_are_told_which_order_keeps_their_data() {
     let path = "minimal/hosts/node-1/docker-compose.yml";
     place.rename(path, "pg-1-data", "pg-2-data");
     place.run("gen", 1).says("pg on: node-0 gone").says(
-        "to a new one or to the last, as in `node-3, node-1, node-2`; or, if the cluster never ran",
+        "to a new one or to the last, as in `node-3, node-1, node-2`; or, if minimal never ran on hosts",
     );
 }
 

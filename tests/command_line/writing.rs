@@ -112,7 +112,8 @@ fn a_change_is_told_with_its_cause() {
     let config = "minimal/local/config/redis-1/redis/redis.conf";
     place.write(config, "maxmemory 1mb\n");
     let end = place.run("diff --summary", 1);
-    let mut lines = end.out.lines();
+    let felt = "What users will feel\n    minimal: nothing\n";
+    let mut lines = end.out.strip_prefix(felt).expect(&end.out).lines();
     assert_eq!(lines.next(), Some("Settings of minimal"), "{}", end.out);
     let cause = format!("    redis max_memory 1MiB → {memory} (tests/command_line/");
     assert!(lines.next().unwrap().starts_with(&cause), "{}", end.out);

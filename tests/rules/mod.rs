@@ -305,6 +305,7 @@ const CASES: &[(&str, Case)] = &[
     ("L1259", Case::Described(nginx::l1259)),
     ("L1260", Case::Described(nginx::l1260)),
     ("L1261", Case::Described(nginx::l1261)),
+    ("L1262", Case::Described(nginx::l1262)),
     ("L1270", Case::Described(container::l1270)),
     ("L1271", Case::Described(container::l1271)),
     ("L1301", Case::Described(backups::l1301)),

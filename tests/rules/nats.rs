@@ -55,7 +55,7 @@ pub(crate) fn l0609() -> Cluster {
     cluster.add(
         Nats::new("nats")
             .on(NODES)
-            .stream(Stream::new("EVENTS").max_age("1m")),
+            .stream(Stream::new("EVENTS").max_age("1m").duplicate_window("2m")),
     );
     cluster
 }

@@ -251,3 +251,14 @@ pub(crate) fn l1261() -> Cluster {
         host.directive("access_log /dev/stdout;")
     })
 }
+
+/// A list without its end, one in the wrong order, and a password file that the container lacks.
+pub(crate) fn l1262() -> Cluster {
+    let route = |path| Route::new(path, edge::api());
+    let login = "auth_basic admin; auth_basic_user_file /etc/nginx/.htpasswd;";
+    serving(Nginx::new("nginx"), |host| {
+        host.with(route("/admin").directive("allow 192.0.2.0/24;"))
+            .with(route("/jobs").directive("deny all; allow 192.0.2.0/24;"))
+            .with(route("/stats").directive(login))
+    })
+}

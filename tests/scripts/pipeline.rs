@@ -221,3 +221,15 @@ fn every_job_builds_with_the_rust_that_lurus_is_tested_with() {
         }
     }
 }
+
+#[test]
+fn a_danger_without_consent_fails_the_check_after_its_comment() {
+    for (file, list) in [
+        ("github.yml", "/jobs/generated/steps"),
+        ("gitlab.yml", "/generated/script"),
+    ] {
+        let steps = workflow(file).pointer(list).unwrap().to_string();
+        let [comment, denial] = ["body", "--deny-dangers"].map(|text| steps.rfind(text).unwrap());
+        assert!(comment < denial, "{file}");
+    }
+}

@@ -34,7 +34,7 @@ pub(crate) use self::objects::Objects;
 use self::report::Report;
 use self::resized::{Earlier, earlier};
 pub(crate) use self::rounds::Round;
-pub(crate) use self::story::{Action, Stale, fits, forced_restarts, order};
+pub(crate) use self::story::{Action, Disturbance, Stale, fits, forced_restarts, order};
 use crate::repo::description::Description;
 use crate::repo::sync::{Comparison, FileDiff};
 use crate::system::remote::few;

@@ -2,6 +2,7 @@
 //!
 //! A command may end after any step, so the rules have to hold after each. Of steps that run together, all stop before any starts.
 
+mod felt;
 mod prediction;
 mod survival;
 #[cfg(test)]
@@ -10,6 +11,7 @@ mod verdict;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub(crate) use self::felt::felt;
 use self::survival::Requirement;
 pub(crate) use self::verdict::{CheckedPlan, check, checked_groups, in_place, is_served};
 use crate::step::{Does, Effect, Instance, Stage};

@@ -169,7 +169,8 @@ impl<T: Literal> From<&String> for Input<T> {
 ///
 /// The function checks a text: `fn(&str) -> Result<(), LiteralError>`. The newtype gets `FromStr`, `TryFrom<&str>`,
 /// `Display`, `AsRef<str>`, `as_str` and [`Literal`], and therefore every `From` of [`Input`]. With the feature `serde`
-/// it also gets `Serialize`, which writes the canonical text.
+/// it also gets `Serialize`, which writes the canonical text. A second function, `fn(&str) -> String`, may rewrite the
+/// text before it is checked.
 ///
 /// ```
 /// use lurus_literal::LiteralError;
@@ -192,7 +193,7 @@ impl<T: Literal> From<&String> for Input<T> {
 /// ```
 #[macro_export]
 macro_rules! literal {
-    ($(#[$meta:meta])* $visibility:vis struct $newtype:ident($check:path);) => {
+    ($(#[$meta:meta])* $visibility:vis struct $newtype:ident($check:path $(, $canonical:path)?);) => {
         $(#[$meta])*
         #[derive(
             ::core::clone::Clone,
@@ -217,6 +218,7 @@ macro_rules! literal {
             type Err = $crate::LiteralError;
 
             fn from_str(text: &str) -> ::core::result::Result<Self, Self::Err> {
+                $(let text = &*$canonical(text);)?
                 $check(text)?;
                 ::core::result::Result::Ok(Self(<$crate::__private::String as ::core::convert::From<&str>>::from(text)))
             }

@@ -22,7 +22,7 @@ whole cluster:
 
 From then on, commands no longer print the warning; `cargo xtask check --accepted` shows it with the reason. The code is
 the one in brackets in the warning. The reason is required, because later readers have to know whether it still applies.
-Errors cannot be accepted.
+Errors cannot be accepted. An acceptance also covers later warnings with its code, but each is a line of `guarantees.txt`, so the review shows it.
 
 Write the code as it appears in the warning, and the reason in a few words."#,
     source: "the meaning of `accept`",
@@ -100,17 +100,16 @@ pub fn own_rules(cluster: &Cluster) -> Vec<&'static Rule> {
     own.chain(cluster.team_rules()).collect()
 }
 
-/// The code of each finding, with each component that it is about; `None` for the whole cluster.
+/// Each finding, with each component that it is about; `None` for the whole cluster.
 ///
 /// Unlike for acceptance, a neighbouring line does not count, so that the result does not depend on the order of the description.
 pub(crate) fn concerned<'a>(
     cluster: &'a Cluster,
-    found: &Report,
-) -> Vec<(Option<&'a Name>, &'static str)> {
+    found: &'a Report,
+) -> Vec<(Option<&'a Name>, &'a Diagnostic)> {
     let places = Places::of(cluster);
     let mut all = Vec::new();
     for finding in found {
-        let code = finding.code.map_or("", Code::as_str);
         let names = cluster.components.iter().map(|one| &one.meta().name.value);
         let named = names.filter(|name| finding.title.contains(&format!("`{name}`")));
         let mut owners: Vec<&Name> = named.collect();
@@ -119,9 +118,9 @@ pub(crate) fn concerned<'a>(
             owners.extend(here.into_iter().flatten().copied());
         }
         if owners.is_empty() {
-            all.push((None, code));
+            all.push((None, finding));
         }
-        all.extend(owners.into_iter().map(|owner| (Some(owner), code)));
+        all.extend(owners.into_iter().map(|owner| (Some(owner), finding)));
     }
     all
 }

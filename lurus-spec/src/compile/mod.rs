@@ -15,6 +15,7 @@ use crate::book::Book;
 use crate::check::{self, accept, check_view, left_out};
 use crate::component::{Check, Checked, Cluster, Rule, View};
 use crate::file_tree::{FileTree, TreePath};
+use crate::guarantees::Guarantees;
 use crate::literal::Name;
 use crate::model::Acceptance;
 use crate::plan::ir::Plan;
@@ -41,6 +42,8 @@ pub struct Compiled {
     pub warnings: Report,
     /// The findings that its description accepts, with the warnings that this hides.
     pub accepted: Vec<Acceptance>,
+    /// What it protects and exposes, with the titles of its warnings.
+    pub guarantees: Guarantees,
 }
 
 impl Compiled {
@@ -114,7 +117,7 @@ fn compile_all(cluster: &Cluster, output: Output) -> Result<Compiled, Report> {
             .collect();
         (of_all, of_each)
     });
-    let (files, record, warnings) = of_all?;
+    let (files, record, guarantees, warnings) = of_all?;
     let name = cluster.name.value.clone();
     let mut tree = FileTree::default();
     for (pipeline, files) in pipelines.iter().zip(of_each) {
@@ -141,15 +144,16 @@ fn compile_all(cluster: &Cluster, output: Output) -> Result<Compiled, Report> {
         record,
         warnings,
         accepted: Vec::new(),
+        guarantees,
     })
 }
 
-/// The output that does not depend on a single target: the book, the guarantees and the record, with the record itself and all
+/// The output that does not depend on a single target: the book, the guarantees and the record, with those two as values, and all
 /// warnings.
 fn of_all_targets(
     whole: &Whole<'_>,
     pipelines: &[Pipeline<'_>],
-) -> Result<([FileTree; 3], Record, Report), Report> {
+) -> Result<([FileTree; 3], Record, Guarantees, Report), Report> {
     let checked = whole
         .checked()
         .map_err(|report| with_disks(whole.cluster, pipelines, report.clone()))?;
@@ -170,7 +174,7 @@ fn of_all_targets(
     let production: Vec<&Plan> = production
         .filter_map(|one| one.planned().0.as_ref())
         .collect();
-    let guarantees = guarantees::derive(checked, &production, &report);
+    let guarantees = guarantees::derive(checked, &production, &record, &report);
     check::check_requirements(whole.cluster, &guarantees, &mut report);
     if report.has_errors() {
         return Err(report);
@@ -180,11 +184,16 @@ fn of_all_targets(
         .filter_map(|one| one.planned().0.as_deref());
     let record = record.without_unused_images(checked, plans);
     if whole.output == Output::Plans {
-        return Ok((Default::default(), record, report));
+        return Ok((Default::default(), record, guarantees, report));
     }
-    let guarantees = guarantees::tree(whole.cluster, &guarantees);
+    let stated = guarantees::tree(whole.cluster, &guarantees);
     let recorded = record.tree(whole.cluster);
-    Ok(([book.render(), recorded, guarantees], record, report))
+    Ok((
+        [book.render(), recorded, stated],
+        record,
+        guarantees,
+        report,
+    ))
 }
 
 /// Adds the disks that are too small to the hosts that lack memory: whoever chooses a server needs both.

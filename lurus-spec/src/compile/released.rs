@@ -61,6 +61,7 @@ impl From<&Compiled> for super::Compiled {
             record: compiled.record.clone(),
             warnings: compiled.warnings.clone(),
             accepted: compiled.accepted.clone(),
+            guarantees: crate::guarantees::Guarantees::default(),
         }
     }
 }

@@ -41,6 +41,8 @@ pub(crate) struct HttpRoute {
     pub(crate) path: String,
     pub(crate) to: EndpointRef,
     pub(crate) assets: bool,
+    /// Whether it asks for a password of its own.
+    pub(crate) has_login: bool,
     pub(crate) origin: Origin,
 }
 

@@ -1,13 +1,15 @@
 //! The value at the end of a fact, and its order.
 
-use crate::literal::{Cidr, Duration, Size};
+use super::Addresses;
+use super::access::{Admission, Site};
+use crate::literal::{Duration, Size};
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Bound<'t> {
     AtLeast(u64),
     AtMost(u64),
-    FromAnyone,
-    From(Cidr),
+    Clients(&'t str),
+    From(Addresses),
     Under(&'t str),
     /// A value without an order; empty if the fact has none.
     Exactly(&'t str),
@@ -16,6 +18,9 @@ pub(super) enum Bound<'t> {
 impl<'t> Bound<'t> {
     /// The topic of a text, and its value.
     pub(super) fn split(text: &'t str) -> (&'t str, Self) {
+        if Admission::is_topic_of(text) {
+            return ("clients", Self::Clients(text));
+        }
         match text.split_once(" = ") {
             Some((topic, value)) => (topic, Self::Exactly(value)),
             None => Self::ordered(text).unwrap_or((text, Self::Exactly(""))),
@@ -28,8 +33,7 @@ impl<'t> Bound<'t> {
         let bound = match relation {
             ">=" => Self::AtLeast(quantity(value)?),
             "<=" => Self::AtMost(quantity(value)?),
-            "from" if value == "anyone" => Self::FromAnyone,
-            "from" => Self::From(value.parse().ok()?),
+            "from" => Self::From(Addresses::parse(value)?),
             "under" if value.starts_with('/') => Self::Under(value),
             _ => return None,
         };
@@ -40,9 +44,14 @@ impl<'t> Bound<'t> {
         match (self, other) {
             (Self::AtLeast(own), Self::AtLeast(other)) => own >= other,
             (Self::AtMost(own), Self::AtMost(other)) => own <= other,
-            (Self::FromAnyone, Self::From(_)) => true,
-            (Self::From(own), Self::From(other)) => {
-                own.prefix() <= other.prefix() && own.overlaps(other)
+            (Self::From(own), Self::From(other)) => own.contains(*other),
+            (Self::Clients(own), Self::Clients(other)) if own != other => {
+                let earlier = Site {
+                    admissions: Vec::from_iter(Admission::parse(own)),
+                    denied: Vec::new(),
+                };
+                Admission::parse(other)
+                    .is_some_and(|other| !Site::default().widens(&other, "", &earlier))
             }
             (Self::Under(own), Self::Under(other)) => other.starts_with(own),
             _ => self == other,

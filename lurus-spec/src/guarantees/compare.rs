@@ -3,8 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use super::access::Site;
 use super::fact::Key;
-use super::{Fact, Guarantees, HOST, Kind, Verb};
+use super::{
+    Admission, DENIED, Fact, Guarantees, HOST, Kind, MAINTENANCE, NOBODY, PASSWORD, Verb, former,
+    warning,
+};
 
 /// A fact that appeared, disappeared or changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,6 +24,17 @@ pub struct Change {
     pub new: Option<String>,
     /// Whether the cluster is less safe for it.
     pub weakens: bool,
+    /// For a new warning, the title of the finding. Only the guarantees of a compiled cluster have it, and no file.
+    pub title: Option<String>,
+}
+
+impl Change {
+    /// Whether a site begins to answer every request with 503.
+    pub fn begins_maintenance(&self) -> bool {
+        self.new
+            .as_ref()
+            .is_some_and(|new| new.ends_with(MAINTENANCE))
+    }
 }
 
 /// A sentence without the kind: `pg no longer ensures fsync`.
@@ -47,6 +62,10 @@ struct Side<'g> {
     subjects: BTreeSet<&'g str>,
     held: BTreeSet<&'g str>,
     of_hosts: BTreeSet<&'g str>,
+    /// The subjects that say which clients they admit.
+    sites: BTreeMap<&'g str, Site>,
+    /// The subject and text of each accepted warning, as they would be without the acceptance.
+    accepted: BTreeSet<(&'g str, &'g str)>,
 }
 
 impl<'g> Side<'g> {
@@ -61,6 +80,22 @@ impl<'g> Side<'g> {
             if fact.subject().starts_with(HOST) {
                 side.of_hosts.insert(fact.text());
             }
+            if let Some(text) = fact.text().strip_suffix(warning::ACCEPTED) {
+                side.accepted.insert((fact.subject(), text));
+            }
+            if fact.verb() == Verb::Allows && Admission::is_topic_of(fact.text()) {
+                let site = side.sites.entry(fact.subject()).or_default();
+                site.admissions.extend(Admission::parse(fact.text()));
+            }
+        }
+        for fact in guarantees
+            .facts()
+            .filter(|fact| fact.verb() == Verb::Ensures)
+        {
+            if let Some(site) = side.sites.get_mut(fact.subject()) {
+                site.denied
+                    .extend(fact.text().strip_prefix(DENIED).map(str::to_owned));
+            }
         }
         side
     }
@@ -68,6 +103,27 @@ impl<'g> Side<'g> {
     fn implies(&self, fact: &'g Fact) -> bool {
         let mut similar = self.by_key.get(&fact.key()).into_iter().flatten();
         similar.any(|own| own.implies(fact))
+            || self.accepted.contains(&(fact.subject(), fact.text()))
+    }
+
+    /// Whether a fact about access that this side gains or loses lets in somebody new. `None` for other facts.
+    fn lets_in(&self, fact: &Fact, before: &Self) -> Option<bool> {
+        let (site, earlier) = (
+            self.sites.get(fact.subject())?,
+            before.sites.get(fact.subject())?,
+        );
+        let widens = |under| {
+            site.admissions
+                .iter()
+                .any(|one| site.widens(one, under, earlier))
+        };
+        match (fact.verb(), fact.text()) {
+            (Verb::Allows, NOBODY) => Some(false),
+            (Verb::Allows, text) => Some(site.widens(&Admission::parse(text)?, "", earlier)),
+            (Verb::Ensures, PASSWORD) => Some(widens("")),
+            (Verb::Ensures, text) => text.strip_prefix(DENIED).map(widens),
+            (Verb::Holds | Verb::Notes, _) => None,
+        }
     }
 
     /// Whether this side, the new one, is weaker without an old fact.
@@ -88,7 +144,7 @@ impl<'g> Side<'g> {
     }
 }
 
-pub(super) fn changes(before: &Guarantees, after: &Guarantees) -> Vec<Change> {
+pub(super) fn changes<'g>(before: &'g Guarantees, after: &'g Guarantees) -> Vec<Change> {
     if before.facts.is_empty() {
         return Vec::new();
     }
@@ -99,7 +155,22 @@ pub(super) fn changes(before: &Guarantees, after: &Guarantees) -> Vec<Change> {
     for added in after.facts.difference(&before.facts) {
         differing.entry(added.key()).or_default().1.push(added);
     }
-    let (before, after) = (Side::of(before), Side::of(after));
+    let is_upgrade = !before.has_format && after.has_format;
+    let (earlier, later) = (Side::of(before), Side::of(after));
+    let is_missed = |old| {
+        later.misses(old)
+            && match is_upgrade {
+                true => !former::is_merged(old),
+                false => later.lets_in(old, &earlier) != Some(false),
+            }
+    };
+    let exposes = |new: &'g Fact| {
+        let lets_in = later
+            .lets_in(new, &earlier)
+            .filter(|_| new.verb() == Verb::Allows);
+        lets_in.unwrap_or_else(|| earlier.is_exceeded_by(new))
+            && !(is_upgrade && former::may_have_held(new, before))
+    };
     let mut changes = Vec::new();
     for ((subject, kind, ..), (gone, added)) in differing {
         let pairs: Vec<(Option<&Fact>, Option<&Fact>)> = match (&gone[..], &added[..]) {
@@ -116,8 +187,8 @@ pub(super) fn changes(before: &Guarantees, after: &Guarantees) -> Vec<Change> {
                 kind,
                 old: old.map(Fact::statement),
                 new: new.map(Fact::statement),
-                weakens: old.is_some_and(|old| after.misses(old))
-                    || new.is_some_and(|new| before.is_exceeded_by(new)),
+                weakens: old.is_some_and(is_missed) || new.is_some_and(exposes),
+                title: new.and_then(|new| after.titles.get(new).cloned()),
             });
         }
     }

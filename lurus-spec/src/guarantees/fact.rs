@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::bound::Bound;
+use super::warning;
 
 /// Texts have single spaces only, so none contains this.
 const REMARK: &str = "  # ";
@@ -76,7 +77,7 @@ impl Fact {
         self
     }
 
-    /// A component, a part of one such as `edge/example.com`, `host:NAME`, or `cluster`.
+    /// A component, a part of one such as `edge/example.com`, `host:NAME`, `key:NAME`, or `cluster`.
     pub fn subject(&self) -> &str {
         &self.subject
     }
@@ -104,6 +105,14 @@ impl Fact {
         }
     }
 
+    pub(super) fn reworded(&self, subject: String, text: String) -> Self {
+        Self {
+            subject,
+            text,
+            ..self.clone()
+        }
+    }
+
     pub(super) fn parse(line: &str) -> Option<Self> {
         let (line, remark) = line.split_once(REMARK).unwrap_or((line, ""));
         let (subject, rest) = line.trim().split_once(' ')?;
@@ -122,7 +131,10 @@ impl Fact {
     /// Whether it says all that the other one says.
     pub(super) fn implies(&self, other: &Self) -> bool {
         let [(_, own), (_, wanted)] = [Bound::split(&self.text), Bound::split(&other.text)];
+        let is_alike =
+            (&self.subject, self.kind, self.verb) == (&other.subject, other.kind, other.verb);
         self.key() == other.key() && own.implies(&wanted)
+            || is_alike && warning::implies(&self.text, &other.text)
     }
 }
 

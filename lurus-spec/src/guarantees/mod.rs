@@ -3,16 +3,23 @@
 //! Each line says by its [`Verb`] which direction is the weaker one, so two texts can be compared without their descriptions. This
 //! module must not know any product.
 
+mod access;
+mod addresses;
 mod bound;
 mod compare;
 mod fact;
+mod former;
+mod renamed;
+pub(crate) mod warning;
 mod writer;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use crate::literal::Cidr;
 
+pub(crate) use access::{Admission, Clients, NOBODY};
+pub(crate) use addresses::Addresses;
 pub use compare::Change;
 pub use fact::{Fact, Kind, Verb};
 pub(crate) use writer::Writer;
@@ -26,6 +33,21 @@ pub(crate) const HOST: &str = "host:";
 /// The subject of facts that belong to no component.
 pub(crate) const CLUSTER: &str = "cluster";
 
+/// What a site has that asks for a password on all paths.
+pub(crate) const PASSWORD: &str = "a password";
+
+/// What a site allows that answers every request with 503.
+pub(crate) const MAINTENANCE: &str = "a maintenance page in place of all routes";
+
+/// What stands before the repository of an image.
+pub(crate) const REPOSITORY: &str = "image repository = ";
+
+/// What stands before a denied path.
+pub(crate) const DENIED: &str = "denied requests under ";
+
+/// The line that files have since release 0.7.0, which words some facts differently.
+const FORMAT: &str = "# format 2";
+
 /// A network as it stands after `from`.
 pub(crate) fn source(network: Cidr) -> String {
     match network.prefix() {
@@ -38,15 +60,38 @@ pub(crate) fn source(network: Cidr) -> String {
 pub type Violations = fn(&Guarantees) -> Vec<String>;
 
 /// The facts of one cluster.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub struct Guarantees {
     facts: BTreeSet<Fact>,
+    /// Whether it has the line [`FORMAT`].
+    has_format: bool,
+    /// The titles of the warnings. They have sizes and tags, which every release changes, so the file lacks them.
+    titles: BTreeMap<Fact, String>,
 }
 
+impl PartialEq for Guarantees {
+    fn eq(&self, other: &Self) -> bool {
+        self.facts == other.facts
+    }
+}
+
+impl Eq for Guarantees {}
+
 impl Guarantees {
+    pub(crate) fn derived(facts: Vec<Fact>, titles: BTreeMap<Fact, String>) -> Self {
+        Self {
+            facts: facts.into_iter().chain(titles.keys().cloned()).collect(),
+            has_format: true,
+            titles,
+        }
+    }
+
     /// Reads the text of a file. It skips lines that are not facts.
     pub fn parse(text: &str) -> Self {
-        text.lines().filter_map(Fact::parse).collect()
+        Self {
+            has_format: text.lines().any(|line| line == FORMAT),
+            ..text.lines().filter_map(Fact::parse).collect()
+        }
     }
 
     /// The facts, in the order of the file.
@@ -62,7 +107,7 @@ impl Guarantees {
 
     /// Every fact that differs from `before`, by subject. Empty if `before` has no facts, as in a commit without the file.
     pub fn changes_since(&self, before: &Self) -> Vec<Change> {
-        compare::changes(before, self)
+        compare::changes(&renamed::follow(before, self), self)
     }
 }
 
@@ -70,6 +115,7 @@ impl FromIterator<Fact> for Guarantees {
     fn from_iter<T: IntoIterator<Item = Fact>>(facts: T) -> Self {
         Self {
             facts: facts.into_iter().collect(),
+            ..Self::default()
         }
     }
 }
@@ -77,6 +123,9 @@ impl FromIterator<Fact> for Guarantees {
 /// Each subject has a heading, so that git merges changes of neighbouring subjects.
 impl fmt::Display for Guarantees {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.has_format {
+            writeln!(f, "{FORMAT}")?;
+        }
         let mut last = None;
         for fact in &self.facts {
             if last.replace(fact.subject()) != Some(fact.subject()) {

@@ -60,6 +60,9 @@ impl Steps {
     }
 }
 
+/// After the key of a [`KeyCost`]: the cost of removing a part of that key while no other part is added. `apply.sh` cannot tell, and ignores it.
+pub const ONLY_REMOVED: &str = " (only removed)";
+
 /// The cost of changing one part of a YAML file, if it differs from the cost of the whole file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyCost {

@@ -67,7 +67,7 @@ mod comparison;
 mod console;
 mod container;
 mod contract;
-mod cost;
+pub(crate) mod cost;
 pub(crate) mod details;
 mod draining;
 mod edge;

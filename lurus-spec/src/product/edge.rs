@@ -2,17 +2,63 @@
 //!
 //! The findings of its checks have the codes of the product's own rules.
 
+use std::collections::BTreeSet;
+use std::fmt;
+
 use crate::component::Rule;
-use crate::literal::{Cidr, DomainName};
+use crate::guarantees::{Addresses, Kind};
+use crate::literal::{Cidr, DomainName, Input};
 use crate::model::{Meta, Setting};
-use crate::plan::Access;
-use crate::report::Report;
+use crate::plan::{Access, Details};
+use crate::report::{Origin, Report};
+
+/// A network of `.behind(…)`.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::product) enum ProxyNetwork {
+    Ipv4(Cidr),
+    /// Only the edge's own configuration has these: firewalls and platforms get IPv4.
+    Ipv6(Addresses),
+}
+
+impl ProxyNetwork {
+    /// The released setters take a [`Cidr`], so an IPv6 network arrives as a text that it has refused.
+    pub(in crate::product) fn take(
+        meta: &mut Meta,
+        given: Input<Cidr>,
+        origin: Origin,
+    ) -> Option<Setting<Self>> {
+        let ipv6 = given
+            .refusal()
+            .and_then(|refusal| Addresses::parse(&refusal.text));
+        let network = match ipv6.filter(|network| network.is_ipv6()) {
+            Some(network) => Self::Ipv6(network),
+            None => Self::Ipv4(meta.take("behind", given, &origin)?),
+        };
+        Some(Setting::new(network, origin))
+    }
+
+    fn ipv4(self) -> Option<Cidr> {
+        match self {
+            Self::Ipv4(network) => Some(network),
+            Self::Ipv6(_) => None,
+        }
+    }
+}
+
+impl fmt::Display for ProxyNetwork {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Ipv4(network) => network.fmt(f),
+            Self::Ipv6(network) => network.fmt(f),
+        }
+    }
+}
 
 /// The options of an edge that say who connects to it.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::product) struct AccessOptions<'a> {
     pub(in crate::product) meta: &'a Meta,
-    pub(in crate::product) proxies: &'a [Setting<Cidr>],
+    pub(in crate::product) proxies: &'a [Setting<ProxyNetwork>],
     pub(in crate::product) proxy_protocol: Option<&'a Setting<bool>>,
 }
 
@@ -20,8 +66,39 @@ impl AccessOptions<'_> {
     pub(in crate::product) fn access(self) -> Access {
         Access {
             open_to: self.meta.open_to.iter().map(|set| set.value).collect(),
-            proxies: self.proxies.iter().map(|set| set.value).collect(),
+            proxies: self
+                .proxies
+                .iter()
+                .filter_map(|set| set.value.ipv4())
+                .collect(),
             proxy_protocol: self.proxy_protocol.is_some(),
+        }
+    }
+
+    fn ipv6(self) -> BTreeSet<Addresses> {
+        let networks = self.proxies.iter().filter_map(|set| match set.value {
+            ProxyNetwork::Ipv4(_) => None,
+            ProxyNetwork::Ipv6(network) => Some(network),
+        });
+        networks.collect()
+    }
+
+    /// The networks of all proxies, for a configuration file.
+    pub(in crate::product) fn networks(self) -> Vec<String> {
+        let ipv4 = self
+            .access()
+            .proxies
+            .into_iter()
+            .map(|network| network.to_string());
+        ipv4.chain(self.ipv6().iter().map(ToString::to_string))
+            .collect()
+    }
+
+    /// States the networks that [`Access`] lacks.
+    pub(in crate::product) fn describe(self, details: &mut Details) {
+        let mut own = details.about(&self.meta.name.value, Kind::Reach);
+        for network in self.ipv6() {
+            own.allows(&format!("forwarded addresses from {network}"));
         }
     }
 
@@ -45,7 +122,11 @@ impl AccessOptions<'_> {
             );
         }
         for Setting { value, origin } in self.proxies {
-            if value.prefix() == 0 {
+            let is_everyone = match value {
+                ProxyNetwork::Ipv4(network) => network.prefix() == 0,
+                ProxyNetwork::Ipv6(network) => network.is_unlimited(),
+            };
+            if is_everyone {
                 report.push(
                     rule.warning(format!("every client of `{name}` can forge its address"))
                         .primary(origin.clone(), "trusts everyone as a proxy")
@@ -54,7 +135,8 @@ impl AccessOptions<'_> {
             }
             let open_to = &self.meta.open_to;
             if let Some(first) = open_to.first()
-                && !open_to.iter().any(|open| open.value.overlaps(value))
+                && let Some(value) = value.ipv4()
+                && !open_to.iter().any(|open| open.value.overlaps(&value))
             {
                 report.push(
                     rule.error(format!("the proxies in {value} cannot connect to `{name}`"))

@@ -43,13 +43,13 @@ fn exposed(view: &View<'_>, report: &mut Report) {
             let Some(name) = &site.name else {
                 continue;
             };
-            for route in &site.routes {
+            for route in site.routes.iter().filter(|route| !route.has_login) {
                 let found = without_login(&all, &route.to, &mut BTreeSet::new());
                 let Some(found) = found.filter(|_| reported.insert(route.origin.clone())) else {
                     continue;
                 };
                 let login = match edge.kind() {
-                    "nginx" => "add `.basic_auth(\"team\")` to a virtual host for it alone",
+                    "nginx" => "add `.basic_auth(\"team\")` to its route",
                     _ => "serve it by an `Nginx` with `.basic_auth(\"team\")`",
                 };
                 report.push(

@@ -25,8 +25,8 @@ literal! {
 }
 
 literal! {
-    /// Directives or blocks of Nginx, on one line: `limit_rate 1m;`, `location = /robots.txt { return 204; }`.
-    pub struct NginxDirective(check_directive);
+    /// Directives or blocks of Nginx: `limit_rate 1m;`, `location = /robots.txt { return 204; }`. Line breaks and comments are dropped.
+    pub struct NginxDirective(check_directive, on_one_line);
 }
 
 /// Nginx reads no word of more than 4,096 bytes.
@@ -87,11 +87,39 @@ fn check_page(text: &str) -> Result<(), LiteralError> {
     Err(LiteralError::not_a("a page", &beginning, why))
 }
 
+/// Without comments, line breaks and indentation. Spaces within a line stay, so that a released description keeps its files.
+fn on_one_line(text: &str) -> String {
+    let (mut line, mut quote) = (String::new(), None);
+    let mut characters = text.chars().peekable();
+    while let Some(c) = characters.next() {
+        let begins_word = line.is_empty() || line.ends_with([' ', ';', '{', '}']);
+        match (quote, c) {
+            (_, '\\') => line.extend([c].into_iter().chain(characters.next())),
+            (Some(_), '\n' | '\r' | '\t') => line.extend(c.escape_default()),
+            (None, '#') if begins_word => while characters.next_if(|c| *c != '\n').is_some() {},
+            (None, '\n' | '\r' | '\t') => {
+                while characters.next_if(char::is_ascii_whitespace).is_some() {}
+                line.truncate(line.trim_end_matches(' ').len());
+                line.push(' ');
+            }
+            _ => {
+                match quote {
+                    Some(open) if open == c => quote = None,
+                    None if begins_word && matches!(c, '"' | '\'') => quote = Some(c),
+                    Some(_) | None => {}
+                }
+                line.push(c);
+            }
+        }
+    }
+    line.trim_matches(' ').to_owned()
+}
+
 /// Only the real program knows its directives. This makes sure that one ends where it should, and cannot swallow its neighbours.
 fn check_directive(text: &str) -> Result<(), LiteralError> {
     let refuse = |why| Err(LiteralError::not_a("a directive of Nginx", text, why));
     if text.contains(char::is_control) || has_token_characters(text) {
-        return refuse("write it on one line");
+        return refuse("it has control characters; remove them");
     }
     if !text.starts_with(|c: char| c.is_ascii_lowercase()) {
         return refuse("begin with its name, as in `limit_rate 1m;`");
@@ -105,7 +133,6 @@ fn check_directive(text: &str) -> Result<(), LiteralError> {
             (Some(open), _) if c == open => quote = None,
             (Some(_), _) => {}
             (None, '"' | '\'') if begins_word => quote = Some(c),
-            (None, '#') if begins_word => return refuse("put its comment into the description"),
             (None, '{') if depth == 16 => return refuse("its blocks are nested more than 16 deep"),
             (None, '{') => depth += 1,
             (None, '}') if depth == 0 => return refuse("it closes a block that it has not opened"),
@@ -161,6 +188,13 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_snippet_loses_only_its_comments_and_line_breaks() {
+        let snippet = "\r\n\t# It's a comment; {\r\n  a  b#c; # \"\n\n  d \"e\n# f\"\n\tg;#h";
+        let directive: NginxDirective = snippet.parse().unwrap();
+        assert_eq!(directive.as_str(), r#"a  b#c; d "e\n# f" g;"#);
+    }
+
+    #[test]
     fn a_directive_ends_where_it_should() {
         for good in [
             "limit_rate 1m;",
@@ -174,10 +208,11 @@ mod tests {
             "limit_rate 1m",
             "a; } server {",
             "a \"b;",
-            "a; # b;",
+            "a # b;",
+            "# a;",
             "a {",
             "a; set $b ${c}",
-            "a;\nb;",
+            "a;\0b;",
             r"a \;",
         ] {
             assert!(bad.parse::<NginxDirective>().is_err(), "{bad}");

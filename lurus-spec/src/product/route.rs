@@ -99,6 +99,7 @@ pub struct Route {
     pub(in crate::product) sticky: bool,
     pub(in crate::product) assets: bool,
     pub(in crate::product) timeout: Option<Setting<Duration>>,
+    pub(in crate::product) login: Option<Setting<LoginName>>,
     pub(in crate::product) directives: Vec<Setting<NginxDirective>>,
     pub(in crate::product) origin: Origin,
     pub(in crate::product) refused: Vec<Refused>,
@@ -264,6 +265,7 @@ impl Route {
             sticky: false,
             assets: false,
             timeout: None,
+            login: None,
             directives: Vec::new(),
             origin,
             refused,
@@ -311,6 +313,17 @@ impl Route {
         self
     }
 
+    /// Asks for this user and a generated password on this route, in place of those of its virtual host. Only Nginx can do this. Adding a
+    /// user recreates the edge.
+    #[track_caller]
+    #[must_use]
+    pub fn basic_auth(mut self, user: impl Into<Input<LoginName>>) -> Self {
+        let origin = Origin::caller();
+        let user = accept_meant(&mut self.refused, "basic_auth", user.into(), origin.clone());
+        self.login = user.map(|user| Setting::new(user, origin));
+        self
+    }
+
     /// An Nginx directive of your own in its `location` block: `.directive("limit_req zone=logins burst=5;")`.
     #[track_caller]
     #[must_use]
@@ -340,7 +353,7 @@ impl VirtualHost {
                 .map(|path| path.value.to_string())
                 .collect(),
             has_login: self.login.is_some(),
-            own_settings: (self.login.iter().map(|set| ("basic_auth", &set.origin)))
+            own_settings: (self.logins().map(|set| ("basic_auth", &set.origin)))
                 .chain(self.headers.iter().map(|set| ("header", &set.origin)))
                 .chain(
                     self.maintenance
@@ -352,6 +365,12 @@ impl VirtualHost {
                 .map(|(option, origin)| (option, origin.clone()))
                 .collect(),
         }
+    }
+
+    /// Its own user of basic authentication, and those of its routes.
+    pub(super) fn logins(&self) -> impl Iterator<Item = &Setting<LoginName>> {
+        let of_routes = self.routes.iter().flat_map(|route| &route.login);
+        self.login.iter().chain(of_routes)
     }
 
     /// The names that it serves: its own and, if it has them, all below it.
@@ -370,6 +389,7 @@ impl Route {
             path: self.path.to_string(),
             to: self.to.clone(),
             assets: self.assets,
+            has_login: self.login.is_some(),
             origin: self.origin.clone(),
         }
     }
@@ -505,6 +525,9 @@ impl fmt::Display for Route {
         if let Some(timeout) = &self.timeout {
             write!(f, ", {}", timeout.value)?;
         }
+        if let Some(user) = &self.login {
+            write!(f, ", basic auth for {}", user.value)?;
+        }
         for directive in &self.directives {
             write!(f, ", {}", directive.value)?;
         }
@@ -522,6 +545,7 @@ impl Nested for Route {
             sticky,
             assets,
             timeout,
+            login,
             directives,
             origin,
             refused: _,
@@ -534,6 +558,7 @@ impl Nested for Route {
         leaves.flag("sticky", *sticky);
         leaves.flag("assets", *assets);
         leaves.setting("timeout", timeout);
+        leaves.setting("basic_auth", login);
         leaves.settings("directive", directives);
     }
 }

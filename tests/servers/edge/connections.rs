@@ -13,7 +13,8 @@ enum Proxy {
     /// With so many instances on each host.
     CaddyBehindNginx(u32),
     CaddyAsEdge,
-    HaProxy,
+    /// HAProxy with `.balances(…)`.
+    Balancer,
 }
 
 fn web(cluster: &mut Cluster, service: Service) -> ServiceRef {
@@ -84,7 +85,7 @@ impl Proxy {
                         .with(stream(web.http())),
                 );
             }
-            Self::HaProxy => {
+            Self::Balancer => {
                 let web = web(&mut cluster, far);
                 cluster.add(
                     HaProxy::new("haproxy")
@@ -102,9 +103,9 @@ impl Proxy {
                 network.member(&compiled, "edge-1", "");
             }
             Self::CaddyAsEdge => network.caddy(&pinned("caddy"), &compiled, 1),
-            Self::HaProxy => haproxy(&mut network, &compiled),
+            Self::Balancer => haproxy(&mut network, &compiled),
         }
-        let port = if matches!(self, Self::HaProxy) {
+        let port = if matches!(self, Self::Balancer) {
             "8500"
         } else {
             "443"
@@ -136,7 +137,7 @@ fn no_request_fails_while_all_instances_are_unready() {
             CaddyBehindNginx(1),
             CaddyBehindNginx(2),
             CaddyAsEdge,
-            HaProxy,
+            Balancer,
         ],
     );
 }
@@ -147,14 +148,14 @@ fn a_stream_from_a_silent_host_ends_and_a_slow_one_does_not() {
     use Proxy::*;
     all_pass(
         "silent",
-        &[Nginx, CaddyBehindNginx(1), CaddyAsEdge, HaProxy],
+        &[Nginx, CaddyBehindNginx(1), CaddyAsEdge, Balancer],
     );
 }
 
 #[test]
 #[ignore = "needs root and Docker; .ci/run has them"]
 fn haproxy_closes_the_sessions_of_the_only_unready_instance() {
-    Proxy::HaProxy.passes("one_unready");
+    Proxy::Balancer.passes("one_unready");
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Whatever mix of everyday directives has no finding still serves, denies, asks for its password and answers ACME challenges.
 
+mod access;
+
 use lurus_spec::component::EndpointRef;
 
 use super::*;
@@ -55,16 +57,24 @@ fn name(site: usize) -> String {
     format!("site-{site}.lurus.cn")
 }
 
+/// Random numbers, each below the limit that it is asked for.
+fn numbers(mut state: u64) -> impl FnMut(usize) -> usize {
+    move |limit| {
+        state = state
+            .wrapping_mul(6_364_136_223_846_793_005)
+            .wrapping_add(1);
+        (state >> 33) as usize % limit
+    }
+}
+
+fn seeds() -> std::ops::Range<u64> {
+    0..std::env::var("DIRECTIVE_SEEDS").map_or(2, |count| count.parse().expect("a number"))
+}
+
 impl Mix {
     /// Adds random directives, and keeps those that cause no finding.
     fn new(seed: u64) -> Self {
-        let mut state = seed;
-        let mut below = |limit: usize| {
-            state = state
-                .wrapping_mul(6_364_136_223_846_793_005)
-                .wrapping_add(1);
-            (state >> 33) as usize % limit
-        };
+        let mut below = numbers(seed);
         let lines: Vec<_> = EVERYDAY
             .lines()
             .filter_map(|line| line.split_once(' '))
@@ -181,9 +191,7 @@ impl Mix {
 #[test]
 #[ignore = "needs root and Docker; .ci/run has them"]
 fn a_mix_without_findings_works() {
-    let seeds =
-        std::env::var("DIRECTIVE_SEEDS").map_or(2, |count| count.parse().expect("a number"));
-    for seed in 0..seeds {
+    for seed in seeds() {
         Mix::new(seed).assert_works();
     }
 }

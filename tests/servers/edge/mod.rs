@@ -244,6 +244,45 @@ fn nginx_sees_and_limits_the_clients_of_a_cdn() {
 
 #[test]
 #[ignore = "needs root and Docker; .ci/run has them"]
+fn a_cdn_may_have_ipv6_networks() {
+    let nginx = with_nginx(&pinned("nginx"), |nginx| {
+        nginx.behind(PROXIES).behind("2001:db8::/32")
+    });
+    let caddy = with_caddy(|caddy| caddy.behind(PROXIES).behind("2001:db8::/32"));
+    for network in [nginx, caddy] {
+        let chain = "X-Forwarded-For: 203.0.113.9, 2001:db8::7";
+        network.wait_for(
+            SEEN,
+            PROXY,
+            EDGE,
+            &["-H", chain, "-H", "X-Forwarded-Proto: https", HTTPS],
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs root and Docker; .ci/run has them"]
+fn a_snippet_raises_the_body_size_of_one_route() {
+    let (mut cluster, [root, _]) = site();
+    let snippet = "\n    # Uploads are large.\n\tclient_max_body_size 1m; # 1 MiB\n";
+    let upload = Route::new("/upload/", Service::named("web").http()).directive(snippet);
+    cluster.add(nginx([root, upload]).max_body("1KiB"));
+    let mut network = Network::new();
+    network.nginx(&pinned("nginx"), &compiled(&cluster));
+    network.wait_for(SEEN, CLIENT, EDGE, &[HTTPS]);
+    network.write("body", &[b'a'; 4096]);
+    let post = |path| {
+        network.ask(
+            CLIENT,
+            EDGE,
+            &["--data", "@body", &format!("{HTTPS}{path}")],
+        )
+    };
+    assert_eq!([post("upload/"), post("")], ["challenge", "413"]);
+}
+
+#[test]
+#[ignore = "needs root and Docker; .ci/run has them"]
 fn nginx_reads_the_proxy_protocol() {
     let mut network = with_nginx(&pinned("nginx"), |nginx| {
         nginx.behind(PROXIES).proxy_protocol()

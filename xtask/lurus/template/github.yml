@@ -45,6 +45,11 @@ jobs:
           mine='.[] | select(.body | startswith("<!-- cargo xtask diff -->")) | .url'
           url=$(gh api --paginate "$COMMENTS" --jq "$mine" | head -n 1)
           gh api --method "$([ -n "$url" ] && echo PATCH || echo POST)" "${url:-$COMMENTS}" --field body=@diff.md
+      # A revert or a rebase can endanger data without `gen` asking. The comment has the command that allows it.
+      - if: github.event_name == 'pull_request'
+        env:
+          BASE: ${{ github.event.pull_request.base.sha }}
+        run: cargo xtask diff --base "$BASE" --deny-dangers
 
   # Renovate only changes spec/images.toml. GEN_TOKEN may push to its branches, and must not be able to push to main.
   regenerate:

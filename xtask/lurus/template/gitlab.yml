@@ -56,6 +56,11 @@ generated:
       fi
     - cargo xtask check --deny-warnings
     - cargo test --locked
+    # A revert or a rebase can endanger data without `gen` asking. The comment has the command that allows it.
+    - |
+      if [ -n "$CI_MERGE_REQUEST_DIFF_BASE_SHA" ]; then
+        cargo xtask diff --base "$CI_MERGE_REQUEST_DIFF_BASE_SHA" --deny-dangers
+      fi
   artifacts:
     when: always
     paths: [diff.md]

@@ -44,6 +44,33 @@ pub(crate) struct Danger {
     pub(crate) terms: Vec<Term>,
 }
 
+impl Danger {
+    /// The folder of the target that it is found in, or else its cluster; and its text without that.
+    pub(crate) fn place_and_text(&self) -> (&str, &str) {
+        let is_placed =
+            |(place, _): &(&str, &str)| place.starts_with(&format!("{}/", self.cluster));
+        let placed = self.text.split_once(": ").filter(is_placed);
+        placed.unwrap_or((&self.cluster, &self.text))
+    }
+
+    /// `None` if all targets have it.
+    fn target(&self) -> Option<&str> {
+        self.place_and_text().0.split('/').nth(1)
+    }
+
+    /// What it has in common with the same danger on other hosts and targets, and in other clusters.
+    pub(crate) fn anywhere(&self) -> Vec<String> {
+        let terms = self.terms.iter().map(|term| match term {
+            Term::Effect(text) => text
+                .split_once(": ")
+                .map_or(text.as_str(), |(_, rest)| rest)
+                .to_owned(),
+            Term::Setting(_) | Term::Abandoned => self.text.clone(),
+        });
+        terms.collect()
+    }
+}
+
 #[derive(Clone, Debug)]
 pub(crate) struct Allowed {
     pub(crate) reason: Option<String>,

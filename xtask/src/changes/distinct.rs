@@ -4,6 +4,7 @@
 
 mod hunk;
 mod recipient;
+mod renumbered;
 mod source;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};

@@ -173,6 +173,7 @@ fn comment(old: &Description, new: &Description) -> String {
         &[],
         &Default::default(),
         Vec::new(),
+        |_, _| Vec::new(),
     );
     report.comment(&distinct::edits(new, &comparison, &report), None)
 }

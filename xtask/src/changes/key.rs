@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lurus_spec::__private::ONLY_REMOVED;
 use lurus_spec::file_tree::Impact;
 use lurus_spec::plan::Cost;
 use lurus_spec::yaml;
@@ -34,8 +35,20 @@ pub(super) fn of_texts(
         return whole();
     };
     let mut costs: BTreeMap<Cost, BTreeSet<String>> = BTreeMap::new();
-    for path in changed(&before, &after) {
-        match of_key(&path.join("."), keys) {
+    let paths = changed(&before, &after);
+    let is_in =
+        |side: &Value, path: &[String]| !path.iter().fold(side, |value, key| &value[key]).is_null();
+    let added = paths.iter().filter(|path| !is_in(&before, path));
+    let added = Vec::from_iter(added.map(|path| path.join(".")));
+    for path in &paths {
+        let own = entry(&path.join("."), keys).map(|(key, cost)| {
+            let is_only_removed =
+                !is_in(&after, path) && !added.iter().any(|other| other.starts_with(key));
+            keys.get(&format!("{key}{ONLY_REMOVED}"))
+                .filter(|_| is_only_removed)
+                .unwrap_or(cost)
+        });
+        match own {
             Some(cost) => {
                 let changed = costs.entry(cost.clone()).or_default();
                 changed.extend(path.last().cloned());
@@ -52,6 +65,10 @@ pub(super) fn of_texts(
 
 /// The cost of the longest entry of `keys` that contains this key.
 pub(crate) fn of_key<'k>(key: &str, keys: &'k BTreeMap<String, Cost>) -> Option<&'k Cost> {
+    entry(key, keys).map(|(_, cost)| cost)
+}
+
+fn entry<'k>(key: &str, keys: &'k BTreeMap<String, Cost>) -> Option<(&'k String, &'k Cost)> {
     let stands = |whole: &str| {
         key.strip_prefix(whole)
             .is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
@@ -59,7 +76,6 @@ pub(crate) fn of_key<'k>(key: &str, keys: &'k BTreeMap<String, Cost>) -> Option<
     keys.iter()
         .filter(|(key, _)| stands(key))
         .max_by_key(|(key, _)| key.len())
-        .map(|(_, cost)| cost)
 }
 
 /// The paths of the keys whose values differ. A list counts as one value.

@@ -10,9 +10,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use lurus_spec::__private::{LURUS_VERSION, leaf_changes};
 use lurus_spec::file_tree::FileTree;
 use lurus_spec::guarantees::{self, Guarantees};
-use lurus_spec::ir::Compiled;
+use lurus_spec::ir::{Compiled, Plan};
+use lurus_spec::plan::Platform as _;
 use lurus_spec::record::{self, Change, Record, Subject};
 use lurus_spec::targets::TARGETS;
+use lurus_spec::targets::hosts::Hosts;
 use serde::Serialize;
 
 pub(crate) use self::comment::LONGEST_COMMENT;
@@ -21,8 +23,8 @@ use super::danger::{Consents, Danger, endangered_in, with_consents};
 use super::effect::Severity;
 use super::renamed::Renamed;
 use super::resized::earlier;
-use super::story::{Price, orders, prices};
-use super::{compose_at, compose_files, folder};
+use super::story::{Price, disturbance, orders, prices};
+use super::{Disturbance, by_hand, compose_at, compose_files, folder};
 use crate::repo::description::Description;
 use crate::repo::sync::{Comparison, FileDiff};
 
@@ -37,6 +39,8 @@ pub(crate) struct Report {
     sealed: Vec<String>,
     prices: Vec<Price>,
     orders: String,
+    /// Whether the comparison is with a commit, so that `gen` may have written the files already.
+    pub(crate) has_base: bool,
     /// The places in which nothing has run so far.
     pub(super) fresh: BTreeSet<String>,
 }
@@ -47,6 +51,10 @@ struct ClusterReport {
     renamed_from: Option<String>,
     state: State,
     guarantees: Vec<guarantees::Change>,
+    /// What users will feel of a rollout on hosts; `None` if the cluster has not run there.
+    felt: Option<Vec<String>>,
+    /// The steps that a rollout on hosts leaves to the operator.
+    by_hand: BTreeSet<String>,
     /// Whether the earlier files have no guarantees to compare with.
     lacks_guarantees: bool,
     /// The changes that a revert does not undo, each with the reason.
@@ -79,6 +87,7 @@ impl Report {
         renamed: &[Renamed],
         consents: &Consents,
         sealed: Vec<String>,
+        felt: fn(&Plan, &Disturbance) -> Vec<String>,
     ) -> Self {
         let compose = compose_files(description, tree, comparison);
         let places = compose.keys().map(|path| folder(path.as_str()));
@@ -105,7 +114,19 @@ impl Report {
             match all.find(|compiled| compiled.name.as_str() == name) {
                 Some(compiled) => {
                     cluster.compare_settings(compiled, comparison, &diffs);
-                    cluster.compare_guarantees(&diffs);
+                    cluster.compare_guarantees(compiled, &diffs);
+                    let place = format!("{name}/{}", Hosts.name());
+                    if let Some(plan) = compiled
+                        .plans
+                        .get(Hosts.name())
+                        .filter(|_| cluster.state != State::Added)
+                    {
+                        cluster.felt = Some(felt(
+                            plan,
+                            &disturbance(compiled, plan, &compose, comparison),
+                        ));
+                        cluster.by_hand = by_hand(description, &compose, comparison, &place);
+                    }
                 }
                 None => cluster.state = State::Removed,
             }
@@ -130,9 +151,14 @@ impl Report {
             dangers,
             sealed,
             prices,
+            has_base: false,
             orders: orders(description, &compose, comparison),
             fresh: fresh.map(str::to_owned).collect(),
         }
+    }
+
+    pub(crate) fn lacks_consent(&self) -> bool {
+        self.dangers.iter().any(|danger| danger.allowed.is_none())
     }
 
     /// Whether something changes outside the generated files: a consent, or a sealed secret.
@@ -182,12 +208,11 @@ impl ClusterReport {
         }
     }
 
-    fn compare_guarantees(&mut self, diffs: &[&FileDiff]) {
+    fn compare_guarantees(&mut self, compiled: &Compiled, diffs: &[&FileDiff]) {
         let path = format!("{}/{}", self.name, guarantees::NAME);
         if let Some(diff) = diffs.iter().find(|diff| diff.path.as_str() == path) {
-            let [before, after] = [&diff.before, &diff.after]
-                .map(|text| Guarantees::parse(text.as_deref().unwrap_or_default()));
-            self.guarantees = after.changes_since(&before);
+            let before = Guarantees::parse(diff.before.as_deref().unwrap_or_default());
+            self.guarantees = compiled.guarantees.changes_since(&before);
             self.lacks_guarantees = before.facts().next().is_none();
         }
     }

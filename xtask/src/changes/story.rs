@@ -15,8 +15,8 @@ mod filter;
 mod order;
 mod overview;
 
-pub(super) use self::order::orders;
-pub(crate) use self::order::{Action, Stale, forced_restarts, order};
+pub(crate) use self::order::{Action, Disturbance, Stale, forced_restarts, order};
+pub(super) use self::order::{disturbance, orders};
 pub(super) use self::overview::Overview;
 pub(crate) use self::overview::fits;
 

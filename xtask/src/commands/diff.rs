@@ -9,6 +9,7 @@ use crate::changes::danger::Consents;
 use crate::changes::distinct::{self, Edit};
 use crate::changes::report::{LONGEST_COMMENT, Report};
 use crate::changes::{fits, renamed, sealed};
+use crate::check::felt;
 use crate::repo::commit::Commit;
 use crate::repo::description::{self, Warnings};
 use crate::repo::sync::{Before, FileDiff};
@@ -28,7 +29,7 @@ Examples:
   cargo xtask diff --base origin/main --markdown   the same, as a comment for its pull request
   cargo xtask diff --base origin/main --message-format json
 
-After the files, diff lists the guarantees that weaken, the dangers to data, and every changed setting:
+After the files, diff lists the guarantees that weaken, the dangers to data, what users will feel, and every changed setting:
   Settings of minimal
       nats memory 512MiB → 1GiB (spec/minimal.rs:61)
 
@@ -41,7 +42,7 @@ Last, the order in which to update the hosts, with the members that are recreate
   minimal/hosts is updated in this order, one host at a time; `cargo xtask rollout minimal` does it
             1  nats: node-1 (nats-1), node-2 (nats-2), node-3 (nats-3)
 
-The exit code is 1 if something would change. With --base it is 0, unless the comparison fails.")]
+The exit code is 1 if something would change. With --base it is 0, unless the comparison fails, or --deny-dangers finds a danger.")]
 pub(crate) struct Arguments {
     /// Compare only this cluster
     #[arg(long, value_name = "NAME")]
@@ -61,6 +62,9 @@ pub(crate) struct Arguments {
     /// Print a comment for a pull request, with folded details
     #[arg(long)]
     markdown: bool,
+    /// Fail if a danger to data has no consent since that commit, because rollout would refuse it
+    #[arg(long, requires = "base")]
+    deny_dangers: bool,
     /// The format of the report
     #[arg(long, value_name = "FORMAT", value_enum, default_value_t = Format::Human)]
     #[arg(conflicts_with = "markdown")]
@@ -104,14 +108,16 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let sealed = revision.map(|base| sealed::changes(&folder, base, only));
     let sealed = sealed.transpose()?.unwrap_or_default();
     let consents = Consents::since(&workspace.generated, commit.as_ref())?;
-    let report = Report::of(
+    let mut report = Report::of(
         &description,
         &tree,
         &comparison,
         &renamed,
         &consents,
         sealed,
+        felt,
     );
+    report.has_base = commit.is_some();
     let is_unchanged = comparison.changes.is_empty() && !report.has_other_changes();
     let edits = || distinct::edits(&description, &comparison, &report);
     let out = if arguments.message_format == Format::Json {
@@ -145,6 +151,12 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         if let Err(Failure::Machine(why)) = secrets::must_be_deployed(workspace, compiled) {
             eprint(&format!("{WARNING}warning:{WARNING:#} {why}\n"));
         }
+    }
+    if arguments.deny_dangers && report.lacks_consent() {
+        eprint(&format!(
+            "{ERROR}error:{ERROR:#} a danger to data has no consent, so `rollout` would refuse this change\n"
+        ));
+        return Ok(Verdict::Findings);
     }
     // With `--base`, changes since that commit are expected.
     let is_expected = commit.is_some() || comparison.changes.is_empty();

@@ -54,7 +54,7 @@ pub(crate) struct Arguments {
     /// Why the danger is acceptable; reviewers and the rollout's plan see it
     #[arg(long, value_name = "TEXT", requires = "allow_danger")]
     reason: Option<String>,
-    /// Allow only this change, whose files are already written; copy it from rollout's refusal. May be repeated
+    /// Allow only this change, whose files are already written; copy it from diff or from rollout's refusal. May be repeated
     #[arg(long, value_name = "CHANGE", requires = "allow_danger")]
     change: Vec<Term>,
 }
@@ -108,7 +108,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let mut consent = String::new();
     if !check {
         consent += &allow::withdraw(workspace, &description, &consents)?;
-        consent += &allow::record(workspace, arguments, &endangered, of_changes)?;
+        consent += &allow::record(workspace, arguments, &endangered, of_changes.as_deref())?;
     }
     for renamed in renamed.iter().filter(|renamed| renamed.is_kept) {
         let (from, to, known_as) = (&renamed.from, &renamed.to, &renamed.known_as);

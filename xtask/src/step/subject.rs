@@ -78,7 +78,7 @@ impl Subject {
         Vec::from_iter(members.iter().map(|(group, one)| Self::of(group, one)))
     }
 
-    pub(super) fn gets(&self, all: impl IntoIterator<Item = Does>) -> Vec<Effect> {
+    pub(crate) fn gets(&self, all: impl IntoIterator<Item = Does>) -> Vec<Effect> {
         let effects = all.into_iter().map(|does| Effect {
             group: self.group.clone(),
             to: self.instance.clone(),

@@ -19,6 +19,7 @@ use crate::literal::Name;
 use crate::plan::Workload;
 use crate::plan::ir::Plan;
 use crate::product::BUILT_IN;
+use crate::record::Record;
 use crate::report::Report;
 
 /// A component in the first production plan that has it.
@@ -43,7 +44,12 @@ impl Deployed<'_> {
 }
 
 /// `plans` are those for production, and `found` has the warnings before any is accepted.
-pub(super) fn derive(checked: &Checked<'_>, plans: &[&Plan], found: &Report) -> Guarantees {
+pub(super) fn derive(
+    checked: &Checked<'_>,
+    plans: &[&Plan],
+    record: &Record,
+    found: &Report,
+) -> Guarantees {
     let deployed = checked.components.iter().filter_map(|&component| {
         let name = name_of(component);
         let mut plans = plans.iter().copied();
@@ -63,7 +69,8 @@ pub(super) fn derive(checked: &Checked<'_>, plans: &[&Plan], found: &Report) -> 
         Writer::new(&mut facts, CLUSTER, Kind::Durability).ensures(&text);
     }
     failures::survival(checked, &all, &mut facts);
-    warnings::add(checked.cluster, found, &mut facts);
+    warnings::add_rules(checked.cluster, &mut facts);
+    privilege::of_keys(checked.cluster, &mut facts);
     let is_monitored = all.iter().any(|one| one.component.collects());
     for one in &all {
         reach::add(one, &all, &mut facts);
@@ -75,7 +82,7 @@ pub(super) fn derive(checked: &Checked<'_>, plans: &[&Plan], found: &Report) -> 
             alerting::add(one, &mut facts);
         }
     }
-    facts.into_iter().collect()
+    Guarantees::derived(facts, warnings::titled(checked.cluster, record, found))
 }
 
 /// A later target adds only what is about components that the earlier ones lack.

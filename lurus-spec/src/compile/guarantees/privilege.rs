@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::Deployed;
-use crate::guarantees::{Fact, Kind, Verb, Writer};
+use crate::component::Cluster;
+use crate::guarantees::{Fact, Kind, REPOSITORY, Verb, Writer};
 use crate::literal::SecretName;
 use crate::plan::Workload;
 
@@ -23,8 +24,19 @@ pub(super) fn add(one: &Deployed<'_>, facts: &mut Vec<Fact>) {
             true => one.name.to_string(),
             false => format!("{}/{}", one.name, workload.name),
         };
-        let repository = format!("image repository = {}", workload.image.repository());
+        let repository = format!("{REPOSITORY}{}", workload.image.repository());
         Writer::new(facts, subject, Kind::Privilege).ensures(&repository);
+    }
+}
+
+/// Each key is a subject, so that it can be removed with its protection.
+pub(super) fn of_keys(cluster: &Cluster, facts: &mut Vec<Fact>) {
+    for (name, key) in &cluster.keys {
+        let mut own = Writer::new(facts, format!("key:{name}"), Kind::Durability);
+        match key.is_rotated {
+            true => own.notes("that a rotation replaces it"),
+            false => own.ensures("that it is never rotated"),
+        }
     }
 }
 

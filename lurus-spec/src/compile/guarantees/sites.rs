@@ -2,7 +2,7 @@
 
 use super::Deployed;
 use crate::component::HttpSite;
-use crate::guarantees::{Fact, Kind, Writer, source};
+use crate::guarantees::{DENIED, Fact, Kind, PASSWORD, Writer, source};
 use crate::plan::DeniedPath;
 
 pub(super) fn add(edge: &Deployed<'_>, all: &[Deployed<'_>], facts: &mut Vec<Fact>) {
@@ -21,19 +21,19 @@ pub(super) fn add(edge: &Deployed<'_>, all: &[Deployed<'_>], facts: &mut Vec<Fac
         let mut own = Writer::new(facts, format!("{}/{name}", edge.name), Kind::Reach);
         own.ensures("HTTPS");
         if site.has_login {
-            own.ensures("a password");
+            own.ensures(PASSWORD);
         }
         if declaration.edge_below.contains(name) {
             own.allows("all subdomains");
         }
         // Two edges may serve one name, of which the details have only one.
         for path in &site.denied {
-            own.ensures(&format!("denied requests under {path}"));
+            own.ensures(&format!("{DENIED}{path}"));
         }
         let served = edge.plan.details.served.get(name);
         for denied in served.into_iter().flat_map(|served| &served.denied) {
             match denied {
-                DeniedPath::Prefix(path) => own.ensures(&format!("denied requests under {path}")),
+                DeniedPath::Prefix(path) => own.ensures(&format!("{DENIED}{path}")),
                 // These are metrics, which come and go with their service.
                 DeniedPath::Exact(path) => own.notes(&format!("denied requests for {path}")),
             }

@@ -8,6 +8,7 @@ use crate::guarantees::Guarantees;
 use crate::model::RuleFile;
 use crate::plan::checked;
 use crate::prelude::*;
+use crate::record::Record;
 use crate::targets::hosts::Hosts;
 
 /// Each edit, with a part of a weakening that it causes, and whether undoing it is harmless.
@@ -23,7 +24,7 @@ no rules | no longer ensures alert Gone = | yes
 no monitoring | pg no longer ensures built-in alerts | yes
 public | tools now allows port http from anyone | yes
 socket | tools now allows using host socket /var/run/docker.sock | yes
-socket | tools now allows warning L1271 as accepted | yes
+socket | tools now allows warning L1271 for host_path | yes
 dsn | tools now holds secret pg-app-password | yes
 account | web ensures image repository = stranger/app | no
 root | web now allows running as root | yes
@@ -31,6 +32,13 @@ writable | web no longer ensures a read-only root file system | yes
 no deny | no longer ensures denied requests under /admin | yes
 no login | edge/shop.example.com no longer ensures a password | yes
 no allow list | allows clients from anyone | yes
+unprotected route | allows clients from 10.9.0.0/16 to /staff/export, /staff/export/* with the password of team | yes
+no route list | allows clients from 10.9.0.0/16 with the password of team | yes
+IPv6 proxy | edge now allows forwarded addresses from 2001:db8::/32 | yes
+maintenance | edge/shop.example.com now allows a maintenance page | yes
+rotated | key:data-key no longer ensures that it is never rotated | yes
+no singleton | cron no longer ensures at most one instance | no
+no autovacuum | pg now allows warning L1412 for parameter[autovacuum] as accepted | yes
 published | allows requests to worker http under /jobs/ | yes
 writes | pg/bi now holds write access to database app | yes
 all data | pg/bi now allows the rights of pg_write_all_data | yes
@@ -54,7 +62,8 @@ no backups | pg no longer ensures backups | yes
 eviction | cache no longer ensures that keys without a TTL | yes
 max age | nats/USAGE ensures age limit >= 5m (was unlimited) | yes";
 
-const HARMLESS: [&str; 10] = [
+const HARMLESS: [&str; 11] = [
+    "shorter route list",
     "service",
     "no worker",
     "host",
@@ -145,7 +154,8 @@ fn add_applications(cluster: &mut Cluster, edit: &str, dsn: Value, mut loss: Los
         let service = Service::new(name, ImageRef::new("app")).on(hosts.iter().copied());
         service.port("http", port).readiness(Check::http("/"))
     };
-    let web = service("web", "8000").env("DB", dsn.clone());
+    let web =
+        service(if edit == "renamed" { "site" } else { "web" }, "8000").env("DB", dsn.clone());
     let web = match edit {
         "variable" => web.env("LOG", "debug"),
         "memory" => web.memory("1GiB"),
@@ -154,7 +164,20 @@ fn add_applications(cluster: &mut Cluster, edit: &str, dsn: Value, mut loss: Los
         "new secret" => web.env("KEY", cluster.key("web-key", Key::hex(64))),
         _ => web,
     };
+    let key = if edit == "rotated" {
+        Key::hex(64)
+    } else {
+        Key::hex(64).never_rotated()
+    };
+    let web = web.env("DATA_KEY", cluster.key("data-key", key));
     let web = cluster.add(web);
+    let cron = service("cron", "8300");
+    let cron = cluster.add(if edit == "no singleton" {
+        cron
+    } else {
+        cron.singleton()
+    });
+    loss = loss.except(&cron);
     let (tools, socket) = (service("tools", "8100"), "/var/run/docker.sock");
     let tools = match edit {
         "service" => Some(tools),
@@ -189,9 +212,23 @@ fn add_applications(cluster: &mut Cluster, edit: &str, dsn: Value, mut loss: Los
     if edit != "no allow list" {
         site = site.directive("allow 10.9.0.0/16;").directive("deny all;");
     }
+    let staff = Route::new("/staff/", web.http());
+    site = site.with(match edit {
+        "no route list" => staff,
+        "shorter route list" => staff.directive("allow 10.9.1.7; deny all;"),
+        _ => staff.directive("allow 10.9.1.0/24; deny all;"),
+    });
+    site = match edit {
+        "unprotected route" => site.route("/staff/export/", web.http()),
+        "maintenance" => site.maintenance("Soon"),
+        _ => site,
+    };
+    let proxies = (edit == "IPv6 proxy").then_some("2001:db8::/32");
     let certificate = Certificate::new("web").covers("shop.example.com");
     cluster.add(
-        Nginx::new("edge")
+        proxies
+            .into_iter()
+            .fold(Nginx::new("edge"), Nginx::behind)
             .on(NODES)
             .certificate(certificate)
             .serves(site),
@@ -213,7 +250,11 @@ fn described(edit: &str) -> Cluster {
         "all data" => user.reads("app").member_of("pg_write_all_data"),
         _ => user.reads("app"),
     });
+    let pg = pg
+        .parameter("log_statement", "all")
+        .accept("L1412", "auditors");
     let pg = cluster.add(match edit {
+        "no autovacuum" => pg.parameter("autovacuum", "off"),
         "open pg" => pg.open_to("0.0.0.0/0"),
         "no fsync" => pg.parameter("fsync", "off"),
         "asynchronous" => pg.synchronous(false),
@@ -279,7 +320,7 @@ fn guarantees(edit: &str) -> Result<Guarantees, String> {
     if found.has_errors() {
         return Err(refused(found));
     }
-    let derived = super::derive(&checked, &[&plan.unwrap()], &found);
+    let derived = super::derive(&checked, &[&plan.unwrap()], &Record::of(&cluster), &found);
     assert_eq!(Guarantees::parse(&derived.to_string()), derived);
     Ok(derived)
 }
@@ -346,4 +387,59 @@ fn the_file_is_sorted_hides_webhook_paths_and_may_be_missing_from_the_base() {
     assert!(all.facts().map(ToString::to_string).is_sorted());
     assert!(!all.to_string().contains("/hook"));
     assert!(all.changes_since(&Guarantees::parse("")).is_empty());
+}
+
+#[test]
+fn a_second_accepted_warning_has_its_own_title() {
+    let (before, after) = (
+        guarantees("").unwrap(),
+        guarantees("no autovacuum").unwrap(),
+    );
+    let changes = after.changes_since(&Guarantees::parse(&before.to_string()));
+    let titles = Vec::from_iter(
+        changes
+            .iter()
+            .filter(|change| change.weakens)
+            .filter_map(|change| change.title.as_deref()),
+    );
+    assert!(
+        matches!(titles[..], [title] if title.starts_with("dead rows fill")),
+        "{changes:#?}"
+    );
+    assert!(after.implies("pg warning: allows warning L1412"));
+}
+
+#[test]
+fn a_renamed_service_weakens_nothing() {
+    let (before, after) = (guarantees("").unwrap(), guarantees("renamed").unwrap());
+    assert_eq!(
+        [weakened(&before, &after), weakened(&after, &before)].concat(),
+        [""; 0]
+    );
+}
+
+#[test]
+fn the_wording_of_release_0_6_weakens_nothing_and_hides_no_edit() {
+    const FORMER: &str = r#"
+edge/shop.example.com reach: allows clients from 10.9.0.0/16
+edge/shop.example.com reach: allows directive "location /staff/ { allow 10.9.1.0/24; }"
+edge/shop.example.com reach: ensures directive "location /staff/ { deny all; }"
+pg warning: allows warning L1412
+pg warning: allows warning L1412 as accepted"#;
+    let now = guarantees("maintenance").unwrap();
+    let lines = now.facts().map(ToString::to_string);
+    let same = lines.filter(|line| {
+        ![
+            "clients from",
+            "L1412",
+            "maintenance",
+            "key:",
+            "one instance",
+        ]
+        .iter()
+        .any(|new| line.contains(new))
+    });
+    let former = Guarantees::parse(&(Vec::from_iter(same).join("\n") + FORMER));
+    assert_eq!(weakened(&former, &now), [""; 0]);
+    assert_ne!(weakened(&former, &guarantees("no login").unwrap()), [""; 0]);
 }

@@ -1,13 +1,18 @@
 //! The compiler's warnings, and the team's own rules.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use crate::check::accepted::own_rules;
 use crate::check::{accept, all_rules, concerned};
 use crate::component::Cluster;
+use crate::guarantees::warning::{ACCEPTED, STATED};
 use crate::guarantees::{CLUSTER, Fact, Kind, Verb, Writer};
 use crate::literal::Name;
-use crate::report::Report;
+use crate::record::Record;
+use crate::record::places::Places;
+use crate::report::{Code, Diagnostic, Report};
 
-pub(super) fn add(cluster: &Cluster, found: &Report, facts: &mut Vec<Fact>) {
+pub(super) fn add_rules(cluster: &Cluster, facts: &mut Vec<Fact>) {
     let mut own = Writer::new(facts, CLUSTER, Kind::Warning);
     for rule in cluster.team_rules() {
         own.add(Verb::Ensures, &format!("rule {}", rule.code), rule.ensures);
@@ -15,26 +20,64 @@ pub(super) fn add(cluster: &Cluster, found: &Report, facts: &mut Vec<Fact>) {
     for requirement in &cluster.inventory.statements.requirements {
         own.ensures(&format!("requirement {:?}", requirement.name));
     }
+}
+
+/// A fact for each warning, with the title of its finding.
+pub(super) fn titled(cluster: &Cluster, record: &Record, found: &Report) -> BTreeMap<Fact, String> {
+    let mut titled = BTreeMap::new();
     if found.is_empty() {
-        return;
+        return titled;
     }
     let mut rules = all_rules();
     rules.extend(own_rules(cluster));
-    // The title of a finding may have sizes and tags, which every release changes.
-    for (component, code) in concerned(cluster, found) {
-        let rule = rules.iter().find(|rule| rule.code == code);
-        let subject = component.map_or(CLUSTER, Name::as_str);
-        let purpose = rule.map_or("", |rule| rule.ensures);
-        let remark = format!("`check` has the details. The rule: {purpose}");
-        let text = format!("warning {code}");
-        Writer::new(facts, subject, Kind::Warning).add(Verb::Allows, &text, &remark);
-    }
-    for acceptance in accept(cluster, found.clone()).1 {
-        for (component, code) in concerned(cluster, &acceptance.warnings) {
+    let places = Places::of(record);
+    let (left, acceptances) = accept(cluster, found.clone());
+    let accepted = acceptances
+        .iter()
+        .map(|one| (&one.warnings, Some(one.accepted.reason.as_str())));
+    // The titles of the findings that have a subject, a text and a verb in common, and the reason of each that is accepted.
+    let mut alike: BTreeMap<_, BTreeMap<&str, Option<&str>>> = BTreeMap::new();
+    for (warnings, reason) in accepted.chain([(&left, None)]) {
+        for (component, finding) in concerned(cluster, warnings) {
+            let code = finding.code.map_or("", Code::as_str);
             let subject = component.map_or(CLUSTER, Name::as_str);
-            let text = format!("warning {code} as accepted");
-            let reason = &acceptance.accepted.reason;
-            Writer::new(facts, subject, Kind::Warning).add(Verb::Allows, &text, reason);
+            let key = (
+                subject,
+                code,
+                places.setting(subject, finding),
+                verb(finding),
+            );
+            alike
+                .entry(key)
+                .or_default()
+                .entry(&finding.title)
+                .or_insert(reason);
         }
+    }
+    for ((subject, code, setting, verb), findings) in alike {
+        let rule = rules.iter().find(|rule| rule.code == code);
+        let setting = setting.map_or_else(String::new, |setting| format!(" for {setting}"));
+        // Nothing tells which of them is the new one.
+        let titles = Vec::from_iter(BTreeSet::from_iter(findings.keys().copied())).join("; ");
+        for (number, reason) in (1..).zip(findings.into_values()) {
+            let number = if number > 1 {
+                format!(" ({number})")
+            } else {
+                String::new()
+            };
+            let acceptance = reason.map_or("", |_| ACCEPTED);
+            let text = format!("warning {code}{setting}{number}{acceptance}");
+            let remark = reason.or(rule.map(|rule| rule.ensures)).unwrap_or_default();
+            let fact = Fact::new(subject, Kind::Warning, verb, &text).remark(remark);
+            titled.insert(fact, titles.clone());
+        }
+    }
+    titled
+}
+
+fn verb(finding: &Diagnostic) -> Verb {
+    match finding.notes.iter().any(|note| note == STATED) {
+        true => Verb::Notes,
+        false => Verb::Allows,
     }
 }

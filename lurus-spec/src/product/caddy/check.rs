@@ -189,6 +189,17 @@ fn bodies(view: &View<'_>, report: &mut Report) {
             continue;
         }
         for (nginx, _) in view.all::<Nginx>() {
+            for (route, limit) in nginx.own_body_limits() {
+                if route.to.component == *name && (limit.value > takes || limit.value.bytes() == 0)
+                {
+                    report.push(
+                        BODY.warning(format!("`{name}` accepts request bodies up to {takes}, but a route to it accepts more"))
+                            .primary(origin.clone(), format!("accepts up to {takes}"))
+                            .secondary(limit.origin, "accepts more")
+                            .help(format!("write the same size with `.max_body(…)` on `{name}`")),
+                    );
+                }
+            }
             let (lets, edge) = nginx.largest_body();
             let unlimited = lets.bytes() == 0;
             let leads_here = nginx.routes().any(|route| route.to.component == *name);

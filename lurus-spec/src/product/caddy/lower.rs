@@ -246,7 +246,7 @@ fn configuration(caddy: &Caddy, lowering: &Lowering<'_>) -> Configuration {
     let mut routes: Vec<&Route> = caddy.routes().collect();
     routes.sort_by_key(|route| std::cmp::Reverse(route.path.as_str().len()));
     let access = caddy.access();
-    let proxies: Vec<String> = access.proxies.iter().map(ToString::to_string).collect();
+    let proxies = caddy.access_options().networks();
     let redirects = caddy.redirects.iter().map(|set| Redirection {
         addresses: addresses(caddy, &set.value.from),
         bind: public_bind(caddy, lowering),

@@ -23,7 +23,7 @@ use crate::model::{Meta, Refused, Setting};
 use crate::plan::{Access, Details, Ingress, Outside, PlatformService, Procedure, Workload};
 use crate::product::balancer::{self, ASKED_EVERY, HEALTHY};
 use crate::product::caddy::edge::Redirect;
-use crate::product::edge::AccessOptions;
+use crate::product::edge::{AccessOptions, ProxyNetwork};
 use crate::product::nginx::Route;
 use crate::product::probe;
 use crate::report::Origin;
@@ -66,16 +66,17 @@ pub struct Caddy {
     /// refused without this, unless a route has exactly that path.
     #[option(each = "deny", cost = "reload", entrusted, call = r#".deny("/admin")"#)]
     denied: Vec<Setting<super::route::RoutePath>>,
-    /// A network from which a CDN or a load balancer connects to a Caddy with a domain name. Its
+    /// An IPv4 or IPv6 network from which a CDN or a load balancer connects to a Caddy with a domain name. Its
     /// `X-Forwarded-For` is trusted for the client's address, and its `X-Forwarded-Proto` for whether
     /// the client used HTTPS.
     #[option(
         each = "behind",
         default = "none",
         cost = "reload",
+        manual,
         call = r#".behind("198.51.100.0/24")"#
     )]
-    proxies: Vec<Setting<Cidr>>,
+    proxies: Vec<Setting<ProxyNetwork>>,
     /// Whether the proxies of `.behind(…)` report the client's address with the PROXY protocol,
     /// version 1 or 2, as TCP load balancers do.
     #[option(default = "no", cost = "reload", manual, call = ".proxy_protocol()")]
@@ -146,6 +147,18 @@ impl Caddy {
     #[must_use = "a setter returns the component that it changed"]
     pub fn proxy_protocol(mut self) -> Self {
         self.proxy_protocol = Some(Setting::new(true, Origin::caller()));
+        self
+    }
+
+    /// Trusts a CDN or a load balancer that connects from this IPv4 or IPv6 network to report the client's address and scheme.
+    ///
+    /// Default: none. Each call adds one. A change reloads the configuration.
+    #[track_caller]
+    #[must_use = "a setter returns the component that it changed"]
+    pub fn behind(mut self, proxies: impl Into<Input<Cidr>>) -> Self {
+        let origin = Origin::caller();
+        self.proxies
+            .extend(ProxyNetwork::take(&mut self.meta, proxies.into(), origin));
         self
     }
 
@@ -297,6 +310,7 @@ impl Component for Caddy {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        self.access_options().describe(details);
         let [_, (https, _)] = OPEN;
         let sites = self
             .domains

@@ -91,7 +91,7 @@ const TIMES_AGREE: Rule = Rule {
     explain: "\
 `duplicate_window` is how long a stream remembers message IDs for deduplication. The server rejects a \
 stream whose window is longer than its `max_age`. It also rejects a stream where either is shorter than 100 ms. The window \
-is 2 minutes unless set, so a stream with a shorter `max_age` must set it too. All IDs in the window are kept in memory: with \
+is 2 minutes unless set, or the `max_age` if that is shorter. All IDs in the window are kept in memory: with \
 more than a day, a busy stream can exhaust it.",
     source: "nats-server v2.10, server/stream.go, checkStreamCfg",
     check: Check::Described(times_agree),
@@ -502,9 +502,9 @@ fn times_agree(view: &View<'_>, report: &mut Report) {
             }
         }
         for Setting { value, origin } in &nats.streams {
-            let window = value.duplicate_window.unwrap_or(DEFAULT_WINDOW);
+            let window = value.window().unwrap_or(DEFAULT_WINDOW);
             let age = value.expiry.and_then(Expiry::limit);
-            let refusal = if window < SHORTEST_MEMORY {
+            let refusal = if window < SHORTEST_MEMORY && value.duplicate_window.is_some() {
                 format!(
                     "its duplicate window is {window}; the server requires at least {SHORTEST_MEMORY}"
                 )

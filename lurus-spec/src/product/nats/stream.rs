@@ -11,7 +11,7 @@ use crate::model::leaves::{Leaves, Nested};
 use crate::model::{Refused, accept, accept_meant};
 use crate::plan::checked;
 use crate::product::nats::Subject;
-use crate::product::nats::asset::{Asset, Expiry, nanoseconds};
+use crate::product::nats::asset::{Asset, DEFAULT_WINDOW, Expiry, nanoseconds};
 use crate::report::Origin;
 use crate::yaml::Node;
 
@@ -160,7 +160,7 @@ impl Stream {
         self
     }
 
-    /// How long the server remembers message IDs for deduplication; a new stream has 2 minutes unless set.
+    /// How long the server remembers message IDs for deduplication; a new stream has 2 minutes unless set, or its `max_age` if that is shorter.
     #[must_use]
     #[track_caller]
     pub fn duplicate_window(mut self, window: impl Into<Input<Duration>>) -> Self {
@@ -187,6 +187,13 @@ impl Stream {
         )
     }
 
+    /// `None` leaves the window to the server. That would keep a longer one when the age shrinks, and refuse the change.
+    pub(super) fn window(&self) -> Option<Duration> {
+        let age = self.expiry.and_then(Expiry::limit);
+        self.duplicate_window
+            .or(age.filter(|age| *age < DEFAULT_WINDOW))
+    }
+
     pub(super) fn asset(&self) -> Asset {
         let retention = self.retention.map(|retention| match retention {
             Retention::Limits => "limits",
@@ -211,7 +218,7 @@ impl Stream {
                 ("retention", retention.map(Node::str)),
                 ("discard", discard.map(Node::str)),
                 ("max_age", self.expiry.map(Expiry::max_age)),
-                ("duplicate_window", self.duplicate_window.map(nanoseconds)),
+                ("duplicate_window", self.window().map(nanoseconds)),
             ],
             initial: vec![("allow_direct", Node::Bool(true))],
         }

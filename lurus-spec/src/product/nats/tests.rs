@@ -284,7 +284,10 @@ fn each_rule_refuses_its_bad_cluster_alone() {
         ),
         ("L0621", stream(orders().replicas(1))),
         ("L0608", three().lame_duck("29s")),
-        ("L0609", stream(orders().max_age("1m"))),
+        (
+            "L0609",
+            stream(orders().max_age("1m").duplicate_window("2m")),
+        ),
         ("L0609", stream(orders().duplicate_window("10ms"))),
         ("L0609", stream(orders().duplicate_window("25h"))),
         (
@@ -459,4 +462,14 @@ fn a_single_server_waits_for_no_peer() {
         assert!(!read("nats.conf").contains("cluster {"));
         assert!(!read("start.sh").contains("kill"));
     }
+}
+
+#[test]
+fn a_stream_with_a_short_age_gets_a_window_that_fits() {
+    let ticks = Stream::new("TICKS").max_age("30s");
+    assert_eq!(ticks.window().map(|window| window.as_secs()), Some(30));
+    assert_eq!(Stream::new("DAYS").max_age("1d").window(), None);
+    let mut cluster = cluster_of_six();
+    cluster.add(three().stream(ticks));
+    assert_eq!(codes(&cluster), Vec::<String>::new());
 }

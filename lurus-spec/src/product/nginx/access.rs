@@ -23,7 +23,7 @@ impl Proxies {
             return Self::default();
         }
         Self {
-            networks: access.proxies.iter().map(ToString::to_string).collect(),
+            networks: nginx.access_options().networks(),
             protocol: access.proxy_protocol,
         }
     }

@@ -28,6 +28,7 @@ pub const RULES: &[Rule] = &[
     super::directives::routing::BYPASS,
     super::directives::repeats::VERBATIM,
     super::logs::HARMLESS,
+    super::directives::protection::EFFECTIVE,
     super::acme::ISSUABLE,
 ];
 
@@ -371,6 +372,25 @@ fn room(view: &View<'_>, report: &mut Report) {
         let (largest, allowed) = nginx.largest_body();
         let room = nginx.room_for_bodies();
         let name = &nginx.meta.name.value;
+        for (
+            route,
+            Setting {
+                value: limit,
+                origin,
+            },
+        ) in nginx.own_body_limits()
+        {
+            let is_held = !route.unbuffered && (route.streaming || nginx.buffers_requests());
+            if is_held && nginx.buffer_on_disk.is_none() && (limit > room || limit.bytes() == 0) {
+                report.push(
+                    ROOM.warning(format!(
+                        "`{name}` allows larger request bodies than fit into its {room} for them"
+                    ))
+                    .primary(origin, "such an upload fails with 500")
+                    .help("add `.buffer_on_disk()` to the edge, or `.unbuffered()` to the route"),
+                );
+            }
+        }
         if !nginx.has_streaming_bodies() {
             let is_wanted = nginx
                 .routes()

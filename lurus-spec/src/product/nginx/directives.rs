@@ -2,6 +2,7 @@
 
 pub(super) mod inheritance;
 pub(super) mod location;
+pub(super) mod protection;
 pub(super) mod repeats;
 pub(super) mod routing;
 
@@ -70,6 +71,15 @@ impl<'a> Written<'a> {
             }
         }
         all
+    }
+
+    /// All directives of its block.
+    fn block(&self) -> &'a Vec<Setting<NginxDirective>> {
+        match (self.route, self.host) {
+            (Some(route), _) => &route.directives,
+            (None, Some(host)) => &host.directives,
+            (None, None) => &self.nginx.directives,
+        }
     }
 
     /// The virtual hosts to which it applies.

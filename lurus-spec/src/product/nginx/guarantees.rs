@@ -1,81 +1,66 @@
-//! The access control in an author's own directives.
+//! Who may request what, and maintenance.
 
-use super::{Nginx, NginxDirective};
-use crate::guarantees::{Kind, Writer};
-use crate::model::Setting;
+use super::Nginx;
+use super::directives::statements;
+use super::policy::{Routes, as_fact, restricts};
+use crate::guarantees::{Kind, MAINTENANCE, NOBODY, Writer};
 use crate::plan::Details;
+use crate::product::statement::Statement;
 
 pub(super) fn describe(nginx: &Nginx, details: &mut Details) {
     let name = &nginx.meta.name.value;
-    let inherited = statements(&nginx.directives);
-    others(&inherited, &mut details.about(name, Kind::Reach));
-    let hosts = nginx.virtual_hosts.iter().map(|set| &set.value);
-    for host in hosts.filter(|host| !host.routes.is_empty()) {
-        let mut site = details.about(format!("{name}/{}", host.name), Kind::Reach);
-        let own = statements(&host.directives);
-        others(&own, &mut site);
-        // Nginx inherits the list only where a server has none.
-        let has_list = own.iter().any(|statement| is_of_list(statement));
-        access_list(if has_list { &own } else { &inherited }, &mut site);
+    nginx.access_options().describe(details);
+    others(
+        &statements(&nginx.directives),
+        &mut details.about(name, Kind::Reach),
+    );
+    for host in nginx.virtual_hosts.iter().map(|set| &set.value) {
+        let subject = format!("{name}/{}", host.name);
+        if host.routes.is_empty() {
+            continue;
+        }
+        if host.maintenance.is_some() {
+            details.about(&subject, Kind::Survival).allows(MAINTENANCE);
+        }
+        let mut site = details.about(subject, Kind::Reach);
+        let admissions = Routes::of(nginx, host).admissions();
+        if admissions.is_empty() {
+            site.allows(NOBODY);
+        }
+        for admission in admissions {
+            site.allows(&admission.to_string());
+        }
+        others(&statements(&host.directives), &mut site);
         for route in &host.routes {
-            for statement in statements(&route.directives) {
-                let placed = format!("location {} {{ {statement}; }}", route.path);
-                match statement.starts_with("allow ") {
-                    true => site.allows(&format!("directive {placed:?}")),
-                    false => others(&[placed], &mut site),
-                }
+            for statement in statements(&route.directives)
+                .iter()
+                .filter(|one| opens(one))
+            {
+                site.allows(&format!("{} on route {}", as_fact(statement), route.path));
             }
         }
     }
 }
 
-/// A directive with a block stays whole.
-fn statements(directives: &[Setting<NginxDirective>]) -> Vec<String> {
-    super::directives::statements(directives)
-        .iter()
-        .map(|statement| statement.text.trim_end_matches(';').split_whitespace())
-        .map(|words| Vec::from_iter(words).join(" "))
-        .collect()
-}
-
-fn is_of_list(statement: &str) -> bool {
-    (statement.starts_with("allow ") || statement.starts_with("deny ")) && !statement.contains('{')
-}
-
-/// The first entry that matches a client decides.
-fn access_list(statements: &[String], site: &mut Writer<'_>) {
-    let entries = statements.iter().filter(|statement| is_of_list(statement));
-    for (verb, clients) in entries.filter_map(|entry| entry.split_once(' ')) {
-        let mask = if clients.contains(['/', ':']) {
-            ""
-        } else {
-            "/32"
-        };
-        match (verb, clients) {
-            ("deny", "all") => return,
-            (_, "all") => break,
-            ("deny", _) => site.ensures(&format!("denied clients from {clients}{mask}")),
-            _ => site.allows(&format!("clients from {clients}{mask}")),
+/// The directives that Lurus does not evaluate, but whose words show that they open or restrict something.
+fn others(block: &[Statement<'_>], own: &mut Writer<'_>) {
+    for statement in block {
+        if opens(statement) {
+            own.allows(&as_fact(statement));
+        } else if restricts(statement) {
+            own.ensures(&as_fact(statement));
         }
     }
-    site.allows("clients from anyone");
 }
 
-/// Directives that Lurus does not interpret, but whose words show that they open or restrict something.
-fn others(statements: &[String], own: &mut Writer<'_>) {
-    const OPENS: [&str; 4] = [
+/// Whether a block may let in clients that the block around it does not.
+fn opens(statement: &Statement<'_>) -> bool {
+    const OPENS: [&str; 5] = [
+        " allow ",
         "auth_basic off",
         "auth_request off",
         "satisfy any",
         "_pass ",
     ];
-    const RESTRICTS: [&str; 5] = ["deny ", "auth_", "limit_except", "return 4", "ssl_verify"];
-    for statement in statements.iter().filter(|statement| !is_of_list(statement)) {
-        let text = format!("directive {statement:?}");
-        if OPENS.iter().any(|word| statement.contains(word)) {
-            own.allows(&text);
-        } else if RESTRICTS.iter().any(|word| statement.contains(word)) {
-            own.ensures(&text);
-        }
-    }
+    statement.block.is_some() && OPENS.iter().any(|words| statement.text.contains(words))
 }

@@ -1,8 +1,9 @@
-//! The generated statements that set headers.
+//! The generated statements that set headers, and those of a route's password.
 
 use crate::model::Setting;
 use crate::product::http_text::escaped;
 use crate::product::nginx::access::Proxies;
+use crate::product::nginx::policy::USERS;
 use crate::product::nginx::{Nginx, Route, VirtualHost};
 
 /// A service would take the edge's login for one of its own.
@@ -42,13 +43,19 @@ pub(super) fn of_maintenance_page() -> [String; 2] {
 }
 
 pub(super) fn of_route(proxies: &Proxies, host: &VirtualHost, route: &Route) -> Vec<String> {
-    if !route.is_grpc() {
-        return Vec::new();
+    let mut lines = Vec::new();
+    if let Some(user) = &route.login {
+        lines.push(format!("auth_basic \"{}\";", host.name));
+        lines.push(format!("auth_basic_user_file {USERS}{};", user.value));
+        lines.push(format!("proxy_set_header {NO_LOGIN};"));
     }
-    proxies
-        .forwarded()
-        .into_iter()
-        .chain(host.login.as_ref().map(|_| NO_LOGIN.to_owned()))
-        .map(|header| format!("grpc_set_header {header};"))
-        .collect()
+    if route.is_grpc() {
+        let login = route.login.as_ref().or(host.login.as_ref());
+        let headers = proxies
+            .forwarded()
+            .into_iter()
+            .chain(login.map(|_| NO_LOGIN.to_owned()));
+        lines.extend(headers.map(|header| format!("grpc_set_header {header};")));
+    }
+    lines
 }

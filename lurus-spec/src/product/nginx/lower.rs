@@ -15,6 +15,7 @@ use crate::product::balancer::{HEALTHY, destinations, low_ports, time};
 use crate::product::nginx::access::Proxies;
 use crate::product::nginx::directives::inheritance::Block;
 use crate::product::nginx::draining::is_checked_through;
+use crate::product::nginx::policy::Routes;
 use crate::product::nginx::{
     EXPORTER_MEMORY, HTTP, HTTPS, METRICS, Nginx, Route, STATUS, VirtualHost, acme, bare_path,
     directives, headers,
@@ -127,6 +128,8 @@ pub(super) struct Host {
     pub(super) routes: Vec<Location>,
     /// Regular expressions for the paths that it refuses.
     pub(super) denied: Vec<String>,
+    /// The same for other spellings of protected routes.
+    pub(super) misspelled: Vec<String>,
     /// The user of basic authentication. Empty if it asks for none.
     pub(super) login: String,
     pub(super) maintenance_headers: Vec<String>,
@@ -286,7 +289,7 @@ fn exporter(nginx: &Nginx, lowering: &Lowering<'_>) -> Workload {
 /// includes the readiness path of its service.
 pub(super) fn client_access(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<ClientAccess> {
     let hosts = nginx.virtual_hosts.iter().map(|host| &host.value);
-    let hosts = hosts.filter(|host| host.login.is_none() && host.maintenance.is_none());
+    let hosts = hosts.filter(|host| host.logins().next().is_none() && host.maintenance.is_none());
     let routes = hosts.flat_map(|host| {
         let routes = host.routes.iter().filter(|route| !route.is_grpc());
         routes.filter_map(|route| {
@@ -630,6 +633,7 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, http: &Block, lowering: &Lowe
         });
     Host {
         denied: DeniedPath::patterns(&denied),
+        misspelled: Routes::of(nginx, host).other_spellings(),
         login: host
             .login
             .as_ref()

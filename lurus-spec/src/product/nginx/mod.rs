@@ -17,6 +17,7 @@ mod logs;
 mod lower;
 mod observe;
 mod operations;
+mod policy;
 mod serving;
 mod sizes;
 
@@ -29,13 +30,13 @@ use crate::component::{
     self, Component, Declaration, Edge, EdgeOptions, Endpoint, EndpointRef, Group, Http, Lowering,
     Need, Reach, SecretDeclaration, ServedName, Survival, place, place_beside,
 };
-use crate::literal::{Cidr, DomainName, Duration, Port, Size, Url};
+use crate::literal::{Cidr, DomainName, Duration, Input, Port, Size, Url};
 use crate::model::{Certificate, Described, Meta, Refused, Setting};
 use crate::plan::{
     ClientAccess, Comparison, Details, Ingress, PlatformService, Procedure, Workload,
 };
 use crate::product::balancer::{self, HEALTHY};
-use crate::product::edge::AccessOptions;
+use crate::product::edge::{AccessOptions, ProxyNetwork};
 use crate::product::probe;
 use crate::report::Origin;
 use crate::words::Words;
@@ -145,16 +146,17 @@ pub struct Nginx {
     /// How long browsers must use only HTTPS for these domain names (HSTS). This cannot be undone before the time is over.
     #[option(default = "no HSTS header is sent", cost = "reload", entrusted)]
     hsts: Option<Setting<Duration>>,
-    /// A network from which a CDN or a load balancer connects. Its `X-Forwarded-For` is trusted for
+    /// An IPv4 or IPv6 network from which a CDN or a load balancer connects. Its `X-Forwarded-For` is trusted for
     /// the client's address, and its `X-Forwarded-Proto` for whether the client used HTTPS.
     #[option(
         each = "behind",
         default = "none",
         cost = "reload",
         entrusted,
+        manual,
         call = r#".behind("198.51.100.0/24")"#
     )]
-    proxies: Vec<Setting<Cidr>>,
+    proxies: Vec<Setting<ProxyNetwork>>,
     /// Whether the proxies of `.behind(…)` report the client's address with the PROXY protocol,
     /// version 1 or 2, as TCP load balancers do. Connections without it are then refused.
     #[option(
@@ -274,6 +276,18 @@ impl Nginx {
         self
     }
 
+    /// Trusts a CDN or a load balancer that connects from this IPv4 or IPv6 network to report the client's address and scheme.
+    ///
+    /// Default: none. Each call adds one. A change reloads the configuration.
+    #[track_caller]
+    #[must_use = "a setter returns the component that it changed"]
+    pub fn behind(mut self, proxies: impl Into<Input<Cidr>>) -> Self {
+        let origin = Origin::caller();
+        self.proxies
+            .extend(ProxyNetwork::take(&mut self.meta, proxies.into(), origin));
+        self
+    }
+
     /// Logs only the requests with a status of 500 or more.
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
@@ -311,7 +325,7 @@ impl Nginx {
         let users = self
             .virtual_hosts
             .iter()
-            .filter_map(|host| host.value.login.as_ref());
+            .flat_map(|host| host.value.logins());
         let logins = users.map(|Setting { value: user, .. }| {
             let purpose = Words::new(
                 format!("basic authentication, for the user {user}"),

@@ -7,7 +7,7 @@ use crate::plan::{
 use crate::product::balancer::{destinations, leaves_host, retransmissions};
 use crate::product::nginx::access::Proxies;
 use crate::product::nginx::sizes::ON_DISK;
-use crate::product::nginx::{HTTPS, Nginx, VirtualHost, directives, draining};
+use crate::product::nginx::{HTTPS, Nginx, Route, VirtualHost, directives, draining};
 
 pub(super) fn describe(nginx: &Nginx, lowering: &Lowering<'_>, details: &mut WorkloadDetails) {
     details.summary = Some(draining::summary());
@@ -58,6 +58,12 @@ fn keepalive_timers() -> [KernelSetting; 3] {
     .map(|(key, value, why)| KernelSetting { key, value: value.to_owned(), why })
 }
 
+/// The route through which a site is probed.
+fn shortest(host: &VirtualHost) -> Option<&Route> {
+    let routes = host.routes.iter().filter(|route| !route.is_grpc());
+    routes.min_by_key(|route| route.path.as_str().len())
+}
+
 /// The path with which a site is probed, and a regular expression for the statuses that pass.
 fn probed<'a>(
     nginx: &Nginx,
@@ -75,8 +81,7 @@ fn probed<'a>(
         "ssl_verify_client",
     ];
     const BELOW_500: &str = "[1-4]..";
-    let routes = host.routes.iter().filter(|route| !route.is_grpc());
-    let route = routes.min_by_key(|route| route.path.as_str().len())?;
+    let route = shortest(host)?;
     let (site, root) = (host.site(), route.path.as_str());
     let denied = lowering.denied_paths(&site);
     let ready = lowering.answering(&route.to, root).and_then(|service| {
@@ -119,7 +124,10 @@ pub(super) fn probes(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<ClientProbe>
             continue;
         };
         let url = format!("https://{}{path}", host.name);
-        let user = host.login.as_ref().map_or("", |set| set.value.as_str());
+        let login = shortest(host)
+            .and_then(|route| route.login.as_ref())
+            .or(host.login.as_ref());
+        let user = login.map_or("", |set| set.value.as_str());
         for member in lowering.members(name) {
             let through = floating
                 .iter()

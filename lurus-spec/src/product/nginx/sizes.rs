@@ -2,9 +2,11 @@
 
 use crate::component::Site;
 use crate::literal::Size;
+use crate::model::Setting;
 use crate::plan::Derived;
-use crate::product::nginx::{Nginx, Route};
+use crate::product::nginx::{Nginx, NginxDirective, Route};
 use crate::product::share::Smallest;
+use crate::product::statement::Statement;
 
 /// Each reload starts a new set of workers, beside those that still have streams. More than these rarely serve more, and multiply that memory.
 const USUAL_WORKERS: u32 = 4;
@@ -74,6 +76,32 @@ impl Nginx {
         self.buffer_on_disk.is_some() || fits
     }
 
+    /// The routes for which a directive overrides `.max_body(…)`, each with that size. Zero means no limit.
+    pub(in crate::product) fn own_body_limits(&self) -> Vec<(&Route, Setting<Size>)> {
+        let limit = |directives: &[Setting<NginxDirective>]| {
+            directives.iter().find_map(|set| {
+                let all = Statement::parse(set.value.as_str());
+                let own = all
+                    .iter()
+                    .find(|one| one.name() == "client_max_body_size")?;
+                Some(Setting::new(parse_size(own.word(1))?, set.origin.clone()))
+            })
+        };
+        let of_hosts = self
+            .virtual_hosts
+            .iter()
+            .flat_map(|Setting { value: host, .. }| {
+                let routes = host.routes.iter().filter(|route| !route.is_grpc());
+                routes.filter_map(move |route| {
+                    Some((
+                        route,
+                        limit(&route.directives).or_else(|| limit(&host.directives))?,
+                    ))
+                })
+            });
+        of_hosts.collect()
+    }
+
     /// How much of a response is kept for a slow client. The rest is read as fast as the client takes it.
     pub(super) fn response_buffer(&self) -> Size {
         match self.buffer_on_disk {
@@ -98,4 +126,17 @@ impl Nginx {
         });
         workers.into_iter().chain(memory).chain(responses).collect()
     }
+}
+
+/// A size as Nginx reads it: `512m`.
+fn parse_size(text: &str) -> Option<Size> {
+    let digits = text.trim_end_matches(char::is_alphabetic);
+    let shift = match text[digits.len()..].to_ascii_lowercase().as_str() {
+        "" => 0,
+        "k" => 10,
+        "m" => 20,
+        "g" => 30,
+        _ => return None,
+    };
+    Some(Size::of_bytes(digits.parse().ok()?).saturating_mul(1 << shift))
 }

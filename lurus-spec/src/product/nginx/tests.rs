@@ -26,6 +26,7 @@ fn the_template_reads_what_it_is_given() {
             ..Location::default()
         }],
         denied: vec![String::new()],
+        misspelled: vec![String::new()],
         maintenance_headers: vec![String::new()],
         maintenance: vec![String::new()],
         directives: vec![String::new()],

@@ -1022,6 +1022,10 @@ impl Component for Service {
         let own = details.workload_mut(&self.meta.name.value);
         own.container = lower::container(self, lowering);
         own.connection_warnings = lower::pooling_warnings(self, lowering);
+        if self.is_singleton() {
+            let mut own = details.about(&self.meta.name.value, crate::guarantees::Kind::Durability);
+            own.ensures("at most one instance");
+        }
     }
 
     fn operations(&self, lowering: &Lowering<'_>) -> Vec<Procedure> {

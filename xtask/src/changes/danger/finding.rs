@@ -85,16 +85,25 @@ pub(super) fn endangered(
         finding = advice.cloned().fold(finding, Diagnostic::note);
     }
     let finding = found.told(finding, MOST, &format!(" --cluster {cluster}"));
-    let finding = obstacles
+    // One target's obstacle must not read as the whole cluster's.
+    let on_targets = |is_meant: &dyn Fn(&Obstacle) -> bool| {
+        let meant = dangers
+            .iter()
+            .filter(|own| own.obstacle.as_ref().is_some_and(is_meant));
+        let targets: Option<BTreeSet<&str>> = meant.map(Danger::target).collect();
+        targets.map(|targets| Vec::from_iter(targets).join(" or "))
+    };
+    let notes = obstacles
         .iter()
-        .map(ToString::to_string)
-        .fold(finding, Diagnostic::note);
-    let condition = match obstacles
-        .iter()
-        .any(|own| matches!(own, Obstacle::Impossible(_)))
-    {
-        true => "the cluster never ran",
-        false => "the cluster never ran or you have backed up the data that you need",
+        .map(|obstacle| match on_targets(&|own| own == *obstacle) {
+            Some(targets) => format!("on {targets}, {obstacle}"),
+            None => obstacle.to_string(),
+        });
+    let finding = notes.fold(finding, Diagnostic::note);
+    let condition = match on_targets(&|own| matches!(own, Obstacle::Impossible(_))).as_deref() {
+        Some("") => "the cluster never ran or you have backed up the data that you need".to_owned(),
+        Some(targets) => format!("{cluster} never ran on {targets}"),
+        None => "the cluster never ran".to_owned(),
     };
     finding.help(format!(
         "{}; or, if {condition}, run `{}`",

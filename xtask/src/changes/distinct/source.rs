@@ -8,6 +8,7 @@ use lurus_spec::targets::compose::is_compose_file;
 use super::Class;
 use super::hunk::{self, Hunk};
 use super::recipient::Recipient;
+use super::renumbered::hide_numbers;
 use crate::changes::Report;
 use crate::changes::cause::{Components, components};
 use crate::changes::effect::DIGEST;
@@ -49,10 +50,14 @@ pub(super) fn sources<'a>(
         };
         let folder = format!("{}/{name}/", compiled.name);
         let is_first = all.is_empty();
+        let copies = copies(compiled, comparison, &folder);
         for diff in &comparison.diffs {
             let Some(path) = diff.path.as_str().strip_prefix(&folder) else {
                 continue;
             };
+            if copies.contains(diff.path.as_str()) {
+                continue;
+            }
             let mut owners = readers(diff)
                 .filter_map(|reader| components.get(reader))
                 .flatten();
@@ -62,7 +67,53 @@ pub(super) fn sources<'a>(
         }
         covered.extend(plan.workloads.iter().map(|own| own.component.as_str()));
     }
+    hide_numbers(&mut all);
     all
+}
+
+/// The files that only come or go with a member: another member of its group has the same text before and after.
+fn copies<'a>(compiled: &Compiled, comparison: &'a Comparison, folder: &str) -> BTreeSet<&'a str> {
+    let role = |path: &str| {
+        let (member, file) = path
+            .strip_prefix(folder)?
+            .split_once("config/")?
+            .1
+            .split_once('/')?;
+        Some((group(member).to_owned(), file.to_owned()))
+    };
+    let mut diffs = Vec::from_iter(
+        comparison
+            .diffs
+            .iter()
+            .filter(|diff| diff.before.is_none() || diff.after.is_none()),
+    );
+    let roles = BTreeSet::from_iter(diffs.iter().filter_map(|diff| role(diff.path.as_str())));
+    let (mut old, mut new) = (BTreeSet::new(), BTreeSet::new());
+    for (path, file) in compiled.tree.iter() {
+        if let Some(role) = role(path.as_str()).filter(|role| roles.contains(role)) {
+            old.extend(
+                comparison
+                    .before(path.as_str())
+                    .map(|text| (role.clone(), text.to_string())),
+            );
+            new.insert((role, file.text.clone()));
+        }
+    }
+    old.extend(
+        diffs
+            .iter()
+            .filter_map(|diff| role(diff.path.as_str()).zip(diff.before.clone())),
+    );
+    diffs.retain(|diff| {
+        let file = role(diff.path.as_str()).zip(diff.before.clone().or_else(|| diff.after.clone()));
+        file.is_some_and(|file| old.contains(&file) && new.contains(&file))
+    });
+    diffs.iter().map(|diff| diff.path.as_str()).collect()
+}
+
+/// What the names of a group's members begin with.
+pub(super) fn group(member: &str) -> &str {
+    member.trim_end_matches(|c: char| c.is_ascii_digit())
 }
 
 fn readers(diff: &FileDiff) -> impl Iterator<Item = &str> {
@@ -217,7 +268,12 @@ fn changed_services<'t>(
     for name in names {
         let [old, new] = [&before, &after].map(|all| all.get(&name).map(String::as_str));
         if old != new {
-            let hunks = new.map(|new| hunk::between(old.unwrap_or_default(), new));
+            // Of one more member, only what sets it apart is news.
+            let peer = before
+                .iter()
+                .find(|(other, _)| other.map(group) == name.map(group));
+            let base = old.or(peer.map(|(_, text)| text.as_str()));
+            let hunks = new.map(|new| hunk::between(base.unwrap_or_default(), new));
             changed.push((name, action(old, new), hunks.unwrap_or_default()));
         }
     }

@@ -298,6 +298,7 @@ fn edges(all: &mut Vec<Case>) {
     flags! { of; proxy_protocol underscores_in_headers compress buffer_on_disk log_errors_only }
     calls! { of, v;
         DOMAINS => serves(site(v)),
+        RANGES => behind(v),
         NAMES => certificate(Certificate::new(v).covers("example.org")),
         NAMES => acme(Certificate::new(v).covers("example.org")),
     }
@@ -308,6 +309,7 @@ fn edges(all: &mut Vec<Case>) {
     flags! { of; proxy_protocol log_errors_only }
     calls! { of, v;
         PATHS => with(Route::new(v, web().reference().http())),
+        RANGES => behind(v),
         DOMAINS => redirect(v, "example.org"),
         DOMAINS => redirect("example.org", v),
     }

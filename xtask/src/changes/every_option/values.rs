@@ -70,7 +70,7 @@ fn sites(all: &mut Vec<Case>) {
         around(edge().serves(site("shop.example.com").with(it)))
     });
     flags! { of; streaming unbuffered sticky assets }
-    calls! { of, v; TIMES => timeout(v), DIRECTIVES => directive(v), }
+    calls! { of, v; TIMES => timeout(v), NAMES => basic_auth(v), DIRECTIVES => directive(v), }
     calls! { of, v, Route;
         NAMES => new("/api", Service::named(v).http()),
         NAMES => new("/api", web().reference().port(v)),

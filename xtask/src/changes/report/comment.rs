@@ -4,14 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anstream::adapter::strip_str;
 use lurus_spec::markdown::{Block, Markdown, print};
 
 use super::sections::Section;
 use super::{ClusterReport, Report};
 use crate::changes::distinct::{Class, Edit, programs};
 use crate::changes::effect::Severity;
-use crate::changes::story::Overview;
 use crate::repo::commit::Commit;
 use crate::system::terminal::count;
 
@@ -36,6 +34,9 @@ impl Report {
         for Section { title, lines } in self.risks() {
             head += &Part::open(&format!("⚠️ {title}"), "text").printed(&lines);
         }
+        if let Some(Section { title, lines }) = self.felt() {
+            head += &Part::open(&title, "text").printed(&lines);
+        }
         let against = commit.map_or_else(|| Markdown::text("the files on disk"), Markdown::code);
         if self.prices.is_empty() {
             let none = if self.has_other_changes() {
@@ -51,7 +52,7 @@ impl Report {
             base.unwrap_or_default()
         ));
         let foot =
-            format!("\nCompared with {against}. To see all of this in a terminal: {command}\n");
+            format!("\nCompared with {against}. To see all of this, and the steps: {command}\n");
         let mut body = Body {
             room: LONGEST_COMMENT.saturating_sub(head.len() + foot.len() + NOTE),
             ..Body::default()
@@ -62,6 +63,9 @@ impl Report {
 
     /// Adds the parts in the order of their importance.
     fn fill(&self, body: &mut Body, edits: &[Edit]) {
+        if let Some(Section { title, lines }) = self.by_hand() {
+            body.add(&Part::open(&title, "text"), "manual work", &[lines]);
+        }
         let mut causes = self.causes();
         // Hundreds of settings of a new cluster must not push out one of a running cluster.
         causes.sort_by_key(|section| section.lines.len() > UNFOLDED);
@@ -76,13 +80,6 @@ impl Report {
                     .map(Edit::lines),
             )
         };
-        let kept = body.room.min(BELOW);
-        body.room -= kept;
-        body.add(
-            &Part::open("Your own files", "diff"),
-            "your own files",
-            &of_class(Class::Own),
-        );
         let table = format!("\n{}", print(&[self.table()]));
         match body.room.checked_sub(table.len()) {
             Some(room) => {
@@ -91,6 +88,13 @@ impl Report {
             }
             None => body.count("costs", self.clusters.len()),
         }
+        let kept = body.room.min(BELOW);
+        body.room -= kept;
+        body.add(
+            &Part::open("Your own files", "diff"),
+            "your own files",
+            &of_class(Class::Own),
+        );
         let mut configuration = of_class(Class::Configuration);
         let title = format!(
             "Generated configuration: {}",
@@ -104,13 +108,6 @@ impl Report {
         body.add(&part, "configuration", &configuration);
         body.room += kept;
 
-        let plain = |text: &str| {
-            [Vec::from_iter(
-                strip_str(text).to_string().lines().map(str::to_owned),
-            )]
-        };
-        let steps = Overview::of(&self.prices, &self.fresh).of_production();
-        body.add(&Part::folded("Steps"), "steps", &plain(&steps));
         for Section { title, lines } in self.guarantees(false) {
             body.add(
                 &Part::folded(&title),
@@ -118,11 +115,6 @@ impl Report {
                 &[lines],
             );
         }
-        body.add(
-            &Part::folded("Order in which to update the hosts"),
-            "the order",
-            &plain(&self.orders),
-        );
     }
 
     fn table(&self) -> Block {
@@ -137,7 +129,7 @@ impl Report {
         Block::Table(head.into(), rows.collect())
     }
 
-    /// The kinds of steps by target: `hosts: procedure, reload`.
+    /// The kinds of steps by target: `hosts: procedure, reload`. Beside production, those of `local` are left out.
     fn costs(&self, cluster: &ClusterReport) -> Markdown {
         // `None` where the files cannot be compared.
         let mut targets: BTreeMap<&str, BTreeSet<Option<Severity>>> = BTreeMap::new();
@@ -151,6 +143,9 @@ impl Report {
                     steps.insert(None);
                 }
             }
+        }
+        if cluster.felt.is_some() || targets.len() > 1 {
+            targets.remove("local");
         }
         let costs = targets.iter().map(|(target, steps)| {
             let steps = steps

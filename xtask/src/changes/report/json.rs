@@ -35,6 +35,7 @@ fn cluster(cluster: &ClusterReport) -> Value {
             "old": change.old,
             "new": change.new,
             "weakens": change.weakens,
+            "title": change.title,
         })
     });
     json!({
@@ -43,6 +44,7 @@ fn cluster(cluster: &ClusterReport) -> Value {
         "renamed_from": cluster.renamed_from,
         "guarantees": Vec::from_iter(guarantees),
         "guarantees_compared": !cluster.lacks_guarantees,
+        "felt": cluster.felt,
         "irreversible": cluster.irreversible,
         "settings": Vec::from_iter(cluster.settings.iter().map(setting)),
         "files": cluster.files,

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lurus_spec::record::{Change, NAME, Subject};
 
 use super::{ClusterReport, Report, State, is_lurus_version};
+use crate::changes::danger::{allow, allow_written};
 use crate::changes::effect::ranges;
 use crate::changes::excerpt::{abridged, visible};
 use crate::system::terminal::count;
@@ -65,28 +66,92 @@ impl Report {
         sections
     }
 
-    /// Dangers with the same consent and advice stand together, above these.
+    /// Each danger once, after all its places. Those with the same consent and advice stand together, above these.
     fn danger_lines(&self) -> Vec<String> {
         let dangers = self.dangers.iter().map(|danger| {
-            let cluster = danger.cluster.as_str();
             let consent = match danger.allowed.as_ref().map(|allowed| &allowed.reason) {
                 Some(Some(reason)) => format!("allowed: {reason}"),
                 Some(None) => "allowed, without a reason".to_owned(),
                 None => "not allowed: this change comes with no consent".to_owned(),
             };
             let obstacle = danger.obstacle.as_ref().map(ToString::to_string);
-            let text = match danger.text.starts_with(&format!("{cluster}/")) {
-                true => danger.text.clone(),
-                false => format!("{cluster}: {}", danger.text),
-            };
-            ([Some(consent), danger.advice.clone(), obstacle], text)
+            let notes = [Some(consent), danger.advice.clone(), obstacle];
+            ((notes, danger.anywhere()), danger.place_and_text())
+        });
+        let dangers = grouped(dangers).into_iter().map(|((notes, _), alike)| {
+            let places = listed(alike.iter().map(|(place, _)| *place));
+            (notes, format!("{places}: {}", alike[0].1))
         });
         let mut lines = Vec::new();
         for (notes, texts) in grouped(dangers) {
             lines.extend(texts);
             lines.extend(notes.iter().flatten().map(|note| format!("  {note}")));
         }
+        let missing = self
+            .dangers
+            .iter()
+            .filter(|danger| danger.allowed.is_none());
+        for (cluster, dangers) in grouped(missing.map(|danger| (danger.cluster.as_str(), danger))) {
+            lines.push(format!(
+                "To allow this for {cluster}, run this and commit consent/:"
+            ));
+            lines.push(match self.has_base {
+                true => format!("  {}", allow_written(&dangers)),
+                false => format!("  {}", allow([cluster])),
+            });
+        }
         lines
+    }
+
+    /// A line for the clusters whose users will feel the same.
+    pub(super) fn felt(&self) -> Option<Section> {
+        let clusters = self.clusters.iter().filter_map(|cluster| {
+            let closed = cluster
+                .guarantees
+                .iter()
+                .filter(|change| change.begins_maintenance());
+            let closed = closed.filter_map(|change| change.subject.split_once('/'));
+            let mut clauses = Vec::from_iter(
+                closed.map(|(_, site)| format!("{site} answers 503 until its maintenance ends")),
+            );
+            match &cluster.felt {
+                Some(felt) => clauses.extend(felt.iter().cloned()),
+                None if cluster.state == State::Changed && cluster.files.contains_key("k3s") => {
+                    clauses.push("on k3s, only `rollout --plan` can tell".to_owned());
+                }
+                None => return None,
+            }
+            let line = if clauses.is_empty() {
+                "nothing".to_owned()
+            } else {
+                clauses.join("; ")
+            };
+            Some((line, cluster.name.as_str()))
+        });
+        let lines = grouped(clusters).into_iter();
+        Section::new(
+            "What users will feel",
+            lines.map(|(line, clusters)| format!("{}: {line}", listed(clusters))),
+        )
+    }
+
+    pub(super) fn by_hand(&self) -> Option<Section> {
+        let steps = self.clusters.iter().flat_map(|cluster| {
+            // Each host has the same step for its own member.
+            let alike = cluster
+                .by_hand
+                .iter()
+                .map(|step| step.split_once(' ').unwrap_or_default());
+            let alike = grouped(alike.map(|(member, step)| (step, member))).into_iter();
+            alike.map(|(step, members)| {
+                (format!("{} {step}", listed(members)), cluster.name.as_str())
+            })
+        });
+        let lines = grouped(steps).into_iter();
+        Section::new(
+            "Manual work",
+            lines.map(|(step, clusters)| format!("{}: {step}", listed(clusters))),
+        )
     }
 
     /// The guarantees that weaken, or the other changed ones.
@@ -100,8 +165,14 @@ impl Report {
             {
                 let sentence = change.to_string();
                 let rest = sentence.strip_prefix(&change.subject).unwrap_or(&sentence);
+                let rest = match (&change.title, &change.new) {
+                    (Some(title), Some(new)) if change.old.is_none() => {
+                        format!(": {title} ({})", warning(new))
+                    }
+                    _ => rest.to_owned(),
+                };
                 all.push((
-                    (change.kind, rest.to_owned(), change.subject.as_str()),
+                    (change.kind, rest, change.subject.as_str()),
                     cluster.name.as_str(),
                 ));
             }
@@ -158,6 +229,16 @@ impl Report {
         sections
             .filter_map(|(clusters, lines)| Section::new(&format!("Settings of {clusters}"), lines))
             .collect()
+    }
+}
+
+/// `L1412 for parameter[autovacuum]`, with the reason if it is accepted. The title says more than the remark of another one.
+fn warning(statement: &str) -> String {
+    let (text, remark) = statement.split_once("  # ").unwrap_or((statement, ""));
+    let text = text.split_once("warning ").map_or(text, |(_, rest)| rest);
+    match text.strip_suffix(" as accepted") {
+        Some(text) => format!("{text}, accepted: {remark}"),
+        None => text.to_owned(),
     }
 }
 

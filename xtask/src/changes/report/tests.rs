@@ -1,5 +1,6 @@
 use std::any::Any;
 
+use lurus_spec::model::Accept as _;
 use lurus_spec::prelude::{
     Alertmanager, Backups, Check, Cluster, Etcd, HostRef, ImageRef, Inventory, NetworkRef, Patroni,
     Receiver, Service, SqlUser,
@@ -53,6 +54,7 @@ fn comment(old: &Description, new: &Description, hand_edited: Option<&str>) -> S
         &[],
         &Consents::default(),
         Vec::new(),
+        |_, _| Vec::new(),
     );
     report.comment(&edits(new, &comparison, &report), None)
 }
@@ -112,11 +114,7 @@ fn a_change_on_two_hundred_hosts_stands_once() {
     let text = comment(&old, &new, None);
     check(
         &text,
-        &[
-            "for web-1..web-200 of shop",
-            "LOG: debug",
-            "node-1 and 199 more",
-        ],
+        &["for web-1..web-200 of shop", "LOG: debug"],
         &["Too long"],
     );
 }
@@ -156,12 +154,12 @@ fn small_edits_are_all_shown_with_their_true_costs() {
         "https://pager.example.com/ → https://other.example.net/",
         "**Your own files**",
         "-login=1\n+login=0\n",
-        "(contents.json): takes effect without a restart",
+        ", apply | ",
     ];
     check(
         &comment(&old, &new, None),
         &once,
-        &["No setting", "nothing", "no effect"],
+        &["No setting", "no effect", "ssh "],
     );
 }
 
@@ -280,4 +278,54 @@ fn what_is_cut_is_counted_and_is_never_a_risk() {
         );
         assert_eq!(text.contains("ä1\n"), risks < 2_000);
     }
+}
+
+#[test]
+fn a_database_that_only_goes_is_no_danger_and_a_renamed_one_stands_once() {
+    let [sales, orders] = ["sales", "orders"]
+        .map(|name| with(|cluster| set(cluster, |pg: Patroni| pg.database(name))));
+    check(
+        &comment(&sales, &TEMPLATE, None),
+        &["sales is kept with its data"],
+        &["⚠️"],
+    );
+    let once = [
+        "shop/hosts/node-1..shop/hosts/node-3: ",
+        "stays as it is",
+        "cargo xtask gen --allow-danger=shop",
+    ];
+    check(&comment(&sales, &orders, None), &once, &[]);
+}
+
+#[test]
+fn a_new_warning_has_its_title() {
+    let new = with(|cluster| {
+        set(cluster, |pg: Patroni| {
+            pg.parameter("autovacuum", "off").accept("L1412", "a test")
+        })
+    });
+    check(
+        &comment(&TEMPLATE, &new, None),
+        &[
+            "pg: dead rows fill",
+            "(L1412 for parameter[autovacuum], accepted: a test)",
+        ],
+        &[],
+    );
+}
+
+#[test]
+fn one_more_instance_on_each_host_gets_a_short_comment() {
+    let [old, new] = [2, 3].map(|count| {
+        with(|cluster| {
+            set(cluster, |web: Service| {
+                web.replicas(count)
+                    .memory("64MiB")
+                    .file("/www/a.txt", "unedited\n")
+            })
+        })
+    });
+    let text = comment(&old, &new, None);
+    check(&text, &[], &["unedited", "local: recreate", "ssh "]);
+    assert!(text.lines().count() < 200);
 }

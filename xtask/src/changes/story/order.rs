@@ -18,9 +18,9 @@ use lurus_spec::targets::local::Local;
 
 use self::host::Host;
 use super::filter;
-use crate::changes::Compose;
 use crate::changes::relocated::{Relocation, obstacle, relocations};
 use crate::changes::rounds::Round;
+use crate::changes::{Compose, by_program};
 use crate::repo::description::Description;
 use crate::repo::sync::Comparison;
 use crate::system::terminal::{HEADING, WARNING};
@@ -170,9 +170,65 @@ pub(in crate::changes) fn orders(
             out.extend(step.types.iter().map(|line| format!("{:>15}{line}\n", "")));
         }
         let waits = waits(plan, &hosts, &steps).into_iter();
-        out.extend(waits.map(|line| format!("{:>13}{line}\n", "")));
+        out.extend(waits.map(|(_, line)| format!("{:>13}{line}\n", "")));
     }
     out
+}
+
+/// What a rollout on hosts does to members that run.
+#[derive(Debug, Default)]
+pub(crate) struct Disturbance {
+    pub(crate) restarted: BTreeSet<String>,
+    /// The components whose clients cannot connect for a while, because their port changes.
+    pub(crate) unreachable: Vec<String>,
+}
+
+pub(in crate::changes) fn disturbance(
+    compiled: &Compiled,
+    plan: &Plan,
+    compose: &BTreeMap<TreePath, Compose>,
+    comparison: &Comparison,
+) -> Disturbance {
+    let hosts = hosts(compiled, plan, compose, comparison);
+    let steps = ordered(plan, &hosts, &changes(compiled, comparison));
+    let mut restarted = BTreeSet::new();
+    for step in &steps {
+        match &step.action {
+            Action::Start(_, round, _) | Action::Exchange(_, round, _) => {
+                restarted.extend(round.hosts.iter().flat_map(|(_, members)| members.clone()));
+            }
+            Action::Move(host) => {
+                let here = plan
+                    .members()
+                    .filter(|(_, member)| member.host.as_str() == host);
+                restarted.extend(here.map(|(_, member)| member.name.to_string()));
+            }
+            Action::OpenFirewall(_)
+            | Action::System { .. }
+            | Action::Configure(..)
+            | Action::Reload(..)
+            | Action::CloseFirewall(_) => {}
+        }
+    }
+    let settings = by_program(comparison, &format!("{}/{}", compiled.name, Hosts.name()));
+    let renewed = settings
+        .into_iter()
+        .filter(|(_, steps)| steps.iter().any(|steps| steps.renews));
+    restarted.extend(renewed.map(|(member, _)| member));
+    let projects = || hosts.values().filter_map(|host| host.project);
+    let leaving = BTreeSet::from_iter(projects().flat_map(|(before, after)| before.without(after)));
+    for added in projects().flat_map(|(before, after)| after.without(before)) {
+        if !leaving.contains(added) {
+            restarted.remove(added);
+        }
+    }
+    let unreachable = waits(plan, &hosts, &steps)
+        .into_iter()
+        .map(|(component, _)| component.to_string());
+    Disturbance {
+        restarted,
+        unreachable: unreachable.collect(),
+    }
 }
 
 /// What to do about members that move. Their order depends on what runs, so only `rollout` knows it.
@@ -513,7 +569,11 @@ fn grows(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, component: &Name) -> boo
 }
 
 /// Who cannot reach a component that listens on another port, and until which step.
-fn waits(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, steps: &[Turn<'_>]) -> Vec<String> {
+fn waits<'p>(
+    plan: &'p Plan,
+    hosts: &BTreeMap<&str, Host<'_>>,
+    steps: &[Turn<'_>],
+) -> Vec<(&'p Name, String)> {
     let filters = hosts.values().filter_map(Host::filters);
     let moved = filters.flat_map(|(before, after)| filter::moved(before, after));
     let moved: BTreeSet<(String, String)> = moved.collect();
@@ -546,9 +606,10 @@ fn waits(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, steps: &[Turn<'_>]) -> V
         });
         let waiting: Vec<String> = waiting.collect();
         let waiting = (!waiting.is_empty()).then(|| waiting.join(", "))?;
-        Some(format!(
+        let line = format!(
             "{component} changes its port from step {first} on; these clients cannot connect for a while: {waiting}"
-        ))
+        );
+        Some((component, line))
     });
     lines.collect()
 }

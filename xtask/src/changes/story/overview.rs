@@ -82,23 +82,6 @@ impl<'s> Overview<'s> {
 
     /// The steps for a screen, with at most so many entries in each list.
     pub(in crate::changes) fn shortened(&self, most: usize) -> String {
-        self.text(most, STEP)
-    }
-
-    /// All steps, but those of `local` only if no other target of the cluster has any.
-    pub(in crate::changes) fn of_production(mut self) -> String {
-        let others = self
-            .targets
-            .keys()
-            .copied()
-            .filter_map(|target| target.split_once('/'));
-        let others = others.filter(|(_, target)| *target != "local");
-        let repeated = BTreeSet::from_iter(others.map(|(cluster, _)| format!("{cluster}/local")));
-        self.targets.retain(|target, _| !repeated.contains(*target));
-        self.text(usize::MAX, usize::MAX)
-    }
-
-    fn text(&self, most: usize, width: usize) -> String {
         let mut out: String = self
             .unknown
             .iter()
@@ -109,7 +92,7 @@ impl<'s> Overview<'s> {
             out += &format!("{HEADING}{target}{HEADING:#}\n");
             for (severity, steps) in costs {
                 for (number, alike) in (1..=most).zip(steps.values()) {
-                    let mut text = alike.text(*severity, width);
+                    let mut text = alike.text(*severity);
                     if number == most && steps.len() > most {
                         text += &format!("; and {}", count(steps.len() - most, "other"));
                     }
@@ -122,10 +105,10 @@ impl<'s> Overview<'s> {
 }
 
 impl Alike<'_> {
-    fn text(&self, severity: Severity, width: usize) -> String {
+    fn text(&self, severity: Severity) -> String {
         let step = match severity == Severity::Danger {
             true => self.first.to_owned(),
-            false => clipped(self.first, width),
+            false => clipped(self.first, STEP),
         };
         match self.hosts.as_slice() {
             [] => step,

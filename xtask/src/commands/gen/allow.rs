@@ -4,26 +4,32 @@ use std::collections::BTreeSet;
 
 use fs_err as fs;
 use lurus_spec::ir::Compiled;
+use lurus_spec::literal::Name;
 
 use super::{Arguments, section};
-use crate::changes::danger::{Consents, Endangered};
+use crate::changes::danger::{Consents, Endangered, Term};
 use crate::repo::description::Description;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
 use crate::system::terminal::{GOOD, WARNING};
 
-/// The cluster that `--change` is about; `None` without that option.
-pub(super) fn cluster_of_changes<'d>(
-    description: &'d Description,
+/// The name of the folder of consents for `--change`; `None` without that option.
+pub(super) fn cluster_of_changes(
+    description: &Description,
     arguments: &Arguments,
-) -> Result<Option<&'d Compiled>, Failure> {
+) -> Result<Option<String>, Failure> {
     if arguments.change.is_empty() {
         return Ok(None);
     }
     let names = arguments.allow_danger.as_deref().unwrap_or_default();
     let mut all = description.compiled.iter();
-    match all.find(|compiled| names == [compiled.name.as_str()]) {
-        Some(compiled) => Ok(Some(compiled)),
+    let described = all.find(|compiled| names == [compiled.name.as_str()]);
+    let removed = match (names, &arguments.change[..]) {
+        ([name], [Term::Abandoned]) if name.parse::<Name>().is_ok() => Some(name.as_str()),
+        _ => None,
+    };
+    match described.map(Compiled::known_as).or(removed) {
+        Some(name) => Ok(Some(name.to_owned())),
         None => Err(Failure::Usage(
             "`--change` needs the name of one cluster of spec/: `--allow-danger=NAME`".to_owned(),
         )),
@@ -34,7 +40,7 @@ pub(super) fn record(
     workspace: &Workspace,
     arguments: &Arguments,
     endangered: &[Endangered],
-    named: Option<&Compiled>,
+    named: Option<&str>,
 ) -> Result<String, Failure> {
     let folder = Consents::folder(&workspace.generated);
     let reason = arguments
@@ -58,15 +64,10 @@ pub(super) fn record(
             reason,
         )?);
     }
-    if let Some(compiled) = named {
+    if let Some(cluster) = named {
         let terms = arguments.change.iter().cloned().collect();
         allowed.extend(arguments.change.iter().map(ToString::to_string));
-        files.extend(Consents::write(
-            &folder.join(compiled.known_as()),
-            &terms,
-            &[],
-            reason,
-        )?);
+        files.extend(Consents::write(&folder.join(cluster), &terms, &[], reason)?);
     }
     let mut text = section("allowed", WARNING, &allowed);
     for note in notes {

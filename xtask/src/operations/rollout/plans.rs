@@ -2,6 +2,7 @@
 
 mod copied;
 mod danger_tests;
+mod felt;
 mod moves;
 
 use std::sync::Arc;

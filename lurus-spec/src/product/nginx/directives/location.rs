@@ -7,14 +7,14 @@ use crate::product::statement::Statement;
 /// A `location` that clients can request.
 pub(in crate::product::nginx) struct Location<'a> {
     /// `=`, `^~`, `~` or `~*`; empty for a plain prefix.
-    pub(super) modifier: &'a str,
+    pub(in crate::product::nginx) modifier: &'a str,
     /// A path, or a regular expression.
     pub(in crate::product::nginx) path: &'a str,
     children: Vec<Statement<'a>>,
 }
 
 impl<'a> Location<'a> {
-    pub(super) fn of(statement: &Statement<'a>) -> Option<Self> {
+    pub(in crate::product::nginx) fn of(statement: &Statement<'a>) -> Option<Self> {
         Self::any(statement).filter(|own| !own.path.starts_with('@') && !own.has("internal"))
     }
 

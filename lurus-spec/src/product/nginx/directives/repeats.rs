@@ -39,7 +39,10 @@ the response, and the edge logs no error. Only a directive expands variables:
 
 /// The directives that have an option, or that every route sets for itself, with what to write.
 const OPTIONS: [(&str, &str); 10] = [
-    ("client_max_body_size", "write `.max_body(…)` on the edge"),
+    (
+        "client_max_body_size",
+        "write `.max_body(…)` on the edge, or write the directive on a virtual host or on a route other than gRPC",
+    ),
     ("listen", "write `.http_port(…)` or `.https_port(…)`"),
     (
         "proxy_read_timeout",
@@ -72,6 +75,12 @@ fn generated(view: &View<'_>, report: &mut Report) {
 
 fn repeated_directive(written: &Written<'_>, report: &mut Report) {
     let name = written.statement.name();
+    if name == "client_max_body_size"
+        && written.host.is_some()
+        && !written.route.is_some_and(Route::is_grpc)
+    {
+        return;
+    }
     let help = match OPTIONS.iter().find(|(option, _)| *option == name) {
         Some((_, help)) => *help,
         None if written.host.is_none() && is_in_http_block(written.nginx, name) => {
@@ -87,7 +96,10 @@ fn repeated_directive(written: &Written<'_>, report: &mut Report) {
     };
     let title = format!("the directive `{name}` is already generated");
     // Release 0.5.0 accepted anything after the first statement, and some of that works.
-    let finding = match written.is_first || written.route.is_some() {
+    // Outside a route, Nginx takes these timeouts, which then apply to the author's own locations only.
+    let is_refused =
+        written.is_first && !matches!(name, "proxy_read_timeout" | "proxy_send_timeout");
+    let finding = match is_refused || written.route.is_some() {
         true => GENERATED.error(title),
         false => GENERATED.warning(title),
     };
@@ -175,6 +187,7 @@ fn verbatim(view: &View<'_>, report: &mut Report) {
 /// Whether the `location` of a route has it.
 fn is_in_location(nginx: &Nginx, route: &Route, name: &str) -> bool {
     match name {
+        "auth_basic" | "auth_basic_user_file" => route.login.is_some(),
         "proxy_buffering" => route.streaming,
         "gzip" => route.streaming && nginx.compress.is_some(),
         "proxy_request_buffering" => route.streaming || route.unbuffered,

@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::location::{Location, passed_path, passes_elsewhere};
+use super::protection::unprotected_routes;
 use super::{Written, statements};
 use crate::component::{Check, Rule, View};
+use crate::guarantees::warning::STATED;
 use crate::plan::DeniedPath;
 use crate::product::nginx::{Nginx, VirtualHost};
 use crate::product::statement::Statement;
@@ -25,8 +27,10 @@ A `location` that answers some paths itself, such as `location = /robots.txt { r
 
 pub(in crate::product::nginx) const BYPASS: Rule = Rule {
     code: "L1259",
-    ensures: "Warn if an Nginx directive gets past a denied path, a password or an allow list.",
-    explain: r#"`.deny(…)` also holds inside a `location` of your own, unless that names a denied path. It cannot hold for a path that is
+    ensures: "Warn if an Nginx route or directive gets past a denied path, a password or an allow list.",
+    explain: r#"A route inherits nothing from a shorter one: `/admin/export/` has neither the allow list nor the password of `/admin/`, unless it repeats them.
+
+`.deny(…)` also holds inside a `location` of your own, unless that names a denied path. It cannot hold for a path that is
 rewritten on its way to the service. A `return` answers before Nginx asks for the password. A block with an `allow` or a `deny` inherits none
 of the others. A regular expression wins over every route, and has none of its directives.
 
@@ -168,8 +172,10 @@ fn bypasses(view: &View<'_>, report: &mut Report) {
     };
     for (nginx, _) in view.all::<Nginx>() {
         let opening = opening_entries(nginx);
+        let mut reported = BTreeSet::new();
         for written in Written::all(nginx) {
-            let has_login = written.hosts().iter().any(|host| host.login.is_some());
+            let has_login = written.hosts().iter().any(|host| host.login.is_some())
+                || written.route.is_some_and(|route| route.login.is_some());
             let denied = written.host.map(denied_by).unwrap_or_default();
             for statement in written.statement.flattened() {
                 let (what, help) = if has_login && skips_password(&statement) {
@@ -201,14 +207,26 @@ fn bypasses(view: &View<'_>, report: &mut Report) {
                 } else {
                     continue;
                 };
-                report.push(
-                    BYPASS
-                        .warning(format!("this `{}` {what}", statement.name()))
-                        .primary(written.origin.clone(), "makes an exception")
-                        .help(format!(
-                            "{help}; if it is intended, write `cluster.accept(\"L1259\", \"why\")`"
-                        )),
+                let mut finding = BYPASS
+                    .warning(format!("this `{}` {what}", statement.name()))
+                    .primary(written.origin.clone(), "makes an exception")
+                    .help(format!(
+                        "{help}; if it is intended, write `cluster.accept(\"L1259\", \"why\")`"
+                    ));
+                let is_evaluated = matches!(
+                    written.statement.name(),
+                    "allow" | "auth_basic" | "deny" | "satisfy"
                 );
+                if is_evaluated {
+                    finding = finding.note(STATED);
+                    reported.extend(written.route.map(std::ptr::from_ref));
+                }
+                report.push(finding);
+            }
+        }
+        for host in &nginx.virtual_hosts {
+            for (route, finding) in unprotected_routes(nginx, &host.value) {
+                report.extend((!reported.contains(&std::ptr::from_ref(route))).then_some(finding));
             }
         }
     }
@@ -247,8 +265,10 @@ fn skips_route_guards(written: &Written<'_>, statement: &Statement<'_>) -> bool 
         .routes
         .iter()
         .filter(|route| location.is_pattern() || location.path.starts_with(route.path.as_str()))
-        .flat_map(|route| statements(&route.directives))
-        .any(|own| GUARDS.contains(&own.name()));
+        .any(|route| {
+            let mut own = statements(&route.directives).into_iter();
+            route.login.is_some() || own.any(|own| GUARDS.contains(&own.name()))
+        });
     is_guarded
         && statement
             .children()

@@ -33,7 +33,15 @@ fn each_statement_is_judged() {
     const CASES: &str = r"
 host | proxy_set_header Host $host; | warning L1257
 edge | etag off; add_header x-frame-options SAMEORIGIN; | warning L1257
-host | etag off; client_max_body_size 1m; | warning L1257
+host | client_max_body_size 1m; | fine
+route | client_max_body_size 128m; | fine
+route | client_max_body_size 512m; | warning L1236
+edge | client_max_body_size 1m; | error L1257
+host | proxy_read_timeout 300s; | warning L1257
+route | proxy_read_timeout 300s; | error L1257
+route | deny all; | warning L1262
+route | auth_basic_user_file /etc/nginx/.htpasswd; | warning L1259, warning L1262
+route | allow 192.0.2.0/24; deny all; | fine
 route | etag off; proxy_buffering off; | error L1257
 route | proxy_pass http://other; | error L1257
 host | location /login { limit_req zone=logins; } | warning L1258
@@ -99,4 +107,46 @@ fn a_location_does_not_silently_skip_the_guards_of_a_route() {
 fn deep_nesting_is_refused() {
     let nested = "location /a {".repeat(17) + &"}".repeat(17);
     assert_eq!(codes(&site("host", &nested)), ["error L0102"]);
+}
+
+#[test]
+fn a_route_needs_the_protection_of_the_one_whose_requests_it_takes() {
+    const LIST: &str = "allow 192.0.2.0/24; deny all;";
+    for (outer, path, inner, expected) in [
+        (LIST, "/admin/export/", "etag off;", "warning L1259"),
+        (LIST, "/admin", "etag off;", "warning L1259"),
+        (LIST, "/admin/export/", LIST, ""),
+        (LIST, "/admin/hooks/", "allow 198.51.100.7; deny all;", ""),
+        (LIST, "/administrator/", "etag off;", ""),
+        (
+            "auth_request /auth;",
+            "/admin/export/",
+            LIST,
+            "warning L1259",
+        ),
+        (
+            "limit_except GET { deny all; }",
+            "/admin/export/",
+            "etag off;",
+            "warning L1259",
+        ),
+        (
+            "allow 192.0.2.0/24;",
+            "/other/",
+            "etag off;",
+            "warning L1262",
+        ),
+        ("auth_basic admin;", "/other/", "etag off;", "warning L1262"),
+        ("deny 192.0.2.0/24;", "/other/", "etag off;", ""),
+    ] {
+        let mut cluster = cluster();
+        let web = cluster.add(Web::new("web").on([NODES[0]]));
+        let host = VirtualHost::new("lurus.cn")
+            .route("/", web.http())
+            .with(Route::new("/admin/", web.http()).directive(outer))
+            .with(Route::new(path, web.http()).directive(inner));
+        let edge = Nginx::new("edge").on([NODES[0]]).serves(host);
+        cluster.add(edge.acme(Certificate::new("web").covers("lurus.cn")));
+        assert_eq!(codes(&cluster).concat(), expected, "{outer} {path} {inner}");
+    }
 }

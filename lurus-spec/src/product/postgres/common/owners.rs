@@ -5,6 +5,7 @@
 //! as the former owner need them, and so do its scheduled jobs, so an operator chooses the time. A former owner that is a member of
 //! the new one loses nothing, so then the primary reassigns the tables too.
 
+use crate::plan::cost::ONLY_REMOVED;
 use crate::plan::{Cost, KeyCost};
 use crate::product::postgres::common::scripts::Databases;
 use crate::product::postgres::common::{Contents, SqlDatabase, in_sql};
@@ -79,7 +80,11 @@ pub(in crate::product) fn key_costs(contents: &Contents<'_>, databases: Database
         ),
         format!("不再描述的数据库保持原样，但应用程序无法登录；新名称的数据库是空的；{chinese}"),
     ));
-    let mut costs = vec![key(String::new(), left)];
+    // A database that only goes keeps its data. Another in its place suggests a new name.
+    let mut costs = vec![
+        key(String::new(), left),
+        key(ONLY_REMOVED.to_owned(), Cost::Nothing),
+    ];
     for [database, owner] in owned(contents) {
         let statement = statement(databases, &in_sql(&owner));
         let tables = Cost::Procedure(Words::new(

@@ -174,7 +174,9 @@ impl Scripts<'_> {
         if impact.keys.is_empty() {
             return whole;
         }
-        let keys = impact.keys.iter().rev().flat_map(|(key, cost)| {
+        let keys = impact.keys.iter().rev();
+        let keys = keys.filter(|(key, _)| !key.ends_with(crate::plan::cost::ONLY_REMOVED));
+        let keys = keys.flat_map(|(key, cost)| {
             let commands = self.of_cost(cost, workload, member);
             conditional(&shell::line(["takes_key", key]), &commands)
         });

@@ -282,7 +282,10 @@ fn hosts_may_be_several_commits_behind() {
         ("backups keep", &["14d", "8d!", "10d"]),
         ("backups keep", &["14d", "8d!", "14d", "8d!"]),
         ("nats stream", &["128MiB", "256MiB", "32MiB!", "64MiB"]),
-        ("databases", &["one two three", "one two!", "one!"]),
+        (
+            "databases",
+            &["one two three", "one two four!", "one five four!"],
+        ),
         ("name", &["first", "second!", "third!"]),
     ];
     check_all(cases, |option, values| {
@@ -312,7 +315,7 @@ fn consent_holds_for_no_other_change() {
 fn a_revert_withdraws_consent_and_the_refusal_has_a_command_that_works() {
     let cases: &[(Text, &[Text])] = &[
         ("backups keep", &["14d", "8d!", "14d"]),
-        ("databases", &["one two", "one!", "one two"]),
+        ("databases", &["one two", "one three!", "one two!"]),
         ("name", &["first", "second!", "first!"]),
     ];
     check_all(cases, |option, values| {
@@ -337,6 +340,7 @@ fn harmless_edits_are_no_danger() {
         ("backups keep", &["14d", "336h", "30d"]),
         ("consul agents", &["3", "2", "1"]),
         ("databases", &["one", "one two"]),
+        ("databases", &["one two", "one"]),
         ("prometheus disk", &["8GiB", "10GiB"]),
     ];
     check_all(cases, |option, values| {

@@ -1,0 +1,314 @@
+//! Who may request which path of a virtual host, by the rules of Nginx. Checks, guarantees and the configuration all read this.
+
+use std::collections::BTreeSet;
+
+use super::directives::location::Location;
+use super::directives::statements;
+use super::{LoginName, Nginx, Route, VirtualHost, bare_path};
+use crate::guarantees::{Addresses, Admission, Clients};
+use crate::model::Setting;
+use crate::product::statement::Statement;
+
+/// Where `nginx.sh` writes a password file for each user of `.basic_auth(…)`.
+pub(super) const USERS: &str = "/tmp/users/";
+
+/// The access rules that apply in a block.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Policy {
+    /// Whether each entry allows, and whom. The first one that matches a client decides.
+    pub(super) list: Vec<(bool, Addresses)>,
+    pub(super) asks_for_password: bool,
+    pub(super) password_file: Option<String>,
+    auth_request: Option<String>,
+    pub(super) satisfies_any: bool,
+    /// The directives of a route that restrict it in ways that Lurus does not evaluate.
+    conditions: BTreeSet<String>,
+}
+
+impl Policy {
+    pub(super) fn of_edge(nginx: &Nginx) -> Self {
+        Self::default().inner(None, &statements(&nginx.directives))
+    }
+
+    pub(super) fn of_site(nginx: &Nginx, host: &VirtualHost) -> Self {
+        Self::of_edge(nginx).inner(host.login.as_ref(), &statements(&host.directives))
+    }
+
+    pub(super) fn of_route(&self, route: &Route) -> Self {
+        let own = statements(&route.directives);
+        let mut policy = self.inner(route.login.as_ref(), &own);
+        let conditions = own.iter().filter(|statement| restricts(statement));
+        policy.conditions = conditions.map(as_fact).collect();
+        policy
+    }
+
+    /// A block inside this one. It inherits each rule that it does not have, and the list only as a whole.
+    fn inner(&self, login: Option<&Setting<LoginName>>, own: &[Statement<'_>]) -> Self {
+        let mut inner = self.clone();
+        if let Some(user) = login {
+            inner.asks_for_password = true;
+            inner.password_file = Some(format!("{USERS}{}", user.value));
+        }
+        let list = list(own);
+        if !list.is_empty() {
+            inner.list = list;
+        }
+        for statement in own {
+            match statement.words[..] {
+                ["auth_basic", realm] => inner.asks_for_password = realm != "off",
+                ["auth_basic_user_file", file] => inner.password_file = Some(file.to_owned()),
+                ["auth_request", to] => inner.auth_request = (to != "off").then(|| to.to_owned()),
+                ["satisfy", how] => inner.satisfies_any = how == "any",
+                _ => {}
+            }
+        }
+        inner
+    }
+
+    /// The password and the subrequest. Without a file, Nginx asks for no password.
+    pub(super) fn logins(&self) -> Vec<String> {
+        let file = self
+            .password_file
+            .as_ref()
+            .filter(|_| self.asks_for_password);
+        let password = file.map(|file| match file.strip_prefix(USERS) {
+            Some(user) => format!("the password of {user}"),
+            None => format!("a password in {file}"),
+        });
+        let subrequest = self
+            .auth_request
+            .as_ref()
+            .map(|to| format!("auth_request {to}"));
+        password.into_iter().chain(subrequest).collect()
+    }
+
+    /// Whom it admits.
+    pub(super) fn clients(&self) -> Vec<Clients> {
+        let logins = self.logins();
+        let is_any = self.satisfies_any && !logins.is_empty();
+        let clients = |from, but, logins: &[String]| Clients {
+            from,
+            but,
+            with: self.conditions.iter().chain(logins).cloned().collect(),
+        };
+        // A client that no entry matches passes the list, but that does not stand in for a login.
+        let others = (!is_any).then_some((true, Addresses::ANYONE));
+        let (mut all, mut denied) = (Vec::<Clients>::new(), Vec::<Addresses>::new());
+        for (allows, from) in self.list.iter().copied().chain(others) {
+            let but = denied.iter().copied().filter(|other| other.overlaps(from));
+            let more = clients(from, but.collect(), if is_any { &[] } else { &logins });
+            if !more.are_among(&all) {
+                match allows {
+                    true => all.push(more),
+                    false => denied.push(from),
+                }
+            }
+        }
+        if is_any {
+            all.extend(
+                logins
+                    .chunks(1)
+                    .map(|one| clients(Addresses::ANYONE, Vec::new(), one)),
+            );
+        }
+        all
+    }
+
+    /// Whether it admits everybody that another one admits.
+    pub(super) fn admits_all_of(&self, other: &Self) -> bool {
+        self == other || {
+            let own = self.clients();
+            other
+                .clients()
+                .iter()
+                .all(|clients| clients.are_among(&own))
+        }
+    }
+}
+
+/// The entries of a block's own list.
+pub(super) fn list(block: &[Statement<'_>]) -> Vec<(bool, Addresses)> {
+    let entries = block
+        .iter()
+        .filter_map(|statement| match statement.words[..] {
+            [verb @ ("allow" | "deny"), "all"] => Some((verb == "allow", Addresses::ANYONE)),
+            [verb @ ("allow" | "deny"), network] => {
+                Some((verb == "allow", Addresses::parse(network)?))
+            }
+            _ => None,
+        });
+    entries.collect()
+}
+
+/// Whether a statement that a [`Policy`] has no field for may refuse requests.
+pub(super) fn restricts(statement: &Statement<'_>) -> bool {
+    let is_evaluated = statement.block.is_none() && statement.name() != "return";
+    match statement.name() {
+        "internal" | "ssl_verify_client" => statement.word(1) != "off",
+        _ if is_evaluated => false,
+        _ => statement.flattened().iter().any(|one| match one.name() {
+            "deny" | "auth_basic" | "auth_request" => one.word(1) != "off",
+            "return" => one.word(1).starts_with('4'),
+            _ => false,
+        }),
+    }
+}
+
+/// `directive "limit_except GET { deny all; }"`
+pub(super) fn as_fact(statement: &Statement<'_>) -> String {
+    let words = statement.text.trim_end_matches(';').split_whitespace();
+    format!("directive {:?}", Vec::from_iter(words).join(" "))
+}
+
+/// A route with its rules.
+pub(super) struct Guarded<'a> {
+    pub(super) route: &'a Route,
+    pub(super) policy: Policy,
+    /// The index of the route that would get its requests without it.
+    pub(super) parent: Option<usize>,
+}
+
+/// The routes of a virtual host, each after those from which it takes requests.
+pub(super) struct Routes<'a> {
+    host: &'a VirtualHost,
+    site: Policy,
+    pub(super) all: Vec<Guarded<'a>>,
+}
+
+impl<'a> Routes<'a> {
+    pub(super) fn of(nginx: &Nginx, host: &'a VirtualHost) -> Self {
+        let site = Policy::of_site(nginx, host);
+        let mut routes = Vec::from_iter(&host.routes);
+        routes.sort_by_key(|route| &route.path);
+        let mut all: Vec<Guarded<'a>> = Vec::new();
+        for route in routes {
+            let mut earlier = std::iter::successors(all.len().checked_sub(1), |at| all[*at].parent);
+            let parent = earlier.find(|at| {
+                route
+                    .path
+                    .as_str()
+                    .starts_with(all[*at].route.path.as_str())
+            });
+            let policy = site.of_route(route);
+            all.push(Guarded {
+                route,
+                policy,
+                parent,
+            });
+        }
+        Self { host, site, all }
+    }
+
+    pub(super) fn parent(&self, one: &Guarded<'a>) -> Option<&Guarded<'a>> {
+        one.parent.map(|at| &self.all[at])
+    }
+
+    fn patterns(&self, route: &Route) -> Vec<String> {
+        let bare = bare_path::of(self.host, route).map(str::to_owned);
+        bare.into_iter()
+            .chain([format!("{}*", route.path)])
+            .collect()
+    }
+
+    /// Who may request what. A route with the rules of its parent adds nothing.
+    pub(super) fn admissions(&self) -> Vec<Admission> {
+        let mut all = Vec::new();
+        for (at, one) in self.all.iter().enumerate() {
+            if self
+                .parent(one)
+                .is_some_and(|parent| parent.policy == one.policy)
+            {
+                continue;
+            }
+            let is_below =
+                |route: &Route, above: &Route| route.path.as_str().starts_with(above.path.as_str());
+            let below = Vec::from_iter(
+                self.all[at + 1..]
+                    .iter()
+                    .take_while(|other| is_below(other.route, one.route)),
+            );
+            let theirs = Vec::from_iter(below.iter().map(|other| other.policy.clients()));
+            for clients in one.policy.clients() {
+                let mut stricter: Vec<&Route> = Vec::new();
+                for (other, admitted) in below.iter().zip(&theirs) {
+                    if !stricter
+                        .last()
+                        .is_some_and(|last| is_below(other.route, last))
+                        && !clients.are_among(admitted)
+                    {
+                        stricter.push(other.route);
+                    }
+                }
+                all.push(Admission {
+                    clients,
+                    to: self.patterns(one.route),
+                    except: stricter
+                        .into_iter()
+                        .flat_map(|route| self.patterns(route))
+                        .collect(),
+                });
+            }
+        }
+        Self::add_locations(&self.site, &statements(&self.host.directives), &mut all);
+        for one in &self.all {
+            Self::add_locations(&one.policy, &statements(&one.route.directives), &mut all);
+        }
+        all
+    }
+
+    /// The author's own locations that pass requests on. Their patterns are not evaluated, so each stands for itself.
+    fn add_locations(outer: &Policy, block: &[Statement<'_>], all: &mut Vec<Admission>) {
+        for statement in block {
+            let Some(location) = Location::of(statement) else {
+                continue;
+            };
+            let children = statement.children();
+            let policy = outer.inner(None, &children);
+            if children.iter().any(|child| child.name().ends_with("_pass")) {
+                let name = format!(
+                    "location({}{})",
+                    location.modifier,
+                    location.path.replace(' ', "_")
+                );
+                all.extend(policy.clients().into_iter().map(|clients| Admission {
+                    clients,
+                    to: vec![name.clone()],
+                    except: Vec::new(),
+                }));
+            }
+            Self::add_locations(&policy, &children, all);
+        }
+    }
+
+    /// Regular expressions for the other spellings of protected routes. Nginx would give `/ADMIN/` to the route `/`, and many services
+    /// ignore case.
+    pub(super) fn other_spellings(&self) -> Vec<String> {
+        let protected = self.all.iter().filter(|one| {
+            self.parent(one)
+                .is_some_and(|parent| !one.policy.admits_all_of(&parent.policy))
+        });
+        let patterns = protected.map(|one| {
+            let path = one.route.path.as_str();
+            let pattern = |route: &Route| {
+                let bare = bare_path::of(self.host, route);
+                bare.map_or_else(|| route.path.to_string(), |bare| format!("{bare}(/|$)"))
+                    .replace('.', "[.]")
+            };
+            // Other routes may have such a spelling on purpose.
+            let meant = self.all.iter().map(|other| other.route).filter(|other| {
+                let own = other.path.as_str();
+                own == path
+                    || !own.starts_with(path)
+                        && own
+                            .get(..path.len())
+                            .is_some_and(|own| own.eq_ignore_ascii_case(path))
+            });
+            format!(
+                "^(?!(?-i:{})){}",
+                Vec::from_iter(meant.map(pattern)).join("|"),
+                pattern(one.route)
+            )
+        });
+        patterns.collect()
+    }
+}

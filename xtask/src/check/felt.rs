@@ -1,0 +1,73 @@
+//! What users will feel of a rollout on healthy hosts, before anybody has asked those. It replays the restarts as the checker of plans does.
+
+use std::collections::BTreeSet;
+
+use lurus_spec::ir::Plan;
+use lurus_spec::targets::hosts::Hosts;
+
+use super::survival::requirements;
+use super::{Cluster, Group, checked_groups, replay_effects};
+use crate::changes::Disturbance;
+use crate::step::{Does, Instance, Subject, Watch};
+
+/// One clause for each kind of effect, the worst first; empty if users feel nothing.
+pub(crate) fn felt(plan: &Plan, disturbance: &Disturbance) -> Vec<String> {
+    let mut cluster = Cluster::from_iter(checked_groups(plan).map(|workload| {
+        let all = BTreeSet::from_iter(workload.members.iter().map(Instance::of));
+        let group = Group {
+            running: all.clone(),
+            ready: all,
+            ..Group::described(plan, workload)
+        };
+        (workload.name.to_string(), group)
+    }));
+    let restarted = plan
+        .members()
+        .filter(|(_, member)| disturbance.restarted.contains(member.name.as_str()));
+    let restarted = Vec::from_iter(restarted);
+    let stages = restarted.iter().map(|(group, member)| {
+        Subject::of(group, member).gets([Does::Drain, Does::Stop, Does::Start])
+    });
+    let requirements = requirements(plan, &cluster);
+    let outages = replay_effects(&mut cluster, &requirements, stages);
+    let down = BTreeSet::from_iter(
+        outages
+            .iter()
+            .map(|outage| &restarted[outage.stage].0.component),
+    );
+    let led = restarted.iter().filter(|(group, _)| group.leads.is_some());
+    let mut paused = BTreeSet::from_iter(led.map(|(group, _)| &group.component));
+    paused.retain(|component| {
+        !down.contains(component)
+            && Watch::of(&Hosts, plan, component, true).is_some_and(|watch| watch.is_switchover())
+    });
+    let [down, paused] =
+        [down, paused].map(|names| Vec::from_iter(names.iter().map(ToString::to_string)));
+    let clauses = [
+        (
+            "",
+            &down,
+            if down.len() == 1 {
+                " is down while it restarts"
+            } else {
+                " are down while they restart"
+            },
+        ),
+        (
+            "clients of ",
+            &disturbance.unreachable,
+            " cannot connect until they have its new port",
+        ),
+        (
+            "writes to ",
+            &paused,
+            " wait a few seconds, in a switchover",
+        ),
+    ];
+    let clauses = clauses
+        .into_iter()
+        .filter(|(_, names, _)| !names.is_empty());
+    clauses
+        .map(|(before, names, after)| format!("{before}{}{after}", names.join(", ")))
+        .collect()
+}
