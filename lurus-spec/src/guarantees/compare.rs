@@ -155,7 +155,7 @@ pub(super) fn changes<'g>(before: &'g Guarantees, after: &'g Guarantees) -> Vec<
     for added in after.facts.difference(&before.facts) {
         differing.entry(added.key()).or_default().1.push(added);
     }
-    let is_upgrade = !before.has_format && after.has_format;
+    let is_upgrade = !before.context.has_format && after.context.has_format;
     let (earlier, later) = (Side::of(before), Side::of(after));
     let is_missed = |old| {
         later.misses(old)
@@ -188,7 +188,7 @@ pub(super) fn changes<'g>(before: &'g Guarantees, after: &'g Guarantees) -> Vec<
                 old: old.map(Fact::statement),
                 new: new.map(Fact::statement),
                 weakens: old.is_some_and(is_missed) || new.is_some_and(exposes),
-                title: new.and_then(|new| after.titles.get(new).cloned()),
+                title: new.and_then(|new| after.context.titles.get(new).cloned()),
             });
         }
     }

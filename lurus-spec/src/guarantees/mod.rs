@@ -60,38 +60,43 @@ pub(crate) fn source(network: Cidr) -> String {
 pub type Violations = fn(&Guarantees) -> Vec<String>;
 
 /// The facts of one cluster.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Guarantees {
     facts: BTreeSet<Fact>,
+    context: Context,
+}
+
+/// What is known beside the facts. It makes no difference to equality.
+#[derive(Clone, Debug, Default, Eq)]
+struct Context {
     /// Whether it has the line [`FORMAT`].
     has_format: bool,
     /// The titles of the warnings. They have sizes and tags, which every release changes, so the file lacks them.
     titles: BTreeMap<Fact, String>,
 }
 
-impl PartialEq for Guarantees {
-    fn eq(&self, other: &Self) -> bool {
-        self.facts == other.facts
+impl PartialEq for Context {
+    fn eq(&self, _: &Self) -> bool {
+        true
     }
 }
-
-impl Eq for Guarantees {}
 
 impl Guarantees {
     pub(crate) fn derived(facts: Vec<Fact>, titles: BTreeMap<Fact, String>) -> Self {
         Self {
             facts: facts.into_iter().chain(titles.keys().cloned()).collect(),
-            has_format: true,
-            titles,
+            context: Context {
+                has_format: true,
+                titles,
+            },
         }
     }
 
     /// Reads the text of a file. It skips lines that are not facts.
     pub fn parse(text: &str) -> Self {
-        Self {
-            has_format: text.lines().any(|line| line == FORMAT),
-            ..text.lines().filter_map(Fact::parse).collect()
-        }
+        let mut all: Self = text.lines().filter_map(Fact::parse).collect();
+        all.context.has_format = text.lines().any(|line| line == FORMAT);
+        all
     }
 
     /// The facts, in the order of the file.
@@ -123,7 +128,7 @@ impl FromIterator<Fact> for Guarantees {
 /// Each subject has a heading, so that git merges changes of neighbouring subjects.
 impl fmt::Display for Guarantees {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.has_format {
+        if self.context.has_format {
             writeln!(f, "{FORMAT}")?;
         }
         let mut last = None;
