@@ -29,6 +29,9 @@ pub(super) struct Start {
     pub(super) sentinel_port: String,
     pub(super) bind: String,
     pub(super) majority: usize,
+    /// How many replicas Sentinel redirects at once: all. A silent one keeps its turn for `failover-timeout`, and meanwhile the new
+    /// master may have too few replicas to accept writes. `None` with three servers, where Sentinel's default of one is all.
+    pub(super) parallel_syncs: Option<usize>,
     pub(super) discovery: &'static str,
     /// `address:port` of each server.
     pub(super) servers: Vec<String>,
@@ -51,6 +54,7 @@ pub(super) fn start(redis: &Redis, lowering: &Lowering<'_>) -> String {
         sentinel_port: Symbol::OwnPort(SENTINEL.into()).token(),
         bind: Symbol::OwnBind.token(),
         majority: servers.len() / 2 + 1,
+        parallel_syncs: (servers.len() > 3).then(|| servers.len() - 1),
         discovery: DISCOVERY,
         servers,
         tls: state.is_served(),
