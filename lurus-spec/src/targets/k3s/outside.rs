@@ -1,10 +1,13 @@
 //! Warns of connections from and to the outside that work on hosts, and not between pods.
 
 use crate::component::{Check, Rule};
-use crate::plan::{Piece, Plan, Workload};
+use crate::literal::Ip;
+use crate::plan::{Plan, Workload};
 use crate::report::Report;
 use crate::targets::k3s::check::origin;
+use crate::targets::k3s::given_servers::{Server, given_servers};
 use crate::targets::k3s::storage;
+use crate::words::listed;
 
 pub(super) const CLIENT_ADDRESSES: Rule = Rule {
     code: "L0932",
@@ -26,9 +29,10 @@ pub(super) const OUTGOING_CALLS: Rule = Rule {
     ensures: "Ensure a service that calls a third party may connect to it on K3S.",
     explain: "\
 On `k3s`, network policies refuse every connection that the description does not name. On `hosts` and `local`, a service can call any
-server. A third-party secret or an outside URL among its variables suggests that it does.
+server. The rule compares what the network policy allows with the URLs in the service's variables, command and files, and with
+variables that have `host:port` or come as `X_HOST` and `X_PORT`. A third-party secret also suggests that it calls a server.
 
-Name each server with its port, or accept the warning if the service calls none:
+Name each server with its port, or accept the warning if the service does not call it:
 
     .reaches(\"api.example.com\", 443).reaches(\"smtp.example.com\", 587)",
     source: "Kubernetes: NetworkPolicy",
@@ -72,11 +76,26 @@ fn outgoing_calls(plan: &Plan, report: &mut Report) {
         .iter()
         .filter(|own| own.connections.is_some())
     {
-        let name = &service.name;
-        let may_call = plan.egress.iter().any(|own| own.from == *name)
-            || plan.egress_networks.iter().any(|own| own.from == *name);
-        if !may_call && let Some((sign, origin)) = sign_of_calls(plan, service).zip(origin(service))
-        {
+        let (name, Some(origin)) = (&service.name, origin(service)) else {
+            continue;
+        };
+        let mut blocked = given_servers(service);
+        blocked.retain(|server, _| is_outside(plan, server) && !is_allowed(plan, service, server));
+        if !blocked.is_empty() {
+            let title = match blocked.len() {
+                1 => format!("on `k3s`, `{name}` cannot call {}", listed(blocked.keys())),
+                many => format!("on `k3s`, `{name}` cannot call {many} outside servers"),
+            };
+            let mut finding = OUTGOING_CALLS
+                .warning(title)
+                .primary(origin, "its network policy refuses that");
+            let mut calls = String::new();
+            for (server, place) in blocked {
+                finding = finding.note(format!("{server} is in {place}"));
+                calls += &format!(".reaches(\"{}\", {})", server.host, server.port);
+            }
+            report.push(finding.help(format!("write `{calls}`")));
+        } else if let Some(sign) = unused_secret(plan, service) {
             report.push(
                 OUTGOING_CALLS
                     .warning(format!(
@@ -91,22 +110,31 @@ fn outgoing_calls(plan: &Plan, report: &mut Report) {
     }
 }
 
-fn sign_of_calls(plan: &Plan, service: &Workload) -> Option<String> {
+/// Applications have the names that the edge serves for their links.
+fn is_outside(plan: &Plan, server: &Server) -> bool {
+    let mut served = plan.edges.iter().flat_map(|edge| &edge.names);
+    !server.host.ends_with(super::address::DOMAIN)
+        && served.all(|own| own.name.as_str() != server.host)
+}
+
+/// As the network policy decides: a name opens its port for all addresses. Which network a name is in is not known here.
+fn is_allowed(plan: &Plan, service: &Workload, server: &Server) -> bool {
+    let address: Option<Ip> = server.host.parse().ok();
+    let (mut names, mut networks) = (plan.egress.iter(), plan.egress_networks.iter());
+    names.any(|own| own.from == service.name && own.to.port == server.port)
+        || networks.any(|own| {
+            own.from == service.name
+                && own.port == server.port
+                && address.is_none_or(|address| own.to.contains(address))
+        })
+}
+
+/// A third-party secret of a service that may call nothing, as a label.
+fn unused_secret(plan: &Plan, service: &Workload) -> Option<String> {
+    let name = &service.name;
+    let may_call = plan.egress.iter().any(|own| own.from == *name)
+        || plan.egress_networks.iter().any(|own| own.from == *name);
     let mut given = plan.secrets.iter().filter(|secret| secret.given.is_some());
-    if let Some(secret) = given.find(|secret| service.secrets().any(|(own, _)| *own == secret.name))
-    {
-        return Some(format!("has the third-party secret `{}`", secret.name));
-    }
-    let is_outside = |url: &str| {
-        let rest = url.strip_prefix("https://").unwrap_or_default();
-        let host = rest.split(['/', ':', ',']).next().unwrap_or_default();
-        let mut served = plan.edges.iter().flat_map(|edge| &edge.names);
-        host.contains('.')
-            && !host.ends_with(super::address::DOMAIN)
-            && served.all(|own| own.name.as_str() != host)
-    };
-    let mut variables = service.env.iter();
-    let (variable, _) = variables
-        .find(|(_, text)| matches!(text.pieces(), [Piece::Literal(url), ..] if is_outside(url)))?;
-    Some(format!("has an outside URL in `{variable}`"))
+    let secret = given.find(|secret| service.secrets().any(|(own, _)| *own == secret.name))?;
+    (!may_call).then(|| format!("has the third-party secret `{}`", secret.name))
 }
