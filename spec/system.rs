@@ -278,6 +278,7 @@ fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Appl
             // Give `SetMaxOpenConns` these numbers: database/sql has no limit of its own.
             .pool(data.postgres.primary(), 4)
             .pool(data.postgres.replica(), 2)
+            // go-redis keeps the claimed 30 s only with the settings of docs/failover.md#redis-cluster.
             .env("REDIS_ADDRS", data.redis.addresses())
             .env("REDIS_PASSWORD", data.redis.password())
             .env("REDIS_TLS", data.redis.tls())

@@ -220,6 +220,7 @@ impl Record {
             // It is among the values of the inventory.
             patroni_requirements: _,
             delegated: _,
+            stand_ins: _,
             held,
         } = &inventory.statements;
         for (component, members) in held {

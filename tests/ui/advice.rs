@@ -41,6 +41,11 @@ const CASES: &[(&str, &[Edit], &[Edit])] = &[
     ("L0406", &[(PORT, r#"@.env("A", secret!("mail"))"#)], &[(BEFORE_WEB, r#"«cluster.secret("mail")»; @"#)]),
     ("L0408", &[(".etcd(&etcd)", "")], &[(".database(app)", "@«.etcd(&etcd)»")]),
     (
+        "L0418",
+        &[API, (PORT, r#"@.env("A", api.url())"#)],
+        &[(PROXY, r#"@«.balances(&api, "http", 8001)»"#), ("api.url()", r#"«haproxy.url("http", "http")»"#)],
+    ),
+    (
         "L0420",
         &[API, (PORT, r#"@.env("A", api.url() + "/v1")"#)],
         &[(PROXY, r#"@«.balances(&api, "http", 8001)»"#), ("api.url()", r#"«haproxy.url("http", "http")»"#)],
@@ -54,7 +59,7 @@ const CASES: &[(&str, &[Edit], &[Edit])] = &[
     ),
     ("L1215", &[(TOLD_PORT, ".replicas(2)")], &[(PORT, r#"@«.env("PORT", Own::port("http"))»"#)]),
     ("L1215", &[(TOLD_PORT, ".replicas(2)")], &[(PORT, r#"@«.fixed_port("http", 8000)»"#)]),
-    ("L1221", &[API, (PORT, r#"@.env("A", "http://api")"#)], &[(r#""http://api""#, "«api.url()»")]),
+    ("L1221", &[API, (".take(2)).port", ").port"), (PORT, r#"@.env("A", "http://api")"#)], &[(r#""http://api""#, "«api.url()»")]),
     ("L1221", &[(PORT, r#"@.env("PGHOST", "pg-1")"#)], &[(r#""pg-1""#, "«pg.primary().host()»")]),
     ("L1229", &[(PORT, r#"@.migrate(["true"]).migrate_timeout("1h")"#)], &[(PROXY, r#"@«.session_timeout("1h")»"#)]),
     (

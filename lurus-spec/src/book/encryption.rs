@@ -27,10 +27,8 @@ pub(super) fn encryption(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
         heading(2, phrases.encryption),
         Block::Table(head(phrases.encryption_head), states.collect()),
     ];
-    let declared = facts.checked.declarations.iter();
-    let declared = declared.map(|(name, own)| (name, &**own)).collect();
     let mut rows = BTreeSet::new();
-    for (network, connections) in plain(&declared, &facts.checked.site) {
+    for (network, connections) in plain(&facts.checked.declarations, &facts.checked.site) {
         for said in connections {
             rows.insert((network, said.kind, said.from, said.to));
         }

@@ -9,7 +9,7 @@ use crate::book::blocks::{head, heading, item_with_names, names, sentence};
 use crate::book::phrases::Phrases;
 use crate::book::place::{Sheet, dependents_of};
 use crate::book::{Facts, encryption, recovery};
-use crate::check::loss::{ServesWith, SurvivalRow};
+use crate::check::loss::{ServesWith, SurvivalRow, client_conditions};
 use crate::literal::Name;
 use crate::markdown::{Block, Markdown};
 use crate::plan::{Edge, Kind, Outside, Plan, PortName};
@@ -201,6 +201,7 @@ fn survival(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
                 Markdown::written((phrases.accepted)(&claim.to_string(), &except))
             });
         blocks.push(Block::List(items.collect()));
+        blocks.extend(conditions_of_clients(facts, phrases));
     }
     blocks.push(sentence(phrases.survival_says));
     blocks.extend(recovery::no_backups(facts, phrases));
@@ -232,6 +233,26 @@ fn survival(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     let head = columns(head(phrases.survival_head));
     blocks.push(Block::Table(head, rows.collect()));
     blocks
+}
+
+/// What applications have to set for the claimed time, by the server that they use.
+fn conditions_of_clients(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
+    let conditions = client_conditions(&facts.checked.site, &facts.checked.declarations);
+    let mut by_server: BTreeMap<(&Name, &str), Vec<&Name>> = BTreeMap::new();
+    for it in &conditions {
+        let clients = by_server.entry((it.server, phrases.say(&it.setting)));
+        clients.or_default().push(it.client);
+    }
+    if by_server.is_empty() {
+        return Vec::new();
+    }
+    let items = by_server.into_iter().map(|((server, setting), clients)| {
+        item_with_names(
+            &(phrases.client_setting)(server.as_str(), setting),
+            &clients,
+        )
+    });
+    vec![sentence(phrases.clients_say), Block::List(items.collect())]
 }
 
 /// What stops with each component.

@@ -122,6 +122,9 @@ pub(super) struct Phrases {
     pub(super) no_claim: &'static str,
     pub(super) claim: fn(&Loss) -> String,
     pub(super) failover_time: fn(&str) -> String,
+    pub(super) clients_say: &'static str,
+    /// A server and what its clients have to set, before their names.
+    pub(super) client_setting: fn(&str, &str) -> String,
     pub(super) survival_says: &'static str,
     /// Component, serves with, hosts, zones, stopped by.
     pub(super) survival_head: [&'static str; 5],

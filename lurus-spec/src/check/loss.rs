@@ -5,24 +5,28 @@
 //! topology is checked: replication lag and the state of disks are not known here. This module must
 //! not know any product.
 
+mod clients;
 mod counterexample;
 mod outages;
 mod table;
 pub(crate) mod time;
 mod topology;
+mod waiting;
 
 use std::collections::BTreeSet;
 
-use crate::component::{Check, Rule, View, at_each, name_of};
+use crate::component::{Check, Rule, View, at_each};
 use crate::model::{FailureDomain, Host, Loss};
 use crate::report::{Diagnostic, Origin, Report, nearest};
 
 use counterexample::stopped;
 use topology::{Condition, Domain, Share, Topology};
 
+pub(crate) use clients::{client_conditions, reached_by_lists};
 pub use outages::outages;
 pub use table::{ServesWith, StoppedBy, SurvivalRow, survival_table};
 pub(crate) use topology::all_needs;
+pub(crate) use waiting::{TimedClaim, timed_claims};
 
 /// The rules about claims, by code.
 pub const RULES: &[Rule] = &[SURVIVES, ZONES_KNOWN, POSSIBLE, time::IN_TIME];
@@ -43,7 +47,8 @@ they stop with it. This includes a proxy with a route to it. Leaving out the pro
 so prefer a second host for the component, or `cargo xtask tunnel` in place of the route.
 
 A quorum of three survives one failure, and a quorum of five survives two. Two members survive none, because one of two
-is not a majority.
+is not a majority. A database may lose only as many members as its mode of replication allows: half of them with quorum commit,
+one with a single synchronous standby, and all but one if it is asynchronous.
 
 The rule checks the declared topology. It promises nothing about replication lag, disk failures or software bugs.",
     source: "the components' survival rules; Raft (Ongaro 2014) for majorities; the Redis Cluster specification for masters and replicas",
@@ -182,9 +187,7 @@ fn unknown(topology: &Topology<'_>, name: &str, origin: &Origin) -> Option<Diagn
 }
 
 fn topology_of<'a>(view: &'a View<'a>) -> Topology<'a> {
-    let declared = view.declared.iter();
-    let declarations = declared.map(|(component, own)| (name_of(*component), &**own));
-    Topology::new(view.site.inventory, declarations)
+    Topology::of(&view.site, &view.by_component)
 }
 
 /// Hosts that carry members but lack the zone that a claim needs, in the inventory's order.

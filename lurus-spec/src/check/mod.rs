@@ -21,6 +21,7 @@
 //! | members never share a fixed port or a container name | a target writes one container for each member, with the member's name |
 //! | a balancer's servers are the placed members, and the lists of peers are the same everywhere | both are [`Lowering::peers`] of the declaration: no other list exists |
 //! | needs are met, and do not form a cycle | `L0401`, `L0402`, `L0403`, `L0407` |
+//! | a client that expects one address gets one | addresses and checks share one resolver; `L0418`, `L0419`, `L0420` |
 //! | databases and other objects in connection strings are created | `L0410` |
 //! | nothing waits for a long-running workload | `Kind::Service` has no field for it; tasks: the plan's `L1003` |
 //! | secrets are declared, used, and in variables only | `L0405`, `L0406`; the plan's `L1002`; the compiler does not know their values |
@@ -138,6 +139,7 @@ pub const RULES: &[Rule] = &[
     reference::SECRETS,
     reference::DECLARED,
     reference::INSIDE,
+    reference::BESIDE,
     reference::SINGLE,
     reference::WHOLE,
     mirror::MIRRORS,

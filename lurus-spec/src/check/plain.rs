@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::check::endpoint_in;
 use crate::component::observe::Observed;
-use crate::component::{Declaration, EndpointRef, Group, Reach, Site, Speaks, Transport};
+use crate::component::{
+    Declaration, Declarations, EndpointRef, Group, Reach, Site, Speaks, Transport, Way,
+};
 use crate::literal::Name;
 use crate::model::{HostRef, NetworkRef};
 use crate::report::Origin;
@@ -35,9 +37,11 @@ pub(crate) enum Kind {
 
 /// Unencrypted connections between hosts, by the network of the listening side.
 pub(crate) fn plain<'v>(
-    declared: &BTreeMap<&Name, &'v Declaration>,
+    declarations: &'v Declarations,
     site: &Site<'_>,
 ) -> BTreeMap<NetworkRef, BTreeSet<Plain<'v>>> {
+    let declared = declarations.iter().map(|(name, own)| (name, &**own));
+    let declared: &BTreeMap<&Name, &'v Declaration> = &declared.collect();
     let groups: BTreeMap<&Name, (&Group, BTreeSet<HostRef>)> = declared
         .values()
         .flat_map(|declaration| &declaration.groups)
@@ -89,9 +93,12 @@ pub(crate) fn plain<'v>(
             let (Some((_, from)), Some((to, at))) = (groups.get(&need.group), to) else {
                 continue;
             };
+            let way = Way::of(declarations, declaration.group(&need.group), &need.endpoint);
             let crosses = match endpoint.reach {
                 // Clients prefer a member or a balancer on their own host.
-                Reach::Any | Reach::Role if !is_proxy => !from.is_subset(at),
+                Reach::Any | Reach::Role if !is_proxy => {
+                    !matches!(way, Some(Way::Beside(_))) && !from.is_subset(at)
+                }
                 Reach::Any | Reach::Role | Reach::Each => from.union(at).count() > 1,
             };
             let cannot = declaration.speaks == Speaks::Plain;

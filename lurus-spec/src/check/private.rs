@@ -71,7 +71,7 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
     let has_begun = declared
         .keys()
         .any(|name| view.site.encryption(name).is_used());
-    for (network, said) in plain(&declared, &view.site) {
+    for (network, said) in plain(&view.by_component, &view.site) {
         // Metrics alone are worth a warning only to those who have asked for encryption.
         let matters = has_begun || said.iter().any(|said| said.kind != Kind::Scrapes);
         let open = view.site.inventory.network(network);

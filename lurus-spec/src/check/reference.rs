@@ -1,5 +1,6 @@
 //! Checks of the things that components refer to: endpoints of others, images, secrets, and their own parts.
 
+mod beside;
 mod cycle;
 mod image;
 mod own;
@@ -16,6 +17,7 @@ use crate::literal::SecretName;
 use crate::plan::PlatformService;
 use crate::report::{Origin, Report, nearest};
 
+pub(super) use beside::{BESIDE, unexpected_lists};
 pub(super) use cycle::NO_CYCLE;
 pub(super) use image::IMAGES;
 pub(super) use own::DECLARED;

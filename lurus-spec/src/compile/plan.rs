@@ -89,6 +89,7 @@ pub fn lower_ir(checked: &Checked<'_>, target: &dyn Platform) -> ir::Plan {
         false => &[],
     };
     inventory.statements.delegated = lowering.delegated();
+    inventory.statements.stand_ins = lowering.stand_ins();
     let released = Plan {
         unsupported: unsupported::unsupported(
             checked.cluster,

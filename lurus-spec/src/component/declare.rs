@@ -111,7 +111,8 @@ pub struct Declaration {
     /// live member.
     pub survival: Vec<Survival>,
     /// Advice for a condition whose fault tolerance is not raised by more members: "write
-    /// `.replicas(3)` on the stream". Keyed by the condition's English name.
+    /// `.replicas(3)` on the stream". Keyed by the condition's English name. Under the name of an endpoint, it says
+    /// how another host gets a member that serves it.
     pub remedies: BTreeMap<String, String>,
     /// Its TLS support. It is filled from [`Component::speaks`] and [`Cluster::without_tls`].
     pub speaks: Speaks,

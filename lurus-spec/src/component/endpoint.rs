@@ -37,7 +37,8 @@ pub struct Endpoint {
     pub inside: Vec<String>,
     /// Whether clients may ask for other names, too, such as databases that an application creates.
     pub open_ended: bool,
-    /// The endpoint to which it forwards its clients. Clients use the login and the names of that endpoint.
+    /// The endpoint to which it forwards its clients. Clients use the login and the names of that endpoint. If that is
+    /// of the same component, this group is its agent: clients of that endpoint use it where it is on their own host.
     pub behind: Option<EndpointRef>,
     /// Whether each transaction of a client may get another connection to the endpoint behind it.
     pub pools_transactions: bool,
@@ -172,6 +173,11 @@ impl Endpoint {
             RoleHolder::By(member) => Some(member),
             RoleHolder::Lock(_) | RoleHolder::Following(_) | RoleHolder::All => None,
         }
+    }
+
+    /// The endpoint to which this one passes connections without reading them.
+    pub(crate) fn passes_on(&self) -> Option<&EndpointRef> {
+        self.behind.as_ref().filter(|_| self.protocol == "tcp")
     }
 
     /// The group and port that serve it; `None` when it is outside the cluster.

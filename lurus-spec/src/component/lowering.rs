@@ -14,7 +14,7 @@ mod tls;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::component::observe::{WrittenRule, silent};
-use crate::component::{Account, Declaration, Declarations, Group, Http, Site, name_of};
+use crate::component::{Account, Declaration, Declarations, Group, Http, Site, entrances, name_of};
 use crate::literal::{AbsPath, Duration, Image, Name, Port};
 use crate::model::Meta;
 use crate::plan::details::DataSecrets;
@@ -25,7 +25,7 @@ use crate::plan::{
 use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
-pub(crate) use address::{Entry, resolve, resolve_for};
+pub(crate) use address::{Entry, resolve};
 pub use address::{Peer, Reached};
 pub(crate) use flow::flows_of;
 pub(super) use names::Named;
@@ -77,11 +77,9 @@ impl<'a> Lowering<'a> {
         let pinned = declarations
             .values()
             .flat_map(|declaration| &declaration.pins)
-            .filter_map(|endpoint| match resolve(declarations, endpoint)? {
-                Entry::Group { group, .. } => Some(group),
-                // Addresses that the platform provides are stable anyway.
-                Entry::Role { .. } | Entry::Outside(_) => None,
-            })
+            // Addresses that the platform provides are stable anyway.
+            .flat_map(|endpoint| entrances(declarations, endpoint))
+            .map(|entrance| &entrance.group.name)
             .collect();
         let described = site.described.components.iter();
         let http = described.map(|component| (name_of(component.as_ref()), component.http_role()));

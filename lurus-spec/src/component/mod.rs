@@ -17,6 +17,7 @@ mod declare;
 pub(crate) mod discarded;
 mod edge;
 mod endpoint;
+mod entrance;
 mod held;
 mod http;
 mod leftover;
@@ -55,6 +56,7 @@ pub use edge::{Edge, EdgeOptions, ServedName};
 pub use endpoint::{
     Account, Endpoint, EndpointRef, HandedOn, Login, Reach, Right, Served, Transport,
 };
+pub(crate) use entrance::{Entrance, Way, entrances};
 #[doc(hidden)]
 pub use http::Http;
 pub(crate) use http::{HttpRoute, HttpSite};
@@ -63,7 +65,7 @@ pub use leftover::Leftover;
 pub use lowering::{Lowering, Peer, Reached};
 pub(crate) use lowering::{image_of, is_since};
 pub use outside::{Call, Whereabouts};
-pub(crate) use pause::{Pause, seconds};
+pub(crate) use pause::{Pause, Promotion, seconds};
 pub use promise::Promise;
 pub use rule::{Check, Rule};
 pub(crate) use rule::{at_each, did_you_mean, ticked};

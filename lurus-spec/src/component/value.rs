@@ -182,7 +182,7 @@ impl Value {
 
     /// Marks the value as optional: its reader keeps working when the endpoint in it is down. Use it as in
     /// `.env("REDIS_URL", redis.url().optional())` for an application that is slower without its cache, but still
-    /// serves.
+    /// serves. Its requests there need a timeout, because a host that has gone silent causes no error.
     ///
     /// The reader still connects to the endpoint and is allowed to. But losing the endpoint does not count as losing
     /// the reader, and a deployment does not wait for the endpoint. Every value of the reader with the address of that
@@ -276,7 +276,7 @@ impl Value {
     }
 
     /// The endpoints whose addresses are in the value, so that its reader can connect to them.
-    fn leads_to(&self) -> impl Iterator<Item = &EndpointRef> {
+    pub(crate) fn leads_to(&self) -> impl Iterator<Item = &EndpointRef> {
         self.parts.iter().filter_map(|part| match part {
             Part::Addresses(endpoint) | Part::Host(endpoint) | Part::Urls { endpoint, .. } => {
                 Some(endpoint)

@@ -28,6 +28,8 @@ pub struct View<'a> {
     pub declared: Vec<(&'a dyn Component, Arc<Declaration>)>,
     /// Every PromQL expression, parsed once for all rules, in the order of `declared`.
     pub(crate) queries: OnceLock<Vec<Result<Query, Mistake>>>,
+    /// The same by component. If two have the same name, the first one counts.
+    pub(crate) by_component: Declarations,
     /// Indices into `declared`, by component.
     positions: BTreeMap<&'a Name, usize>,
 }
@@ -86,13 +88,16 @@ impl<'a> View<'a> {
         };
         let numbered = components.iter().enumerate().rev();
         let positions = numbered.map(|(at, one)| (name_of(*one), at)).collect();
-        let declared = components
+        let declared: Vec<_> = components
             .into_iter()
             .map(|component| (component, Arc::new(declaration_of(component, &site))))
             .collect();
+        let named = declared.iter().rev();
+        let named = named.map(|(component, own)| (name_of(*component).clone(), Arc::clone(own)));
         Self {
             cluster,
             site,
+            by_component: named.collect(),
             declared,
             queries: OnceLock::new(),
             positions,
@@ -105,12 +110,8 @@ impl<'a> View<'a> {
         Checked {
             cluster: self.cluster,
             site: self.site,
-            components: declared.clone().map(|(component, _)| *component).collect(),
-            declarations: declared
-                .map(|(component, declaration)| {
-                    (name_of(*component).clone(), Arc::clone(declaration))
-                })
-                .collect(),
+            components: declared.map(|(component, _)| *component).collect(),
+            declarations: self.by_component.clone(),
             warnings,
         }
     }
@@ -206,7 +207,10 @@ pub(crate) fn declaration_of(component: &dyn Component, site: &Site<'_>) -> Decl
 fn opened(meta: &Meta, declaration: &Declaration) -> Vec<Ingress> {
     let offered = declaration.endpoints.first().map(|first| first.protocol);
     let endpoints = declaration.endpoints.iter();
-    let own = endpoints.filter(|endpoint| Some(endpoint.protocol) == offered);
+    // An agent is for the clients on its host.
+    let is_agent = |own: &Endpoint| own.behind.iter().any(|it| it.component == meta.name.value);
+    let own =
+        endpoints.filter(|endpoint| Some(endpoint.protocol) == offered && !is_agent(endpoint));
     let fronts = declaration.fronts.iter();
     let plain = own.clone();
     let plain = plain.filter_map(|own| Some((own.group()?.0, own.plain_port.as_ref()?)));

@@ -1,11 +1,12 @@
 //! The failures that a cluster must survive.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use crate::literal::Name;
 use crate::model::ComponentRef;
 use crate::model::leaves::{Leaves, Nested};
+use crate::model::{HostRef, Inventory};
 
 /// The unit that fails as a whole.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,6 +37,24 @@ pub struct Loss {
     pub named: Option<String>,
     /// Components that may fail: accepted single points of failure, listed in the runbook.
     pub except: BTreeSet<Name>,
+}
+
+impl Loss {
+    /// How many of these hosts the worst failure of this size takes.
+    pub(crate) fn most_lost(&self, hosts: &BTreeSet<HostRef>, inventory: &Inventory) -> usize {
+        if self.domain == FailureDomain::Host {
+            return self.count.min(hosts.len());
+        }
+        let mut zones: BTreeMap<&str, usize> = BTreeMap::new();
+        let hosts = hosts.iter().filter_map(|host| inventory.host(*host));
+        for zone in hosts.filter_map(|host| host.zone.as_ref()) {
+            *zones.entry(zone.as_str()).or_default() += 1;
+        }
+        zones.retain(|zone, _| self.named.as_deref().is_none_or(|named| named == *zone));
+        let mut sizes = Vec::from_iter(zones.into_values());
+        sizes.sort_unstable();
+        sizes.into_iter().rev().take(self.count).sum()
+    }
 }
 
 #[lurus_macros::manual]

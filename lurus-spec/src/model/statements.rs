@@ -29,6 +29,27 @@ pub struct Statements {
     pub(crate) held: BTreeMap<Name, BTreeMap<Name, HostRef>>,
     /// Set only in a plan.
     pub(crate) delegated: Delegated,
+    /// Set only in a plan.
+    pub(crate) stand_ins: StandIns,
+}
+
+/// By group and port, the groups that lead to the same endpoint on hosts where that group has no member. A plan cannot be rendered
+/// without them, so they are not among its details.
+pub(crate) type StandIns = BTreeMap<(Name, String), Vec<Name>>;
+
+impl Inventory {
+    /// A group, and then those that stand in for it at a port.
+    pub(crate) fn with_stand_ins<'a>(
+        &'a self,
+        group: &'a Name,
+        port: &str,
+    ) -> impl Iterator<Item = &'a Name> + Clone + use<'a> {
+        let others = self
+            .statements
+            .stand_ins
+            .get(&(group.clone(), port.to_owned()));
+        [group].into_iter().chain(others.into_iter().flatten())
+    }
 }
 
 /// What a plan leaves to its platform. Commands and runbooks need it, and get no details.

@@ -64,4 +64,11 @@ impl<'a> Index<'a> {
             .and_then(|hosts| hosts.get(host))
             .map_or(&[], Vec::as_slice)
     }
+
+    /// The members that clients on a host reach at a port of a workload: its own, or else those of one that stands in for it.
+    pub(crate) fn serving(&self, workload: &Name, port: &str, host: &HostName) -> &[&'a Member] {
+        let mut all = self.inventory.with_stand_ins(workload, port);
+        let found = all.find(|group| self.beside(group, host).is_some());
+        found.map_or(&[], |group| self.each_beside(group, host))
+    }
 }

@@ -1,4 +1,4 @@
-//! Which products fail over, and how long that takes.
+//! Which products fail over, what they need for it, and how long it takes.
 
 use std::any::Any;
 
@@ -9,15 +9,18 @@ use super::nats::Nats;
 use super::postgres::{Citus, Patroni};
 use super::redis::{Redis, RedisCluster};
 use super::vip::Vip;
-use crate::component::{Component, Pause, Site};
+use crate::component::{Component, Declaration, Pause, Promotion, Site};
 use crate::literal::{Duration, Name};
 
 /// `None` if the component has no failover that Lurus knows.
 pub(crate) fn pause_of(component: &dyn Component, site: &Site<'_>) -> Option<Pause> {
+    let any: &dyn Any = component;
+    if let Some(haproxy) = any.downcast_ref::<HaProxy>() {
+        return haproxy.pause(site);
+    }
     if component.meta().hosts().len() < 2 {
         return None;
     }
-    let any: &dyn Any = component;
     (any.downcast_ref().map(|own: &Patroni| own.pause(site)))
         .or_else(|| any.downcast_ref().map(|own: &Citus| own.pause(site)))
         .or_else(|| any.downcast_ref().map(|own: &Nats| own.pause(site)))
@@ -26,6 +29,21 @@ pub(crate) fn pause_of(component: &dyn Component, site: &Site<'_>) -> Option<Pau
         .or_else(|| any.downcast_ref().and_then(Vip::pause))
         .or_else(|| any.is::<Redis>().then(Redis::pause))
         .or_else(|| any.is::<Consul>().then(Consul::pause))
+}
+
+/// What the failovers of a component need beyond its declared conditions.
+pub(crate) fn promotions_of(
+    component: &dyn Component,
+    declaration: &Declaration,
+    site: &Site<'_>,
+) -> Vec<Promotion> {
+    let any: &dyn Any = component;
+    if let Some(citus) = any.downcast_ref::<Citus>() {
+        return citus.promotions(declaration, site);
+    }
+    let members = declaration.group(&component.meta().name.value);
+    let patroni = any.downcast_ref::<Patroni>().zip(members);
+    Vec::from_iter(patroni.and_then(|(own, members)| own.promotion(members, site)))
 }
 
 /// How long HAProxy takes to close connections to a silent server of this NATS; `None` if its clients connect directly.

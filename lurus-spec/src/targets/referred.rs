@@ -11,8 +11,9 @@ impl<'a> Index<'a> {
     }
 
     /// The member of a workload on this host.
-    pub(super) fn here(&self, workload: &Name, host: &HostName) -> &'a Member {
-        self.beside(workload, host)
+    pub(super) fn here(&self, workload: &Name, port: &str, host: &HostName) -> &'a Member {
+        self.serving(workload, port, host)
+            .first()
             .expect("a checked plan refers to members beside that exist")
     }
 }

@@ -108,6 +108,8 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
         }
     },
     failover_time: |time| format!("，并在 {time} 内完成故障转移"),
+    clients_say: "对下列应用，只有其驱动及时放弃无响应的服务器，该时限才成立；多数驱动默认做不到：",
+    client_setting: |server, setting| format!("连接 {server} 时须设置{setting}："),
     survival_says: "该结论只考虑成员的分布，不包括复制延迟、磁盘故障和软件缺陷。",
     survival_head: [
         "组件",

@@ -110,6 +110,8 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
     no_claim: "The description declares no fault tolerance. The table shows what the current layout survives.",
     claim: lost,
     failover_time: |time| format!(", with a failover within {time}"),
+    clients_say: "The time holds for these applications only if their drivers give up on a silent server in time, which few do by default:",
+    client_setting: |server, setting| format!("For {server}, set {setting} in: "),
     survival_says: "This covers only the placement of members, not replication lag, disk failures or software bugs.",
     survival_head: [
         "component",

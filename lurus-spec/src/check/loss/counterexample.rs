@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
-use super::topology::{Condition, Domain, Share, Topology};
+use super::topology::{Condition, Domain, Growth, Share, Topology};
 use super::{SHOWN, SURVIVES, left};
 use crate::component::{
     Declaration, Group, HttpRoute, More, Value, View, at_each, name_of, ticked,
@@ -313,22 +313,30 @@ fn remedy<'a>(
     // The number of members that are lost with the largest domains when members are spread as evenly as possible.
     let gone_at_best =
         |members: usize| count * (members / all.len()) + count.min(members % all.len());
-    let at_least = |members: usize| {
-        if condition.majority {
-            members / 2 + 1
-        } else {
-            condition.at_least
-        }
-    };
-    let holds = |members: &usize| gone_at_best(*members) + at_least(*members) <= *members;
+    let holds =
+        |members: &usize| gone_at_best(*members) + condition.at_least_of(*members) <= *members;
 
     // With more than twice as many members as domains, spreading them cannot get any better.
     let most = 2 * (all.len() + members) + 1;
     // The number of hosts has to be enough for the other conditions too: copies need two where masters need three.
     let mut conditions = topology.conditions(component).iter();
-    let majority = conditions.any(|condition| condition.majority);
-    let needed = if majority { 2 * count + 1 } else { count + 1 };
+    let majority = conditions.any(|condition| matches!(condition.growth, Growth::Majority));
+    let needed = match condition.growth {
+        Growth::AllBut(spare) => (1..=2 * count + 2).find(|members| spare(*members) >= count),
+        Growth::Fixed | Growth::Majority => Some(if majority { 2 * count + 1 } else { count + 1 }),
+    };
+    let Some(needed) = needed else {
+        return Ok(format!(
+            "claim less: no number of members lets `{component}` lose {count} of them in this mode"
+        ));
+    };
     let Some(enough) = (members..=most).find(holds) else {
+        if matches!(condition.growth, Growth::AllBut(_)) && needed <= all.len() {
+            return Ok(format!(
+                "keep {} of the {members} members, each in a {kind} of its own",
+                all.len()
+            ));
+        }
         return Ok(format!(
             "add {kind}s ({} are not enough, at least {needed} are needed), or claim less",
             all.len()
@@ -429,7 +437,7 @@ fn more(only: &Name, declaration: &Declaration) -> More {
 }
 
 /// The call that excepts a component from a claim, with the most likely name of its variable.
-fn except_call(component: &Name) -> String {
+pub(super) fn except_call(component: &Name) -> String {
     format!(".except(&{})", component.as_str().replace('-', "_"))
 }
 

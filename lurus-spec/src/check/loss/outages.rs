@@ -9,9 +9,7 @@ use crate::model::FailureDomain;
 
 /// For each host that a component cannot do without: those components, and the ones that need them.
 pub fn outages<'a>(checked: &'a Checked<'_>) -> BTreeMap<&'a str, Vec<&'a Name>> {
-    let declarations = checked.declarations.iter();
-    let declarations = declarations.map(|(name, own)| (name, &**own));
-    let topology = Topology::new(checked.site.inventory, declarations);
+    let topology = Topology::of(&checked.site, &checked.declarations);
     let mut outages: BTreeMap<&str, BTreeSet<&Name>> = BTreeMap::new();
     for component in topology.components() {
         for condition in topology.conditions(component) {

@@ -9,9 +9,7 @@ use crate::words::Words;
 
 /// The failures that each component of a checked cluster survives, by component.
 pub fn survival_table(checked: &Checked<'_>) -> Vec<SurvivalRow> {
-    let declarations = checked.declarations.iter();
-    let declarations = declarations.map(|(name, own)| (name, &**own));
-    let topology = Topology::new(checked.site.inventory, declarations);
+    let topology = Topology::of(&checked.site, &checked.declarations);
     let mut domains = topology.domains(FailureDomain::Zone).into_iter();
     let has_zones = domains.any(|domain| matches!(domain, Domain::Zone(_)));
     let row = |component| {

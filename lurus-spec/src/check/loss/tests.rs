@@ -479,10 +479,11 @@ proptest! {
     fn no_loss_is_missed((zones, components) in clusters(), by_zone: bool) {
         let kind = if by_zone { FailureDomain::Zone } else { FailureDomain::Host };
         let inventory = inventory(&zones);
-        let topology = Topology::new(
-            &inventory,
-            components.iter().map(|component| (&component.meta.name.value, &component.declaration)),
-        );
+        let declarations = components
+            .iter()
+            .map(|it| (it.meta.name.value.clone(), it.declaration.clone().into()))
+            .collect();
+        let topology = Topology::new(&inventory, &declarations);
         let all: Vec<String> = topology.domains(kind).iter().map(ToString::to_string).collect();
         let mut smallest: BTreeMap<Name, usize> = BTreeMap::new();
         for mask in 0_u32..1 << all.len() {

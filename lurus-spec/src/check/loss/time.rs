@@ -1,18 +1,20 @@
 //! Compares each component's longest pause with the claimed failover time, and explains the sums.
 
-use crate::component::{Check, Cluster, Rule, View, seconds};
+use super::counterexample::except_call;
+use super::{TimedClaim, client_conditions, timed_claims};
+use crate::component::{Check, Cluster, Rule, View, seconds, ticked};
 use crate::product::pauses::pause_of;
 use crate::report::Report;
 
 pub(super) const IN_TIME: Rule = Rule {
     code: "L0240",
-    ensures: "Ensure every store and the virtual IP fail over within the claimed time.",
+    ensures: "Ensure every store, balanced service and virtual IP fails over within the claimed time.",
     explain: r#"`cluster.survives_within(Loss::of(1).hosts(), "30s")` claims that clients on the other hosts are served again at most
 30 seconds after a host has gone silent. The compiler adds up the timers on each component's path, and refuses a sum above the claim.
 `cargo xtask explain failover` prints the sums, what they leave out, and the price of the timers.
 
 Claim a longer time, or shorten the timer that the finding names. To give one component more time, leave it out with
-`.except(&component)`, together with those that need it, and add a second claim that covers them.
+`.except(&component)`, together with those that wait for it, and add a second claim that covers them.
 
 It is a warning if clients with default settings would miss the time, and a proxy can prevent that. Accept it if all your clients
 have the setting that it names."#,
@@ -27,10 +29,18 @@ fn in_time(view: &View<'_>, report: &mut Report) {
     }
     for (component, _) in &view.declared {
         let (name, origin) = component.meta().name.clone().into_parts();
-        let Some(claim) = view.cluster.failover_time(&name) else {
+        let Some(pause) = pause_of(*component, &view.site) else {
             continue;
         };
-        let Some(pause) = pause_of(*component, &view.site) else {
+        let own = || component.meta().hosts().iter().copied().collect();
+        let hosts = pause.after_losing.clone().unwrap_or_else(own);
+        let claims = timed_claims(&view.site, &view.by_component, &name, &hosts);
+        let Some(TimedClaim {
+            time: claim,
+            waiting,
+            ..
+        }) = claims.into_iter().next()
+        else {
             continue;
         };
         let (total, claimed) = (pause.total(), claim.value);
@@ -45,6 +55,15 @@ fn in_time(view: &View<'_>, report: &mut Report) {
             let shortest = total.as_millis().div_ceil(1000);
             let mut help = format!("claim `\"{shortest}s\"`, the shortest time that it can keep");
             help.extend(pause.remedy.map(|remedy| format!("; for less, {remedy}")));
+            if !waiting.is_empty() {
+                let note = format!(
+                    "the claim leaves `{name}` out, but not {}",
+                    ticked(&waiting)
+                );
+                finding = finding.note(note);
+                let calls: String = waiting.into_iter().map(except_call).collect();
+                help += &format!("; or add `{calls}` to it");
+            }
             report.push(finding.help(help));
         }
         if let (Some(setting), Some(advice)) = (pause.client_setting, pause.proxy_advice) {
@@ -61,7 +80,7 @@ fn in_time(view: &View<'_>, report: &mut Report) {
     }
 }
 
-/// The sum of each component that fails over, for a cluster that has passed its checks.
+/// The sum of each component that fails over, and what clients have to set, for a cluster that has passed its checks.
 pub fn explain_failover(cluster: &Cluster) -> String {
     let view = View::new(cluster);
     let mut text = String::new();
@@ -84,12 +103,21 @@ pub fn explain_failover(cluster: &Cluster) -> String {
         if let Some(setting) = pause.client_setting {
             text += &format!("  only if clients set {setting}\n");
         }
+        for driver in pause.drivers {
+            text += &format!("    {driver}\n");
+        }
         for what in pause.leaves_out {
             text += &format!("  not counted: {what}\n");
         }
         for what in pause.price {
             text += &format!("  price: {what}\n");
         }
+    }
+    for it in client_conditions(&view.site, &view.by_component) {
+        text += &format!(
+            "{} keeps the claimed time only if its client of {} sets {}\n",
+            it.client, it.server, it.setting
+        );
     }
     text
 }

@@ -16,10 +16,14 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use crate::component::{Declaration, Declarations, EndpointRef, Front, GroupMember, Need, Reach};
+use crate::component::{
+    Declaration, Declarations, EndpointRef, GroupMember, Need, Promotion, Reach, Site, Way,
+    entrances, name_of,
+};
 use crate::literal::Name;
 use crate::model::{FailureDomain, Inventory};
 use crate::plan::RoleHolder;
+use crate::product::pauses::promotions_of;
 use crate::words::Words;
 
 /// The host of every counted member, and the needs between components.
@@ -49,8 +53,29 @@ pub(crate) struct Condition<'a> {
     pub(crate) members: Vec<&'a GroupMember>,
     /// The number of them that must be alive.
     pub(crate) at_least: usize,
-    /// Whether the minimum is always more than half of the members, even if their number changes.
-    pub(crate) majority: bool,
+    /// How that number changes with the number of members.
+    pub(crate) growth: Growth,
+}
+
+/// How the minimum of a condition follows the number of its members.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Growth {
+    Fixed,
+    /// It is always more than half of them.
+    Majority,
+    /// It is all but those that this function lets go.
+    AllBut(fn(usize) -> usize),
+}
+
+impl Condition<'_> {
+    /// The minimum if it had so many members.
+    pub(crate) fn at_least_of(&self, members: usize) -> usize {
+        match self.growth {
+            Growth::Fixed => self.at_least,
+            Growth::Majority => members / 2 + 1,
+            Growth::AllBut(spare) => members - spare(members),
+        }
+    }
 }
 
 /// A host or a zone, which is lost as a whole.
@@ -78,11 +103,21 @@ pub(crate) struct Share<'a> {
 }
 
 impl<'a> Topology<'a> {
-    pub(crate) fn new(
-        inventory: &'a Inventory,
-        declarations: impl IntoIterator<Item = (&'a Name, &'a Declaration)>,
-    ) -> Self {
-        let declarations: BTreeMap<&Name, &Declaration> = declarations.into_iter().collect();
+    pub(crate) fn of(site: &Site<'a>, declarations: &'a Declarations) -> Self {
+        let mut topology = Self::new(site.inventory, declarations);
+        for component in &site.described.components {
+            let name = name_of(component.as_ref());
+            if let Some((part, own)) = topology.parts.get_mut(name).zip(declarations.get(name)) {
+                for promotion in promotions_of(component.as_ref(), own, site) {
+                    tighten(&mut part.conditions, &promotion);
+                }
+            }
+        }
+        topology
+    }
+
+    /// With the declared conditions only.
+    pub(super) fn new(inventory: &'a Inventory, declarations: &'a Declarations) -> Self {
         let members: LazyCell<BTreeMap<&Name, &GroupMember>, _> = LazyCell::new(|| {
             let groups = declarations.values().flat_map(|own| &own.groups);
             let members = groups.flat_map(|group| &group.members);
@@ -92,13 +127,18 @@ impl<'a> Topology<'a> {
             .iter()
             .map(|(component, declaration)| {
                 let mut conditions = conditions(declaration, |name| members.get(name).copied());
-                conditions.extend(led(declaration, &declarations));
+                conditions.extend(led(declaration, declarations));
                 let part = Part {
                     conditions,
-                    needs: needs(component, declaration.vital(), &declarations),
-                    optional: needs(component, declaration.needs.iter(), &declarations),
+                    needs: needs(component, declaration.vital(), declarations, can_fail_alone),
+                    optional: needs(
+                        component,
+                        declaration.needs.iter(),
+                        declarations,
+                        can_fail_alone,
+                    ),
                 };
-                (*component, part)
+                (component, part)
             })
             .collect();
         let mut needed_by: BTreeMap<&Name, Vec<&Name>> = BTreeMap::new();
@@ -254,8 +294,12 @@ fn conditions<'a>(
         members: survival.of.iter().filter_map(&mut member).collect(),
         at_least: survival.at_least,
         // One of one is both a majority and any single member. The group's quorum decides which of the two is meant.
-        majority: survival.at_least == survival.of.len() / 2 + 1
-            && (survival.of.len() > 1 || survival.of.iter().any(votes)),
+        growth: match survival.at_least == survival.of.len() / 2 + 1
+            && (survival.of.len() > 1 || survival.of.iter().any(votes))
+        {
+            true => Growth::Majority,
+            false => Growth::Fixed,
+        },
     });
     let implied = declaration
         .groups
@@ -268,7 +312,7 @@ fn conditions<'a>(
             )),
             members: group.members.iter().collect(),
             at_least: 1,
-            majority: false,
+            growth: Growth::Fixed,
         });
     declared
         .chain(implied)
@@ -277,12 +321,25 @@ fn conditions<'a>(
         .collect()
 }
 
+/// Raises the declared condition on a group to what its failover needs.
+fn tighten(conditions: &mut [Condition<'_>], promotion: &Promotion) {
+    let same = conditions.iter_mut().filter(|condition| {
+        let members = condition.members.iter();
+        members.map(|member| &member.name).eq(&promotion.of)
+    });
+    for condition in same {
+        condition.growth = Growth::AllBut(promotion.spare);
+        let at_least = condition.at_least_of(condition.members.len());
+        if at_least > condition.at_least {
+            condition.at_least = at_least;
+            condition.what = Cow::Owned(promotion.what.clone());
+        }
+    }
+}
+
 /// The members that must be alive so that a platform can lead clients to the roles that a component needs. Only roles
 /// without a balancer in front of them count.
-fn led<'a>(
-    declaration: &'a Declaration,
-    declarations: &BTreeMap<&'a Name, &'a Declaration>,
-) -> Vec<Condition<'a>> {
+fn led<'a>(declaration: &'a Declaration, declarations: &'a Declarations) -> Vec<Condition<'a>> {
     let mut roles: BTreeMap<&EndpointRef, Condition<'a>> = BTreeMap::new();
     for Need { endpoint, .. } in declaration.vital() {
         let provider = declarations.get(&endpoint.component);
@@ -296,9 +353,7 @@ fn led<'a>(
         else {
             continue;
         };
-        let in_front = |front: &Front| &front.endpoint == endpoint;
-        let mut others = declarations.values();
-        if others.any(|other| other.fronts.iter().any(in_front)) {
+        if !entrances(declarations, endpoint).is_empty() {
             continue;
         }
         let condition = Condition {
@@ -308,7 +363,7 @@ fn led<'a>(
             )),
             members: group.members.iter().collect(),
             at_least: 2,
-            majority: false,
+            growth: Growth::Fixed,
         };
         roles.insert(endpoint, condition);
     }
@@ -317,35 +372,35 @@ fn led<'a>(
 
 /// The components that each component needs directly, with the balancers in front of them.
 pub(crate) fn all_needs(declarations: &Declarations) -> BTreeMap<&Name, BTreeSet<&Name>> {
-    let by_name: BTreeMap<&Name, &Declaration> = declarations
-        .iter()
-        .map(|(name, own)| (name, &**own))
-        .collect();
-    let all = by_name.iter();
-    all.map(|(component, own)| (*component, needs(component, own.vital(), &by_name)))
-        .collect()
+    let all = declarations.iter();
+    all.map(|(component, own)| {
+        (
+            component,
+            needs(component, own.vital(), declarations, |_| true),
+        )
+    })
+    .collect()
 }
 
-/// The components behind the given needs of a component, and the balancers in front of endpoints that are reached by role.
+/// Where the hosts of a client have different proxies, one of those is lost only together with the clients that use it.
+fn can_fail_alone(way: &Way<'_>) -> bool {
+    way.entrances().len() == 1
+}
+
+/// The components behind the given needs of a component, and the proxies on those ways to them that count.
 fn needs<'a>(
     component: &'a Name,
     of: impl Iterator<Item = &'a Need>,
-    declarations: &BTreeMap<&'a Name, &'a Declaration>,
+    declarations: &'a Declarations,
+    counts: fn(&Way<'_>) -> bool,
 ) -> BTreeSet<&'a Name> {
     let mut needs = BTreeSet::new();
     for need in of {
-        let Some((provider, declaration)) = declarations.get_key_value(&need.endpoint.component)
-        else {
-            continue;
-        };
-        needs.insert(*provider);
-        let wanted = declaration.endpoint(&need.endpoint.endpoint);
-        if wanted.is_some_and(|endpoint| endpoint.reach == Reach::Role) {
-            let in_front = |front: &Front| front.endpoint == need.endpoint;
-            let mut all = declarations.iter();
-            let balancer = all.find(|(_, other)| other.fronts.iter().any(in_front));
-            needs.extend(balancer.map(|(name, _)| *name));
-        }
+        let provider = declarations.get_key_value(&need.endpoint.component);
+        needs.extend(provider.map(|(name, _)| name));
+        let client = declarations[component].group(&need.group);
+        let way = Way::of(declarations, client, &need.endpoint).filter(counts);
+        needs.extend(way.iter().flat_map(Way::entrances).map(|it| it.component));
     }
     needs.remove(component);
     needs

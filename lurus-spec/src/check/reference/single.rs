@@ -1,11 +1,8 @@
 //! Checks that a value with one host stands for one address.
 
-use std::collections::BTreeSet;
-
-use crate::check::endpoint_in;
-use crate::component::{Check, EndpointRef, Group, Part, Reach, Rule, View, name_of};
-use crate::model::HostRef;
+use crate::component::{Check, Component, EndpointRef, Part, Rule, View, Way, name_of};
 use crate::report::Report;
+use crate::words::listed;
 
 pub(in crate::check) const SINGLE: Rule = Rule {
     code: "L0419",
@@ -21,33 +18,30 @@ such as `nats.servers()`, and the login apart.",
 
 fn single(view: &View<'_>, report: &mut Report) {
     for (component, declaration) in &view.declared {
-        let values = component.values();
-        let parts = values.iter().flat_map(|value| value.parts());
-        let apart = parts.filter_map(|part| {
-            let (Part::Host(endpoint) | Part::Port(endpoint)) = part else {
-                return None;
-            };
-            Some(endpoint)
-        });
-        let apart: BTreeSet<&EndpointRef> = apart.collect();
         let needs = declaration.needs.iter();
-        for need in needs.filter(|need| apart.contains(&need.endpoint)) {
-            let Some((servers, reach)) = entry(view, &need.endpoint) else {
-                continue;
-            };
-            let own = declaration.group(&need.group).map(Group::hosts);
-            let (own, served) = (own.unwrap_or_default(), servers.hosts());
-            let without: Option<&HostRef> = own.difference(&served).next();
-            let (count, group) = (servers.members.len(), &servers.name);
-            let help = match (reach, without) {
-                _ if count < 2 => continue,
-                (Reach::Each, _) => {
-                    "pass all addresses, such as `.servers()`, and the login apart".to_owned()
+        for need in needs.filter(|need| takes_apart(*component, &need.endpoint)) {
+            let client = declaration.group(&need.group);
+            let way = Way::of(&view.by_component, client, &need.endpoint).filter(Way::is_list);
+            let (servers, help) = match way {
+                None | Some(Way::Beside(_)) => continue,
+                Some(Way::Each(entrance)) => (
+                    entrance.group,
+                    "pass all addresses, such as `.servers()`, and the login apart".to_owned(),
+                ),
+                Some(Way::Distant {
+                    entrance,
+                    unserved,
+                    nearest,
+                }) => {
+                    let hosts = listed(unserved.iter().map(|host| host.name()));
+                    (
+                        entrance.group,
+                        format!("run `{}` on {hosts} too", nearest.group.name),
+                    )
                 }
-                (Reach::Any | Reach::Role, Some(host)) => format!("run `{group}` on {host} too"),
-                (Reach::Any | Reach::Role, None) => continue,
             };
             let (name, store) = (name_of(*component), &need.endpoint.component);
+            let (count, group) = (servers.members.len(), &servers.name);
             let why = format!("it has to know all {count} members of `{group}`");
             report.push(
                 SINGLE
@@ -61,18 +55,8 @@ fn single(view: &View<'_>, report: &mut Report) {
     }
 }
 
-/// The group that clients of an endpoint connect to; `None` if it is outside the cluster, or if the platform routes them.
-pub(super) fn entry<'v>(view: &'v View<'_>, wanted: &EndpointRef) -> Option<(&'v Group, Reach)> {
-    let by_name = view.by_name();
-    let endpoint = endpoint_in(&by_name, wanted)?;
-    let all = || view.declarations();
-    let (group, reach) = match endpoint.reach {
-        Reach::Role => {
-            let mut fronts = all().flat_map(|own| &own.fronts);
-            let front = fronts.find(|front| &front.endpoint == wanted)?;
-            (&front.group, Reach::Any)
-        }
-        Reach::Each | Reach::Any => (endpoint.group()?.0, endpoint.reach),
-    };
-    Some((all().find_map(|own| own.group(group))?, reach))
+/// Whether a value of the client has only the host or only the port of an endpoint.
+pub(super) fn takes_apart(client: &dyn Component, wanted: &EndpointRef) -> bool {
+    let mut parts = client.values().into_iter().flat_map(|value| value.parts());
+    parts.any(|part| matches!(part, Part::Host(of) | Part::Port(of) if of == wanted))
 }

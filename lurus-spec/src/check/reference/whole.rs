@@ -1,8 +1,7 @@
 //! Checks that the parts in a component's values make whole addresses.
 
-use crate::check::reference::single::entry;
 use crate::component::{
-    Check, Declaration, EndpointRef, Need, Part, Reach, Rule, Value, View, name_of,
+    Check, Component, Declaration, EndpointRef, Need, Part, Rule, Value, View, Way, name_of,
 };
 use crate::literal::Name;
 use crate::report::{Diagnostic, Report};
@@ -83,7 +82,32 @@ fn addresses(part: &Part) -> Option<&EndpointRef> {
     Some(endpoint)
 }
 
-/// Two adjacent parts that treat a list as one URL. Schemes of stores allow several hosts; HTTP does not.
+/// Whether a value of the client treats the addresses of an endpoint as one URL.
+pub(super) fn joins_text(client: &dyn Component, wanted: &EndpointRef) -> bool {
+    let values = client.values().into_iter();
+    let mut pairs = values.flat_map(|value| value.parts().windows(2));
+    pairs.any(|pair| joined(pair).is_some_and(|(endpoint, _)| endpoint == wanted))
+}
+
+/// The endpoint that two adjacent parts treat as one URL, and whether they add a path. Schemes of stores allow several hosts;
+/// HTTP does not.
+fn joined(pair: &[Part]) -> Option<(&EndpointRef, bool)> {
+    match pair {
+        [Part::Urls { endpoint, scheme }, Part::Text(text)]
+            if text.starts_with(['/', '?', ':']) =>
+        {
+            let is_path = *scheme == "http" && text.starts_with('/') && text.len() > 1;
+            Some((endpoint, is_path))
+        }
+        [Part::Text(text), Part::Addresses(endpoint)]
+            if text.ends_with("http://") || text.ends_with("https://") =>
+        {
+            Some((endpoint, false))
+        }
+        _ => None,
+    }
+}
+
 fn joined_list(
     view: &View<'_>,
     name: &Name,
@@ -91,40 +115,20 @@ fn joined_list(
     need: &Need,
     pair: &[Part],
 ) -> Option<Diagnostic> {
-    let (endpoint, is_path) = match pair {
-        [Part::Urls { endpoint, scheme }, Part::Text(text)]
-            if text.starts_with(['/', '?', ':']) =>
-        {
-            (
-                endpoint,
-                *scheme == "http" && text.starts_with('/') && text.len() > 1,
-            )
-        }
-        [Part::Text(text), Part::Addresses(endpoint)]
-            if text.ends_with("http://") || text.ends_with("https://") =>
-        {
-            (endpoint, false)
-        }
-        _ => return None,
-    };
-    let (servers, reach) = entry(view, endpoint).filter(|_| *endpoint == need.endpoint)?;
-    let is_beside = declaration
-        .group(&need.group)?
-        .hosts()
-        .is_subset(&servers.hosts());
-    let (count, other) = (servers.members.len(), &endpoint.component);
-    if count < 2 || (is_beside && reach != Reach::Each) {
-        return None;
-    }
+    let (endpoint, is_path) = joined(pair).filter(|(endpoint, _)| **endpoint == need.endpoint)?;
+    let client = declaration.group(&need.group);
+    let way = Way::of(&view.by_component, client, endpoint).filter(Way::is_list)?;
+    let knows_all = matches!(way, Way::Each(_));
+    let (count, other) = (way.entrances()[0].group.members.len(), &endpoint.component);
     let title = format!("`{name}` joins text to a list of {count} addresses of `{other}`");
-    let finding = match is_path && reach != Reach::Each {
+    let finding = match is_path && !knows_all {
         true => WHOLE.error(title),
         false => WHOLE.warning(title),
     };
     let (variable, port) = (other.as_str().replace('-', "_"), &endpoint.endpoint);
-    let help = match reach {
-        Reach::Each => "pass the list alone, and the rest in another variable".to_owned(),
-        Reach::Any | Reach::Role => format!(
+    let help = match knows_all {
+        true => "pass the list alone, and the rest in another variable".to_owned(),
+        false => format!(
             "run `{other}` on each host of `{name}`; or add `.balances(&{variable}, \"{port}\", 8001)` to an `HaProxy` on those hosts, and use `haproxy.url(\"http\", \"{port}\")`"
         ),
     };

@@ -1,7 +1,7 @@
 //! The failures that components survive, and what can be restored.
 
 use super::Deployed;
-use crate::check::loss::survival_table;
+use crate::check::loss::{client_conditions, reached_by_lists, survival_table};
 use crate::component::Checked;
 use crate::guarantees::{CLUSTER, Fact, Kind, Verb, Writer};
 use crate::model::Recovery;
@@ -18,6 +18,14 @@ pub(super) fn survival(checked: &Checked<'_>, all: &[Deployed<'_>], facts: &mut 
     if cluster.allows_one_member() {
         Writer::new(facts, CLUSTER, Kind::Survival).allows("stores without failover");
     }
+    for it in client_conditions(&checked.site, &checked.declarations) {
+        if all.iter().any(|one| one.name == it.client) {
+            let text = format!("the claimed time depends on its client of {}", it.server);
+            let remark = format!("it has to set {}", it.setting);
+            Writer::new(facts, it.client, Kind::Survival).add(Verb::Notes, &text, &remark);
+        }
+    }
+    let by_lists = reached_by_lists(&checked.site, &checked.declarations);
     for row in survival_table(checked) {
         let Some(deployed) = all.iter().find(|one| *one.name == row.component) else {
             continue;
@@ -33,9 +41,13 @@ pub(super) fn survival(checked: &Checked<'_>, all: &[Deployed<'_>], facts: &mut 
         if let Some(time) = cluster.failover_time(&row.component)
             && let Some(pause) = pause_of(deployed.component, &checked.site)
         {
-            let remark = pause
-                .client_setting
-                .map(|setting| format!("if clients set {setting}"));
+            let for_lists = by_lists.contains(&row.component);
+            let for_lists =
+                for_lists.then(|| "if clients with a list of addresses set timeouts".to_owned());
+            let remark = pause.client_setting;
+            let remark = remark
+                .map(|setting| format!("if clients set {setting}"))
+                .or(for_lists);
             if remark.is_none() {
                 own.ensures("failover for clients with default settings");
             }

@@ -261,7 +261,12 @@ fn described(edit: &str) -> Cluster {
         "database" => pg.database("more"),
         _ => pg,
     });
-    cluster.add(HaProxy::new("haproxy").on(NODES).postgres(&pg));
+    let hosts = &SIX[..cluster.inventory.hosts().len()];
+    cluster.add(
+        HaProxy::new("haproxy")
+            .on(hosts.iter().copied())
+            .postgres(&pg),
+    );
     let cache = Redis::new("cache").on([NODES[0]]);
     let cache = cluster.add(match edit {
         "eviction" => cache.policy(Eviction::AllKeysLru),

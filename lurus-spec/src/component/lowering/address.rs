@@ -5,10 +5,13 @@ use std::fmt;
 use serde::ser::SerializeStruct as _;
 use serde::{Serialize, Serializer};
 
-use crate::component::{Declarations, Endpoint, EndpointRef, Login, Lowering, Reach, Served};
+use crate::component::{
+    Declarations, Endpoint, EndpointRef, Entrance, Login, Lowering, Reach, Served, Way, entrances,
+};
 use crate::literal::{HostName, Ip, Name, Port, SecretName};
 use crate::model::Meta;
-use crate::plan::{Ask, Member, PlatformService, PortName, Remote, Role, Symbol, missing, sorted};
+use crate::model::statements::StandIns;
+use crate::plan::{Ask, Member, PlatformService, PortName, Remote, Role, Symbol, sorted};
 
 /// The address of a member, as its peers and clients use it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,7 +29,7 @@ pub struct Peer {
 pub enum Reached<'a> {
     /// The member on the consumer's own host.
     Beside {
-        /// The group.
+        /// The group. On a host where it has no member, [`Symbol::Beside`] is another group that leads to the same endpoint.
         group: &'a Name,
         /// The port.
         port: &'a PortName,
@@ -98,7 +101,7 @@ impl<'a> Lowering<'a> {
         match resolve(self.declarations, endpoint) {
             None => Vec::new(),
             Some(Entry::Outside(remote)) => vec![remote.to_string()],
-            Some(Entry::Group { group, port, .. }) => {
+            Some(Entry::Group { group, port }) => {
                 let members = self.members(group).iter();
                 members
                     .map(|member| Symbol::Lasting(member.name.clone(), port.clone()).token())
@@ -196,7 +199,7 @@ impl<'a> Lowering<'a> {
     /// `None` if the endpoint is outside the cluster, or if the platform routes clients to the holder of a role.
     pub fn entry(&self, endpoint: &EndpointRef) -> Option<(&'a Name, &'a PortName)> {
         match resolve(self.declarations, endpoint)? {
-            Entry::Group { group, port, .. } => Some((group, port)),
+            Entry::Group { group, port } => Some((group, port)),
             Entry::Role { .. } | Entry::Outside(_) => None,
         }
     }
@@ -237,24 +240,65 @@ impl<'a> Lowering<'a> {
     }
 
     /// The destination when `consumer` uses an endpoint. Clients that know every member get all of them. Otherwise
-    /// clients use the member on their own host, if each of the consumer's hosts has one, and any member if not.
+    /// clients use the member, proxy or agent on their own host, if each of the consumer's hosts has one, and any member if not.
     pub fn reached(&self, consumer: &Name, endpoint: &EndpointRef) -> Option<Reached<'a>> {
-        let entry = resolve_for(self.declarations, endpoint, self.is_plain(consumer))?;
-        let (group, port, reach) = match entry {
-            Entry::Group { group, port, reach } => (group, port, reach),
+        match resolve(self.declarations, endpoint)? {
+            Entry::Group { .. } => {}
             Entry::Role { group, role } => {
                 let (address, port) = self.led(group, &role);
                 return Some(Reached::Role { address, port });
             }
             Entry::Outside(remote) => return Some(Reached::Outside(remote)),
-        };
-        let hosts = |name: &Name| self.members(name).iter().map(|member| &member.host);
-        Some(match reach {
-            Reach::Any | Reach::Role if missing(hosts(consumer), hosts(group)).is_empty() => {
-                Reached::Beside { group, port }
-            }
-            Reach::Any | Reach::Role | Reach::Each => Reached::Members(self.peers(group, port)),
+        }
+        let way = self.way(consumer, endpoint)?;
+        let entrance = &way.entrances()[0];
+        let group = &entrance.group.name;
+        let port = port_for(
+            self.declarations,
+            endpoint,
+            entrance,
+            self.is_plain(consumer),
+        );
+        Some(match way {
+            Way::Beside(_) => Reached::Beside { group, port },
+            Way::Distant { .. } | Way::Each(_) => Reached::Members(self.peers(group, port)),
         })
+    }
+
+    /// The groups to which the members of `consumer` connect for an endpoint.
+    pub(crate) fn way(&self, consumer: &Name, endpoint: &EndpointRef) -> Option<Way<'a>> {
+        let client = self
+            .declarations
+            .values()
+            .find_map(|own| own.group(consumer));
+        Way::of(self.declarations, client, endpoint)
+    }
+
+    /// The groups that targets need for [`Symbol::Beside`], where the hosts of a client have different ones.
+    pub(crate) fn stand_ins(&self) -> StandIns {
+        let mut stand_ins = StandIns::new();
+        for declaration in self.declarations.values() {
+            for need in &declaration.needs {
+                let (client, endpoint) = (declaration.group(&need.group), &need.endpoint);
+                let way = Way::of(self.declarations, client, endpoint);
+                let Some([named, _, ..]) = way.as_ref().map(Way::entrances) else {
+                    continue;
+                };
+                let all = entrances(self.declarations, endpoint).into_iter();
+                let others = all.filter(|other| other.can_stand_in_for(named));
+                let port = port_for(
+                    self.declarations,
+                    endpoint,
+                    named,
+                    self.is_plain(&need.group),
+                );
+                stand_ins.insert(
+                    (named.group.name.clone(), port.to_string()),
+                    others.map(|other| other.group.name.clone()).collect(),
+                );
+            }
+        }
+        stand_ins
     }
 
     /// [`Lowering::reached`] as `address:port`.
@@ -299,66 +343,47 @@ impl<'a> Lowering<'a> {
 #[derive(Clone, Debug)]
 pub(crate) enum Entry<'a> {
     /// A port of a group.
-    Group {
-        group: &'a Name,
-        port: &'a PortName,
-        reach: Reach,
-    },
+    Group { group: &'a Name, port: &'a PortName },
     /// The member that currently holds a role of a group; the platform routes clients to it.
     Role { group: &'a Name, role: Role },
     /// An address outside the cluster.
     Outside(&'a Remote),
 }
 
-/// Finds the entry point for clients of an endpoint: the endpoint's own group, or the component in front of it. If a
+/// Finds the first entry point for clients of an endpoint: the endpoint's own group, or the component in front of it. If a
 /// role has no component in front, it is the platform, provided that it can find the holder of the role.
 pub(crate) fn resolve<'a>(
     declarations: &'a Declarations,
     endpoint: &EndpointRef,
 ) -> Option<Entry<'a>> {
+    if let Some(first) = entrances(declarations, endpoint).first() {
+        let (group, port) = (&first.group.name, first.port);
+        return Some(Entry::Group { group, port });
+    }
     let found = declarations
         .get(&endpoint.component)?
         .endpoint(&endpoint.endpoint)?;
-    match (&found.served, found.reach) {
-        (Served::Outside(remote), _) => Some(Entry::Outside(remote)),
-        (Served::ByGroup { group, port }, reach @ (Reach::Each | Reach::Any)) => {
-            Some(Entry::Group { group, port, reach })
-        }
-        (Served::ByGroup { group, port }, Reach::Role) => {
-            let fronted = declarations
-                .values()
-                .flat_map(|declaration| &declaration.fronts)
-                .find(|front| &front.endpoint == endpoint)
-                .map(|front| Entry::Group {
-                    group: &front.group,
-                    port: &front.port,
-                    reach: Reach::Any,
-                });
-            let led = || {
-                let role = Role {
-                    name: found.name.clone(),
-                    port: port.clone(),
-                    held: found.held.clone()?,
-                };
-                Some(Entry::Role { group, role })
+    match &found.served {
+        Served::Outside(remote) => Some(Entry::Outside(remote)),
+        Served::ByGroup { group, port } => {
+            let role = Role {
+                name: found.name.clone(),
+                port: port.clone(),
+                held: found.held.clone().filter(|_| found.reach == Reach::Role)?,
             };
-            fronted.or_else(led)
+            Some(Entry::Role { group, role })
         }
     }
 }
 
-/// [`resolve`] for a client that may be unable to speak TLS.
-pub(crate) fn resolve_for<'a>(
+/// The port of an entrance for a client that may be unable to speak TLS.
+pub(super) fn port_for<'a>(
     declarations: &'a Declarations,
     endpoint: &EndpointRef,
+    entrance: &Entrance<'a>,
     is_plain: bool,
-) -> Option<Entry<'a>> {
-    let mut entry = resolve(declarations, endpoint)?;
-    let found = declarations[&endpoint.component].endpoint(&endpoint.endpoint)?;
-    if let (true, Entry::Group { port, .. }, Some(plain)) =
-        (is_plain, &mut entry, &found.plain_port)
-    {
-        *port = plain;
-    }
-    Some(entry)
+) -> &'a PortName {
+    let found = declarations[&endpoint.component].endpoint(&endpoint.endpoint);
+    let plain = found.and_then(|found| found.plain_port.as_ref());
+    plain.filter(|_| is_plain).unwrap_or(entrance.port)
 }

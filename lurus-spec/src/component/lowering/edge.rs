@@ -55,7 +55,7 @@ impl Lowering<'_> {
         let routes = stepped(ways, absent).into_iter().map(|way| Route {
             to: match way.to {
                 Some(endpoint) => match resolve(self.declarations, endpoint) {
-                    Some(Entry::Group { group, port, .. }) => Destination::Group {
+                    Some(Entry::Group { group, port }) => Destination::Group {
                         group: group.clone(),
                         port: port.clone(),
                     },

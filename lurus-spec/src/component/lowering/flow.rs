@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::{Entry, resolve, resolve_for};
+use super::address::port_for;
+use super::{Entry, resolve};
 use crate::component::observe::Observed;
-use crate::component::{Call, Declarations, Group, Lowering, Speaks};
+use crate::component::{Call, Declarations, Group, Lowering, Speaks, Way, entrances};
 use crate::literal::{Cidr, Name};
 use crate::model::HostRef;
 use crate::plan::{Egress, EgressNetwork, Flow, Outside, PortName, sorted};
@@ -112,10 +113,11 @@ pub(crate) fn flows_of(declarations: &Declarations) -> Vec<Flow> {
             .iter()
             .filter(|need| by_a_host(&need.group))
         {
-            if let Some(Entry::Group { group, port, .. }) =
-                resolve_for(declarations, &need.endpoint, true)
+            if let Some(entrance) = entrances(declarations, &need.endpoint).first()
+                && let group = &entrance.group.name
                 && declaration.floating.iter().any(|own| own.group == *group)
             {
+                let port = port_for(declarations, &need.endpoint, entrance, true);
                 flows.extend([Flow::new(group, group, port)]);
             }
         }
@@ -123,15 +125,17 @@ pub(crate) fn flows_of(declarations: &Declarations) -> Vec<Flow> {
         let needs = declaration.needs.iter();
         for need in needs.filter(|need| !by_a_host(&need.group)) {
             let is_plain = declaration.speaks == Speaks::Plain;
-            match resolve_for(declarations, &need.endpoint, is_plain) {
-                Some(Entry::Group { group, port, .. }) => {
-                    flows.insert(Flow::new(&need.group, group, port));
-                }
-                // The platform routes the client to a member, and the client connects to that member.
-                Some(Entry::Role { group, role }) => {
-                    flows.insert(Flow::new(&need.group, group, &role.port));
-                }
-                Some(Entry::Outside(_)) | None => {}
+            let way = Way::of(declarations, declaration.group(&need.group), &need.endpoint);
+            // The first entrance stays open in any case. Load balancers use it, and so do clients that have not restarted yet
+            // when a rollout gives their hosts a proxy of their own.
+            let all = entrances(declarations, &need.endpoint);
+            for entrance in way.iter().flat_map(Way::entrances).chain(all.first()) {
+                let port = port_for(declarations, &need.endpoint, entrance, is_plain);
+                flows.insert(Flow::new(&need.group, &entrance.group.name, port));
+            }
+            // The platform routes the client to a member, and the client connects to that member.
+            if let Some(Entry::Role { group, role }) = resolve(declarations, &need.endpoint) {
+                flows.insert(Flow::new(&need.group, group, &role.port));
             }
         }
     }
@@ -191,7 +195,7 @@ fn observed<'a>(declarations: &'a Declarations, sees: &Observed) -> Vec<(&'a Nam
             .filter_map(|group| Some((&group.name, &group.ready.as_ref()?.port)))
             .collect(),
         Observed::Endpoint(endpoint) => match resolve(declarations, endpoint) {
-            Some(Entry::Group { group, port, .. }) => vec![(group, port)],
+            Some(Entry::Group { group, port }) => vec![(group, port)],
             Some(Entry::Role { .. } | Entry::Outside(_)) | None => Vec::new(),
         },
     }

@@ -42,8 +42,8 @@ impl Lowering<'_> {
         if !self.transport(consumer, endpoint).is_of_cluster() {
             return None;
         }
-        let (group, _) = self.entry(endpoint)?;
-        let members = self.members(group);
+        let way = self.way(consumer, endpoint)?;
+        let members = self.members(&way.entrances()[0].group.name);
         let name = |member: &Member| {
             let host = member.host.as_str();
             self.platform.host_name(host, &member.network)

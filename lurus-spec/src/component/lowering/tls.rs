@@ -7,7 +7,7 @@ use crate::plan::{Cost, Serves, Tls, sorted};
 impl Lowering<'_> {
     /// How the members of a group protect their traffic to an endpoint.
     pub fn transport(&self, consumer: &Name, endpoint: &EndpointRef) -> Transport {
-        let passed = self.endpoint(endpoint).and_then(passes_on);
+        let passed = self.endpoint(endpoint).and_then(Endpoint::passes_on);
         match self.endpoint(passed.unwrap_or(endpoint)) {
             Some(found) if !(found.transport.is_of_cluster() && self.is_plain(consumer)) => {
                 found.transport.clone()
@@ -45,7 +45,7 @@ impl Lowering<'_> {
             .declarations
             .values()
             .flat_map(|other| &other.endpoints);
-        let balanced = balanced.filter_map(|own| Some((own.group()?.0, passes_on(own)?)));
+        let balanced = balanced.filter_map(|own| Some((own.group()?.0, own.passes_on()?)));
         let fronts = fronts.chain(balanced).filter(|(_, endpoint)| {
             let served = self.endpoint(endpoint).and_then(Endpoint::group);
             served.is_some_and(|(served, _)| served == group)
@@ -78,10 +78,4 @@ impl Lowering<'_> {
         let mut plain = self.declarations.values();
         plain.any(|own| own.speaks == Speaks::Plain && own.group(group).is_some())
     }
-}
-
-/// The endpoint to which this one passes connections without reading them.
-fn passes_on(endpoint: &Endpoint) -> Option<&EndpointRef> {
-    let behind = endpoint.behind.as_ref();
-    behind.filter(|_| endpoint.protocol == "tcp")
 }

@@ -99,7 +99,7 @@ fn api(state: Encryption) -> &'static str {
 
 #[lurus_macros::manual]
 impl ConsulRef {
-    /// The HTTP API of an agent: the one on the client's own host, or any other if that host has none.
+    /// The HTTP API of an agent: the server or client agent on the client's own host. Each of its hosts needs one (`L0418`).
     pub fn http(&self) -> EndpointRef {
         EndpointRef::new(self, HTTP)
     }
@@ -238,6 +238,11 @@ impl Component for Consul {
                 ..Group::new(agents.clone(), self.agent_members(site, of_all))
             });
             endpoints.push(gossip("agents-gossip", &agents));
+            let api = Endpoint::new("agents-http", "http", agents.clone(), HTTP, Reach::Any);
+            endpoints.push(Endpoint {
+                behind: Some(self.reference().http()),
+                ..api.with_tls_port(state, HTTPS)
+            });
             let need = |group: &Name, endpoint| Need {
                 group: group.clone(),
                 endpoint: EndpointRef::new(&self.reference(), endpoint),
@@ -274,6 +279,11 @@ impl Component for Consul {
                 ),
             )],
             survival: vec![survival],
+            remedies: [(
+                HTTP.to_owned(),
+                format!("add those hosts to the `.agents([…])` of `{name}`"),
+            )]
+            .into(),
             ..Declaration::default()
         }
     }

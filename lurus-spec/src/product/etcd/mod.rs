@@ -89,7 +89,10 @@ impl Etcd {
                 "the members elect a leader (2 × election_timeout)",
             )],
             remedy: Some("write a shorter `.election_timeout(…)`".to_owned()),
-            client_setting: Some("a request timeout, as Patroni does"),
+            client_setting: Some(Words::new(
+                "a request timeout, as Patroni does",
+                "请求超时（Patroni 已设置）",
+            )),
             ..Pause::default()
         }
     }

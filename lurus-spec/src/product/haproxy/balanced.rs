@@ -3,12 +3,13 @@
 //! In: the endpoint and port that an author named. Out: a value to print in the runbook and in `diff`, and the data for the
 //! configuration file.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::Serialize;
 
-use crate::component::{EndpointRef, Lowering};
-use crate::literal::Port;
+use crate::component::{EndpointRef, Lowering, Pause, Site, name_of};
+use crate::literal::{Duration, Port};
 use crate::plan::Symbol;
 use crate::product::haproxy::HaProxy;
 use crate::product::haproxy::lower::Server;
@@ -36,6 +37,36 @@ impl Balanced {
     /// Its name in the configuration file. It is unique, because neither part can contain a dot.
     pub(super) fn proxy(&self) -> String {
         format!("{}.{}", self.endpoint.component, self.name)
+    }
+}
+
+impl HaProxy {
+    /// How long clients of a balanced endpoint wait at a silent member; `None` if there is no other member to go to. The sums of
+    /// stores count HAProxy's checks themselves.
+    pub(in crate::product) fn pause(&self, site: &Site<'_>) -> Option<Pause> {
+        let components = site.described.components.iter();
+        let balanced = components.filter(|component| {
+            let (name, mut all) = (name_of(component.as_ref()), self.balanced.iter());
+            component.meta().hosts().len() > 1
+                && all.any(|set| set.value.endpoint.component == *name)
+        });
+        let hosts = balanced.flat_map(|component| component.meta().hosts());
+        let hosts: BTreeSet<_> = hosts.copied().collect();
+        (!hosts.is_empty()).then(|| Pause {
+            // As in `default-server` of `haproxy.cfg.hbs`.
+            steps: vec![
+                (
+                    Duration::secs(3),
+                    "the next check of a balanced member begins",
+                ),
+                (
+                    Duration::secs(11),
+                    "three checks time out, and HAProxy closes its connections",
+                ),
+            ],
+            after_losing: Some(hosts),
+            ..Pause::default()
+        })
     }
 }
 

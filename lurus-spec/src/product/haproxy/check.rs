@@ -1,17 +1,16 @@
 //! Rules for HAProxy.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use crate::component::{Check, EndpointRef, Reach, Rule, View};
+use crate::component::{Check, Reach, Rule, View};
 use crate::literal::Name;
-use crate::model::{ComponentRef as _, Described as _};
+use crate::model::ComponentRef as _;
 use crate::product::haproxy::{HaProxy, READ, STATS, WRITE};
 use crate::product::postgres::{Limits, PRIMARY, Scheme, servers};
 use crate::report::Report;
-use crate::words::listed;
 
 /// The rules of this product, by code.
-pub const RULES: &[Rule] = &[NOTHING_BEHIND, MANAGED, BALANCED, BESIDE, BUDGET];
+pub const RULES: &[Rule] = &[NOTHING_BEHIND, MANAGED, BALANCED, BUDGET];
 
 const NOTHING_BEHIND: Rule = Rule {
     code: "L0409",
@@ -53,18 +52,6 @@ the same name need two HAProxy components.
 Use `.postgres(&pg)` for databases. Give clients of the others the addresses that the component itself offers.",
     source: "PostgreSQL, hot standby: a standby refuses writes; Redis Cluster specification, MOVED redirection",
     check: Check::Described(balanced),
-};
-
-const BESIDE: Rule = Rule {
-    code: "L0418",
-    ensures: "Ensure every client of an endpoint that HAProxy balances has an HAProxy instance on its own host.",
-    explain: r#"`brokers.url("amqp", "amqp")` is a single address because the client uses the HAProxy instance on its own host. A client
-without one would get the addresses of all instances, joined by commas. Many clients read that as one invalid host name, and
-cannot connect.
-
-Put HAProxy on every host that runs a client of it."#,
-    source: "RFC 3986, section 3.2: a URL has one host",
-    check: Check::Described(beside),
 };
 
 const BUDGET: Rule = Rule {
@@ -190,51 +177,6 @@ fn balanced(view: &View<'_>, report: &mut Report) {
                     ))
                     .primary(set.origin.clone(), why)
                     .help(help),
-            );
-        }
-    }
-}
-
-fn beside(view: &View<'_>, report: &mut Report) {
-    let mut balancers: BTreeMap<EndpointRef, &HaProxy> = BTreeMap::new();
-    for (haproxy, _) in view.all::<HaProxy>() {
-        let own = haproxy.reference();
-        let balanced = haproxy.balanced.iter().map(|set| own.port(set.value.name));
-        let redis = haproxy.redis.iter().map(|set| set.value.client());
-        let nats = haproxy.nats.iter().map(|set| set.value.nats.servers());
-        let endpoints = balanced.chain(redis).chain(nats);
-        balancers.extend(endpoints.map(|endpoint| (endpoint, haproxy)));
-    }
-    for declaration in view.by_name().into_values() {
-        for need in &declaration.needs {
-            let Some(haproxy) = balancers.get(&need.endpoint) else {
-                continue;
-            };
-            let group = declaration.group(&need.group);
-            let hosts = group.map(|group| group.hosts()).unwrap_or_default();
-            let meta = &haproxy.meta;
-            let without = hosts.iter().filter(|host| !meta.hosts().contains(host));
-            let without: Vec<&str> = without.map(|host| host.name()).collect();
-            if without.is_empty() {
-                continue;
-            }
-            let name = &meta.name.value;
-            report.push(
-                BESIDE
-                    .error(format!(
-                        "`{}` needs an instance of `{name}` on {}",
-                        need.group,
-                        listed(&without)
-                    ))
-                    .primary(
-                        need.origin.clone(),
-                        "would get several addresses instead of one",
-                    )
-                    .secondary(
-                        meta.blame(meta.on.as_ref()),
-                        format!("`{name}` runs only here"),
-                    )
-                    .help(format!("put `{name}` on {} too", listed(&without))),
             );
         }
     }

@@ -200,7 +200,7 @@ impl Nats {
             let variable = name.as_str().replace('-', "_");
             return Pause {
                 steps: vec![(Duration::secs(9), "streams elect their leaders")],
-                client_setting: Some("a short ping interval"),
+                client_setting: Some(Words::new("a short ping interval", "较短的 ping 间隔")),
                 proxy_advice: Some(format!(
                     "write `.nats(&{variable}, 4223)` on an `HaProxy` that runs on the clients' hosts"
                 )),

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::component::{EndpointRef, Lowering, Reached};
+use crate::component::{EndpointRef, Lowering, Way};
 use crate::literal::{Duration, Name};
 use crate::plan::{Comparison, Draining, PortName, Symbol, Text};
 use crate::product::balancer::{ASKED_EVERY, destinations, local_readiness};
@@ -148,11 +148,10 @@ fn called_on_own_host<'a>(group: &'a Name, lowering: &Lowering<'a>) -> BTreeSet<
         for need in needs.filter(|need| &need.group == caller) {
             let endpoint = lowering.endpoint(&need.endpoint);
             if endpoint.is_some_and(|endpoint| ["http", "postgresql"].contains(&endpoint.protocol))
-                && let Some(Reached::Beside { group, .. }) =
-                    lowering.reached(caller, &need.endpoint)
-                && found.insert(group)
+                && let Some(Way::Beside(entrances)) = lowering.way(caller, &need.endpoint)
             {
-                callers.push(group);
+                let groups = entrances.iter().map(|entrance| &entrance.group.name);
+                callers.extend(groups.filter(|group| found.insert(*group)));
             }
         }
     }

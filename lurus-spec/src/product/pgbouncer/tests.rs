@@ -77,13 +77,13 @@ fn derived_pools_fit_wherever_they_are_placed() {
             pooler,
         ))
     };
-    let none = Vec::<String>::new();
+    // The balancer is on the first three hosts. Elsewhere, only its absence is reported.
+    let fits = |hosts, databases| on(hosts, databases).iter().all(|it| it == "warning L0418");
     for databases in 1..=2 {
         for hosts in 1..=6 {
-            assert_eq!(on(&SIX[..hosts], databases), none, "{databases} on {hosts}");
+            assert!(fits(&SIX[..hosts], databases), "{databases} on {hosts}");
         }
-        // Beside no balancer at all.
-        assert_eq!(on(&SIX[3..], databases), none, "{databases} elsewhere");
+        assert!(fits(&SIX[3..], databases), "{databases} elsewhere");
     }
 }
 

@@ -508,7 +508,7 @@ impl ServiceRef {
     }
 
     /// `http://address:port` of the instance on the reader's own host, if each of the reader's hosts has one. Otherwise
-    /// the URLs of all instances, joined by commas.
+    /// the URLs of all instances, joined by commas, which `check` reports (`L0418`).
     pub fn url(&self) -> Value {
         Value::new([Part::Urls {
             scheme: "http",

@@ -470,7 +470,7 @@ fn stubborn(change: impl FnOnce(Service) -> Service) -> Cluster {
     let mut cluster = cluster();
     let api = Service::new("api", APP).on([NODES[0], NODES[1]]);
     let api = cluster.add(change(api.replicas(2).port("http", 18000)));
-    cluster.add(web().env("API", api.url()));
+    cluster.add(web().on([NODES[0], NODES[1]]).env("API", api.url()));
     cluster
 }
 

@@ -140,7 +140,7 @@ fn with_names(
 }
 
 pub(super) fn fill(index: &Index<'_>, member: &Member, symbol: &Symbol) -> String {
-    let beside = |workload: &Name| index.here(workload, &member.host);
+    let beside = |workload: &Name, port: &str| index.here(workload, port, &member.host);
     let is_inside = || {
         let own = index.member(&member.name);
         own.is_some_and(|(workload, _)| inside::is_inside(workload))
@@ -160,13 +160,13 @@ pub(super) fn fill(index: &Index<'_>, member: &Member, symbol: &Symbol) -> Strin
         Symbol::OwnPort(name) => port(member, name),
         Symbol::FirstElse(first, others) => if member.index == 1 { first } else { others }.clone(),
         Symbol::Beside(workload, name) => {
-            let beside = beside(workload);
+            let beside = beside(workload, name);
             format!("{}:{}", beside.address, port(beside, name))
         }
-        Symbol::BesideAddress(workload, _) => beside(workload).address.to_string(),
-        Symbol::BesidePort(workload, name) => port(beside(workload), name),
+        Symbol::BesideAddress(workload, name) => beside(workload, name).address.to_string(),
+        Symbol::BesidePort(workload, name) => port(beside(workload, name), name),
         Symbol::EachBeside(workload, name) => index
-            .each_beside(workload, &member.host)
+            .serving(workload, name, &member.host)
             .iter()
             .map(|beside| format!("{}:{}", beside.address, port(beside, name)))
             .collect::<Vec<_>>()

@@ -99,10 +99,10 @@ impl<'a> Filler<'a> {
                 if member.index == 1 { first } else { others }.clone()
             }
             Symbol::Beside(other, name) => {
-                let address = self.beside(workload, member, other);
+                let address = self.beside(workload, member, other, name);
                 format!("{address}:{}", self.port_of(other, name))
             }
-            Symbol::BesideAddress(other, _) => self.beside(workload, member, other),
+            Symbol::BesideAddress(other, name) => self.beside(workload, member, other, name),
             Symbol::BesidePort(other, name) => self.port_of(other, name),
             Symbol::EachBeside(other, name) => {
                 let service = of_service(cluster, &any(other));
@@ -265,12 +265,12 @@ impl<'a> Filler<'a> {
 
     /// The address of another workload's member on the same host. If both belong to one component, it is exactly that member.
     /// Otherwise any member of the other component will do.
-    fn beside(&self, workload: &Workload, member: &Member, other: &Name) -> String {
+    fn beside(&self, workload: &Workload, member: &Member, other: &Name, port: &str) -> String {
         let cluster = self.plan.identity();
         if !self.is_of_same_component(workload, other) {
             return of_service(cluster, &any(other));
         }
-        of_member(cluster, other, self.index.here(other, &member.host))
+        of_member(cluster, other, self.index.here(other, port, &member.host))
     }
 
     pub(super) fn is_of_same_component(&self, workload: &Workload, other: &Name) -> bool {

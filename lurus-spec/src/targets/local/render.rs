@@ -198,7 +198,7 @@ impl<'a> Engine<'a> {
     }
 
     pub(super) fn fill(&self, member: &Member, symbol: &Symbol) -> String {
-        let beside = |workload: &Name| self.index.here(workload, &member.host);
+        let beside = |workload: &Name, port: &str| self.index.here(workload, port, &member.host);
         match symbol {
             Symbol::OwnName => member.name.to_string(),
             Symbol::OwnAddress => of_member(self.plan.identity(), member),
@@ -217,11 +217,11 @@ impl<'a> Engine<'a> {
                 if member.index == 1 { first } else { others }.clone()
             }
             Symbol::Beside(workload, name) => {
-                let beside = beside(workload);
+                let beside = beside(workload, name);
                 format!("{}:{}", beside.name, port(beside, name))
             }
-            Symbol::BesideAddress(workload, _) => beside(workload).name.to_string(),
-            Symbol::BesidePort(workload, name) => port(beside(workload), name),
+            Symbol::BesideAddress(workload, name) => beside(workload, name).name.to_string(),
+            Symbol::BesidePort(workload, name) => port(beside(workload, name), name),
             Symbol::Outside(other, name) => {
                 let (_, other) = self.index.named(other);
                 let fixed = self.addresses.fixed.get(&other.name);
@@ -244,7 +244,7 @@ impl<'a> Engine<'a> {
             }
             Symbol::EachBeside(workload, name) => self
                 .index
-                .each_beside(workload, &member.host)
+                .serving(workload, name, &member.host)
                 .iter()
                 .map(|beside| format!("{}:{}", beside.name, port(beside, name)))
                 .collect::<Vec<_>>()

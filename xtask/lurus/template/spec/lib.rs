@@ -55,7 +55,7 @@ pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Clus
     );
     let haproxy = cluster.add(HaProxy::new("haproxy").on(on()).postgres(&pg));
 
-    // A cache on one host. The application keeps working without it.
+    // A cache on one host. The application keeps working without it, provided that its requests to Redis have a timeout.
     let cache = cluster.add(Redis::new("cache").on(on().take(1)));
 
     // The application, and Nginx in front of it for HTTPS. `.file(path, text)` gives a program a configuration file.
@@ -119,6 +119,6 @@ pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Clus
         return cluster.without_failover();
     }
     cluster
-        // If any one host fails, everything except the cache works again within 30 s, and new backups wait.
+        // If any one host fails, everything except the cache works again within 30 s, and new backups wait. `cargo xtask explain failover` says what clients need.
         .survives_within(Loss::of(1).hosts().except(&cache).except(&backups), "30s")
 }

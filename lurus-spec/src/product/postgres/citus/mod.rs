@@ -16,7 +16,7 @@ mod tests;
 
 use crate::component::{
     Component, Data, Declaration, Endpoint, EndpointRef, Group, GroupMember, Lowering, Need, Pause,
-    Reach, Site, Speaks, Transport, place_on, place_task,
+    Promotion, Reach, Site, Speaks, Transport, place_on, place_task,
 };
 use crate::literal::{Duration, Input, Name, Port, Size};
 use crate::model::{ChangeCosts, Described, HostRef, Meta, Refused, Setting, Upgrade, VersionStep};
@@ -95,6 +95,17 @@ impl Citus {
         let mut pause = self.patroni().pause(site);
         pause.leaves_out.push("queries that wait for a lost worker");
         pause
+    }
+
+    pub(in crate::product) fn promotions(
+        &self,
+        declaration: &Declaration,
+        site: &Site<'_>,
+    ) -> Vec<Promotion> {
+        let (patroni, groups) = (self.patroni(), self.servers_of(declaration).iter());
+        groups
+            .filter_map(|group| patroni.promotion(group, site))
+            .collect()
     }
 
     /// What the author described on the servers.

@@ -28,11 +28,16 @@ pub(in crate::product) fn keeps_slots(version: &[u64]) -> bool {
     version >= &[4][..]
 }
 
+/// Whether this release has quorum commit.
+pub(super) fn knows_quorum(servers: &Servers<'_>, site: &Site<'_>) -> bool {
+    installed(&servers.patroni.meta, servers.base, site)[..] >= [4][..]
+}
+
 /// How many standbys confirm each commit under quorum commit; `None` if one chosen standby does. With the primary they are a majority, so a
 /// failover survives as many lost members as an election.
 pub(super) fn quorum(servers: &Servers<'_>, site: &Site<'_>) -> Option<usize> {
     let (patroni, members) = (servers.patroni, servers.patroni.meta.hosts().len());
-    let is_known = installed(&patroni.meta, servers.base, site)[..] >= [4][..];
+    let is_known = knows_quorum(servers, site);
     (patroni.is_synchronous() && is_known && members > 2 && servers.share.is_none())
         .then_some(members / 2)
 }

@@ -13,6 +13,7 @@ mod move_in;
 pub(super) mod observe;
 pub(super) mod operations;
 mod options;
+mod promotion;
 pub(in crate::product) mod proxies;
 mod secrets;
 mod servers;

@@ -2,7 +2,7 @@
 
 use std::any::Any;
 
-use super::configuration::quorum;
+use super::configuration::{knows_quorum, quorum};
 use super::{Patroni, Servers};
 use crate::component::{Pause, Site, name_of};
 use crate::literal::{Duration, Name};
@@ -47,14 +47,37 @@ impl Patroni {
         component::<Self>(site, &self.meta.name.value).is_none()
     }
 
-    fn has_quorum_commit(&self, site: &Site<'_>) -> bool {
-        let servers = Servers {
+    fn only_group(&self) -> Servers<'_> {
+        Servers {
             patroni: self,
             group: &self.meta.name.value,
             base: &POSTGRES,
             share: None,
-        };
-        !self.is_sharded(site) && quorum(&servers, site).is_some()
+        }
+    }
+
+    pub(super) fn has_quorum_commit(&self, site: &Site<'_>) -> bool {
+        !self.is_sharded(site) && quorum(&self.only_group(), site).is_some()
+    }
+
+    /// Whether it would use quorum commit with enough members.
+    pub(super) fn knows_quorum_commit(&self, site: &Site<'_>) -> bool {
+        !self.is_sharded(site) && knows_quorum(&self.only_group(), site)
+    }
+
+    /// Whether a claimed failure can leave the primary with fewer standbys than have to confirm a commit. Commits then wait until the
+    /// keys of the lost members have expired, and Patroni's next loop has lowered that number.
+    fn may_lack_standbys(&self, site: &Site<'_>) -> bool {
+        if !self.has_quorum_commit(site) {
+            return self.is_synchronous();
+        }
+        let hosts = self.meta.hosts().iter().copied().collect();
+        let spare = (self.meta.hosts().len() - 1) / 2;
+        site.described.survival_claims().any(|(claim, time)| {
+            time.is_some()
+                && !claim.value.except.contains(&self.meta.name.value)
+                && claim.value.most_lost(&hosts, site.inventory) > spare
+        })
     }
 
     /// An election takes up to two timeouts, and the new leader renews every lease, with a third added.
@@ -90,7 +113,12 @@ impl Patroni {
         let least_retry = written_or(&self.retry_timeout, SHORTEST_RETRY).value;
         let renewal = wait.value.as_secs() + 2 * least_retry.as_secs();
         let ttl = written_or(&self.ttl, (left / 1000).max(SHORTEST_TTL).max(renewal));
-        if ttl.value.as_secs() >= USUAL_TTL {
+        let slow_loop = [self.store_delay(site), usual[0].value, usual[1].value];
+        let slow_loop = slow_loop
+            .iter()
+            .fold(0, |sum, time| time.as_millis().saturating_add(sum));
+        let needs_short_loop = self.may_lack_standbys(site) && slow_loop > claim.value.as_millis();
+        if ttl.value.as_secs() >= USUAL_TTL && !needs_short_loop {
             return usual;
         }
         let retry = ttl.value.as_secs().saturating_sub(wait.value.as_secs()) / 2;
@@ -128,7 +156,6 @@ impl Patroni {
 
     pub(in crate::product) fn pause(&self, site: &Site<'_>) -> Pause {
         let [ttl, wait, retry] = self.times(site).map(|set| set.value);
-        let has_quorum = self.has_quorum_commit(site);
         let rerouting = self.claim(site).map_or(USUAL_REROUTING, |_| REROUTING);
         let mut steps = vec![
             (
@@ -137,8 +164,9 @@ impl Patroni {
             ),
             (ttl, "the lock expires (ttl)"),
         ];
-        let waits_for_one = self.is_synchronous() && !has_quorum;
-        if waits_for_one && wait.as_millis() > TAKEOVER.as_millis() + rerouting.as_millis() {
+        if self.may_lack_standbys(site)
+            && wait.as_millis() > TAKEOVER.as_millis() + rerouting.as_millis()
+        {
             steps.push((
                 wait,
                 "a standby is promoted, or a lost synchronous one replaced (loop_wait)",

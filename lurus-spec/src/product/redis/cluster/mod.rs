@@ -162,6 +162,13 @@ impl RedisClusterRef {
     }
 }
 
+/// What makes common drivers leave a silent node in time. The runbook and `docs/failover.md` have the same settings.
+const DRIVERS: &[&str] = &[
+    "go-redis 9.18 or later: DialTimeout and ReadTimeout of 2s, DialerRetries: 1, ClusterStateReloadInterval of 5s",
+    "redis-py 8: socket_timeout=2, socket_connect_timeout=2",
+    "ioredis 6: redisOptions: { socketTimeout: 2000, connectTimeout: 2000 }",
+];
+
 impl RedisCluster {
     pub(in crate::product) fn pause(&self) -> Pause {
         let timeout = self.node_timeout_or_default().value.as_millis();
@@ -175,7 +182,11 @@ impl RedisCluster {
             ],
             leaves_out: vec!["a second election, if two masters are lost at once"],
             remedy: Some("write a shorter `.node_timeout(…)`".to_owned()),
-            client_setting: Some("a socket timeout"),
+            client_setting: Some(Words::new(
+                "timeouts of about 2 s and a prompt reload of the slots",
+                "约 2 秒的超时，并及时重新读取槽位",
+            )),
+            drivers: DRIVERS,
             ..Pause::default()
         }
     }
