@@ -1,6 +1,7 @@
 //! The test program `compiler`. `cargo test --test compiler scripts::` runs one folder, `cargo test --test compiler alerts` one file.
 
 mod architecture;
+mod claims;
 mod compiler;
 mod manual;
 mod rules;

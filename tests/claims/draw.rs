@@ -1,0 +1,380 @@
+//! Draws a layout from a seed. Hosts, zones, products, modes and placements do not depend on each other, except that most are
+//! plausible: otherwise the compiler would refuse nearly all of them.
+
+use std::fmt::Display;
+
+use fastrand::Rng;
+
+type Hosts = Vec<usize>;
+
+/// The components that wait for a store, from the first proxy to the edge.
+const CLIENTS: &[&str] = &[
+    "proxy",
+    "rproxy",
+    "nproxy",
+    "aproxy",
+    "jobs-proxy",
+    "worker-proxy",
+    "pool",
+    "web",
+    "caddy",
+    "nginx",
+    "vip",
+];
+
+pub(super) fn layout(seed: u64) -> String {
+    let mut draw = Draw::site(Rng::with_seed(seed));
+    let web = draw.service();
+    let mut proxies = Vec::new();
+    if draw.percent(55) {
+        proxies.push(draw.postgres(&web));
+    }
+    if draw.percent(30) {
+        proxies.extend(draw.redis(&web));
+    }
+    if draw.percent(20) {
+        draw.redis_cluster();
+    }
+    if draw.percent(30) {
+        proxies.extend(draw.nats(&web));
+    }
+    draw.proxies(proxies);
+    if draw.percent(20) {
+        let servers = draw.voters();
+        draw.put_hosts("consul", &servers);
+    }
+    if draw.percent(35) {
+        draw.api(&web);
+    }
+    if draw.percent(55) {
+        draw.edge(&web);
+    }
+    if draw.percent(20) {
+        let hosts = draw.instances();
+        draw.put_hosts("prometheus", &hosts);
+    }
+    if draw.percent(30) {
+        draw.second_claim();
+    }
+    draw.line()
+}
+
+struct Draw {
+    rng: Rng,
+    zones: Vec<u8>,
+    /// Whether the claim is for two hosts, which takes more members of everything.
+    is_large: bool,
+    words: Vec<String>,
+    except: Vec<&'static str>,
+}
+
+/// An HAProxy in front of a store.
+struct Proxy {
+    name: &'static str,
+    clients: Hosts,
+    servers: Hosts,
+}
+
+impl Draw {
+    fn site(mut rng: Rng) -> Self {
+        let loss = ["1h", "1h", "2h", "1z", "1z", "a"][rng.usize(..6)];
+        let is_large = loss == "2h";
+        let hosts = rng.u8(if is_large { 5 } else { 3 }..=17);
+        let count = match loss {
+            "1z" => 3,
+            "a" => rng.u8(2..=3),
+            _ => rng.u8(1..=3),
+        };
+        let zones = (0..hosts).map(|host| match host < count || rng.u8(..100) < 70 {
+            true => b'a' + host % count,
+            false => b'a' + rng.u8(..count),
+        });
+        let zones: Vec<u8> = zones.collect();
+        let words = vec![format!("zones={}", String::from_utf8_lossy(&zones))];
+        let mut draw = Self {
+            rng,
+            zones,
+            is_large,
+            words,
+            except: Vec::new(),
+        };
+        draw.claim("claim", loss);
+        draw.flag(30, "tls");
+        draw.maybe(35, "nets", &["both", "sparse"]);
+        draw.flag(15, "operators");
+        draw
+    }
+
+    fn claim(&mut self, key: &str, loss: &str) {
+        let time = match self.percent(60) {
+            true => self.one(&[
+                ":10s", ":20s", ":30s", ":30s", ":30s", ":39s", ":45s", ":45s", ":60s",
+            ]),
+            false => "",
+        };
+        self.put(key, format!("{loss}{time}"));
+    }
+
+    /// It may leave a store out, with or without the components that wait for it.
+    fn second_claim(&mut self) {
+        let losses = ["1h", "1h", "1z", "a", "b"];
+        let has_zones = self.zones.contains(&b'b');
+        let loss = self.one(&losses[..if has_zones { 5 } else { 2 }]);
+        self.claim("also", loss);
+        let stores = self.present(&["pg", "redis", "rc", "nats", "consul", "api", "web"]);
+        if self.percent(70) {
+            let mut spared = vec![self.one(&stores)];
+            if self.percent(50) {
+                spared.extend(self.present(CLIENTS));
+            }
+            self.put("spares", spared.join(","));
+        }
+    }
+
+    fn service(&mut self) -> Hosts {
+        let web = self.instances();
+        self.put_hosts("web", &web);
+        self.maybe(20, "replicas", &[2]);
+        self.flag(85, "ready");
+        web
+    }
+
+    fn postgres(&mut self, web: &Hosts) -> Proxy {
+        let sizes: &[usize] = if self.is_large {
+            &[3, 4, 4, 5, 5]
+        } else {
+            &[2, 3, 3, 3, 4, 5]
+        };
+        let members = self.place(sizes);
+        let etcd = match self.percent(40) && members.len() % 2 == 1 {
+            true => members.clone(),
+            false => self.voters(),
+        };
+        self.put_hosts("pg", &members);
+        self.put_hosts("etcd", &etcd);
+        if self.percent(20) {
+            let (workers, standbys) = (self.one(&[1, 2, 3]), self.one(&[1, 1, 2]));
+            self.put("citus", workers);
+            self.put("standbys", standbys);
+        } else {
+            self.flag(15, "patroni3");
+        }
+        self.maybe(40, "sync", &["off", "strict"]);
+        self.maybe(10, "election", &["500ms", "2s"]);
+        self.flag(30, "reads");
+        if self.percent(35) {
+            let host = self.place(&[1]);
+            self.put_hosts("backups", &host);
+            self.except.push("backups");
+        }
+        let mut clients = web.clone();
+        if self.percent(45) {
+            clients = self.beside(web, &members);
+            self.put_hosts("pool", &clients);
+        }
+        Proxy {
+            name: "proxy",
+            clients,
+            servers: members,
+        }
+    }
+
+    /// On one host, it is an optional cache.
+    fn redis(&mut self, web: &Hosts) -> Option<Proxy> {
+        let servers = match self.percent(25) {
+            true => self.place(&[1, 1, 4, 6]),
+            false => self.voters(),
+        };
+        self.put_hosts("redis", &servers);
+        if servers.len() == 1 {
+            self.except.push("redis");
+            return None;
+        }
+        self.maybe(25, "minrep", &[0, 2]);
+        Some(Proxy {
+            name: "rproxy",
+            clients: web.clone(),
+            servers,
+        })
+    }
+
+    fn redis_cluster(&mut self) {
+        let hosts = self.place(&[3, 5, 6, 6, 9, 10]);
+        self.put_hosts("rc", &hosts);
+        self.maybe(40, "shards", &[4, 5]);
+        self.maybe(if self.is_large { 90 } else { 20 }, "copies", &[2]);
+        self.maybe(15, "nodetimeout", &["2s", "15s"]);
+    }
+
+    fn nats(&mut self, web: &Hosts) -> Option<Proxy> {
+        let servers = self.voters();
+        self.put_hosts("nats", &servers);
+        let replicas = if self.is_large {
+            [5, 5, 5, 5, 3]
+        } else {
+            [3, 3, 3, 5, 1]
+        };
+        self.maybe(80, "stream", &replicas);
+        let clients = web.clone();
+        self.percent(65).then_some(Proxy {
+            name: "nproxy",
+            clients,
+            servers,
+        })
+    }
+
+    /// Places the proxies, and perhaps a second one for all their stores: elsewhere, or on some of the clients' hosts instead.
+    fn proxies(&mut self, proxies: Vec<Proxy>) {
+        let mut taken_over = Hosts::new();
+        if let Some(first) = proxies.first().filter(|_| self.percent(25)) {
+            // Its name sorts before or after those of the others.
+            let name = self.one(&["jobs-proxy", "worker-proxy"]);
+            let hosts = match self.percent(50) {
+                true => self.instances(),
+                false => {
+                    taken_over = first.clients[first.clients.len() / 2..].to_vec();
+                    self.except.push(name);
+                    self.except.extend(proxies.iter().map(|proxy| proxy.name));
+                    taken_over.clone()
+                }
+            };
+            self.put_hosts(name, &hosts);
+        }
+        for proxy in proxies {
+            let mut hosts = self.beside(&proxy.clients, &proxy.servers);
+            if hosts.iter().any(|host| !taken_over.contains(host)) {
+                hosts.retain(|host| !taken_over.contains(host));
+            }
+            self.put_hosts(proxy.name, &hosts);
+        }
+    }
+
+    fn api(&mut self, web: &Hosts) {
+        let api = match self.percent(60) {
+            true => web.clone(),
+            false => self.instances(),
+        };
+        self.put_hosts("api", &api);
+        self.flag(15, "optional");
+        if self.percent(35) {
+            let hosts = self.beside(web, &api);
+            self.put_hosts("aproxy", &hosts);
+        }
+    }
+
+    /// Nginx, Caddy, or Caddy behind Nginx.
+    fn edge(&mut self, web: &Hosts) {
+        self.flag(15, "sticky");
+        if self.percent(15) {
+            // With a domain name, it has to be alone.
+            let caddy = self.place(&[1]);
+            self.put_hosts("caddy", &caddy);
+            if self.percent(70) {
+                self.except.push("caddy");
+            }
+            return;
+        }
+        if self.percent(50) {
+            let caddy = self.beside(web, web);
+            self.put_hosts("caddy", &caddy);
+            if self.percent(30) {
+                return;
+            }
+        }
+        let nginx = self.beside(web, web);
+        self.put_hosts("nginx", &nginx);
+        if self.percent(60) {
+            let vip = self.beside(&nginx, &nginx);
+            self.put_hosts("vip", &vip);
+        }
+    }
+
+    /// Some hosts. Mostly they are spread over the zones, as a careful author would do.
+    fn place(&mut self, sizes: &[usize]) -> Hosts {
+        let mut hosts = Hosts::from_iter(0..self.zones.len());
+        self.rng.shuffle(&mut hosts);
+        if self.percent(80) {
+            let order = hosts.clone();
+            hosts.sort_by_key(|host| {
+                let before = order.iter().take_while(|other| *other != host);
+                before
+                    .filter(|other| self.zones[**other] == self.zones[*host])
+                    .count()
+            });
+        }
+        hosts.truncate(self.one(sizes));
+        hosts
+    }
+
+    fn voters(&mut self) -> Hosts {
+        self.place(if self.is_large {
+            &[5, 5, 5, 7]
+        } else {
+            &[3, 3, 3, 5]
+        })
+    }
+
+    fn instances(&mut self) -> Hosts {
+        self.place(if self.is_large {
+            &[3, 3, 4, 5]
+        } else {
+            &[2, 2, 3, 3, 4]
+        })
+    }
+
+    /// The hosts of a proxy: those of its clients, all, those of its servers, or any.
+    fn beside(&mut self, clients: &Hosts, servers: &Hosts) -> Hosts {
+        match self.rng.u8(..10) {
+            0..7 => clients.clone(),
+            7 => (0..self.zones.len()).collect(),
+            8 => servers.clone(),
+            _ => self.instances(),
+        }
+    }
+
+    fn percent(&mut self, chance: u8) -> bool {
+        self.rng.u8(..100) < chance
+    }
+
+    fn one<T: Copy>(&mut self, of: &[T]) -> T {
+        of[self.rng.usize(..of.len())]
+    }
+
+    fn flag(&mut self, chance: u8, key: &str) {
+        if self.percent(chance) {
+            self.words.push(key.to_owned());
+        }
+    }
+
+    fn maybe(&mut self, chance: u8, key: &str, values: &[impl Display + Copy]) {
+        if self.percent(chance) {
+            let value = self.one(values);
+            self.put(key, value);
+        }
+    }
+
+    fn put(&mut self, key: &str, value: impl Display) {
+        self.words.push(format!("{key}={value}"));
+    }
+
+    fn put_hosts(&mut self, component: &str, hosts: &Hosts) {
+        let numbers = Vec::from_iter(hosts.iter().map(usize::to_string));
+        self.put(component, numbers.join(","));
+    }
+
+    fn present(&self, components: &[&'static str]) -> Vec<&'static str> {
+        let has = |name: &&str| {
+            self.words
+                .iter()
+                .any(|word| word.starts_with(&format!("{name}=")))
+        };
+        components.iter().copied().filter(has).collect()
+    }
+
+    fn line(mut self) -> String {
+        if !self.except.is_empty() {
+            self.put("except", self.except.join(","));
+        }
+        self.words.join(" ")
+    }
+}
