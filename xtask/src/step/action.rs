@@ -186,7 +186,6 @@ actions! {
     /// Its last line reads the secrets of its phase, one in each line of its input.
     TellSecrets(member: String, secrets: String, purpose: &'static str) => Change, ("tell/{member}/{secrets}"),
         ("{secrets} for {member}{purpose}");
-    AdoptSecrets(host: String) => Change, ("adopt-secrets/{host}"), ("{host} keeps the new value for the next start");
     TryCertificate(member: String) => Change, ("try-certificate/{member}"), ("{member} tries a new certificate first");
     RestoreCertificate(member: String) => Change, ("restore-certificate/{member}"),
         ("{member} gets its old certificate back");

@@ -52,6 +52,10 @@ pub(super) struct Deployed<'a> {
 /// one engine, checks every five seconds keep two cores busy.
 const SELDOM: Duration = Duration::secs(10);
 
+/// The second line of a host's Compose file.
+const HOW_TO_DEPLOY: &str = "\nDeploy a change with apply.sh beside this file, or with `cargo xtask rollout`: \
+    `docker compose up` does not reload, migrate or wait for replicas.";
+
 /// How a changed file reaches a running member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Delivery {
@@ -236,7 +240,14 @@ pub(super) fn write(
     mut known: Option<&mut Services>,
 ) {
     let project = map([("name", plan.identity().project())]);
-    let mut text = document(&header(&plan.cluster), &project);
+    let mut heading = header(&plan.cluster);
+    if members
+        .iter()
+        .any(|(own, _)| own.delivery == Delivery::InPlace)
+    {
+        heading += HOW_TO_DEPLOY;
+    }
+    let mut text = document(&heading, &project);
     key(&mut text, "services", 0);
     let config = plan.identity().label("config");
     let mut volumes = Vec::new();

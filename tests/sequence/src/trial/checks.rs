@@ -28,6 +28,7 @@ impl Trial<'_> {
             self.snapshot()?;
             let checks: [(_, fn(&Self) -> _); _] = [
                 ("rollout", Self::nothing_to_do),
+                ("compose", Self::compose_would_recreate_nothing),
                 ("restarts", Self::restarts),
                 ("description", Self::runs_as_described),
                 ("secrets", Self::secrets),
@@ -250,8 +251,17 @@ impl Trial<'_> {
         Ok(())
     }
 
+    fn compose_would_recreate_nothing(&self) -> Result<()> {
+        let mut members = Vec::new();
+        for host in self.site.description.all_hosts() {
+            let outdated = self.site.machines.facts(host, &["outdated_for_compose"])?;
+            members.extend(outdated.into_keys());
+        }
+        none("`docker compose up -d` would recreate these", members)
+    }
+
     /// Asks the stores themselves, because `status` may count only containers.
-    fn member_lists(&self) -> Result<()> {
+    pub(super) fn member_lists(&self) -> Result<()> {
         let (site, host) = (&self.site, self.site.primary_host()?);
         let (function, described) = if site.description.is_light {
             ("light_member_lists", light::described_members(site)?)

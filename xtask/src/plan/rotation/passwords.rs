@@ -7,15 +7,13 @@ use std::collections::BTreeSet;
 use lurus_spec::__private::temporary_login;
 use lurus_spec::ir::Plan;
 use lurus_spec::plan::{Kind, Member, Workload};
-use lurus_spec::targets::hosts::Hosts;
 
 use super::order::{SharedTask, turns};
 use super::steps::{Recreation, Task};
-use super::{Change, Planner, Situation, command, runtime_of, see_status};
+use super::{Change, Planner, Situation, command, see_status};
 use crate::check::CheckedPlan;
-use crate::step::{Action, Reason, Stage, Step};
+use crate::step::{Action, Reason, Stage};
 use crate::system::outcome::{Failure, refuse};
-use crate::system::remote::Root;
 use crate::system::target::On;
 
 pub(crate) struct Passwords<'p> {
@@ -62,7 +60,10 @@ impl<'p> Round<'p> {
 
     /// Whether a member that has restarted in it is finished with its changes.
     pub(crate) fn finishes_members(&self) -> bool {
-        matches!(self.work, Work::Recreate(Recreation::Usual, _))
+        matches!(
+            self.work,
+            Work::Recreate(Recreation::Usual | Recreation::Deferred, _)
+        )
     }
 }
 
@@ -82,8 +83,8 @@ impl<'p> Passwords<'p> {
             for phase in &mut change.stages {
                 phase.steps.retain(|task| seen.takes_part(task.member));
             }
-            change.stages.retain(|phase| !phase.steps.is_empty());
         }
+        settle_deferred(&mut changes);
         let passwords = Self {
             rounds: rounds(&changes),
             changes,
@@ -183,12 +184,12 @@ impl<'p> Passwords<'p> {
             Work::Tell(task, _) if is_down(task.workload, task.member) => {
                 vec![(task.workload, task.member)]
             }
-            Work::Recreate(Recreation::Usual | Recreation::TemporaryLogin, members) => {
+            Work::Recreate(_, members) => {
                 let mut due = members.clone();
                 due.retain(|&(group, one)| is_down(group, one) || !self.is_finished(round, one));
                 due
             }
-            Work::LeaveOut | Work::Tell(..) | Work::Recreate(..) | Work::Check => Vec::new(),
+            Work::LeaveOut | Work::Tell(..) | Work::Check => Vec::new(),
         }
     }
 
@@ -208,7 +209,9 @@ impl<'p> Passwords<'p> {
                 stages.push(Stage::alone(action, vec![planner.inside(member, command)?]));
                 stages
             }
-            Work::Recreate(Recreation::Usual, _) => planner.restart(&due, Reason::Secrets, None),
+            Work::Recreate(Recreation::Usual | Recreation::Deferred, _) => {
+                planner.restart(&due, Reason::Secrets, None)
+            }
             Work::Recreate(Recreation::TemporaryLogin, _) => {
                 let Change { secret, name, .. } = &self.changes[round.of[0]];
                 let login = temporary_login(&planner.plan.details, &secret.name);
@@ -221,7 +224,6 @@ impl<'p> Passwords<'p> {
                 stages.extend(planner.restart(&others, Reason::Secrets, login));
                 stages
             }
-            Work::Recreate(Recreation::Deferred, members) => vec![adopt(planner, members)],
             Work::Check => vec![planner.healthy(planner.restarted.iter())],
         };
         planner.checked(stages)
@@ -270,14 +272,18 @@ fn is_one_restart(one: &SharedTask<'_>, next: &SharedTask<'_>) -> bool {
         && one.of == next.of
 }
 
-/// The stage after which members that were told a new value have it for their next container, and show no drift.
-fn adopt(planner: &Planner<'_>, members: &[(&Workload, &Member)]) -> Stage {
-    let runtime = runtime_of(planner.plan, planner.on, &planner.seen, None);
-    let script = format!("{}/rollout.sh", Hosts::folder(planner.plan));
-    let steps = members.iter().map(|(_, Member { name, host, .. })| {
-        let mut lines = runtime.deliver(host.as_str(), Reason::Secrets);
-        lines.push(Root(host.as_str()).run(&["sh", &script, "adopt", name.as_str()]));
-        Step::new(Action::AdoptSecrets(host.to_string()), lines)
-    });
-    Stage::of(steps.collect())
+/// Drops the deferred restarts of members that a later change recreates anyway, and then the phases without steps.
+fn settle_deferred(changes: &mut [Change<'_>]) {
+    let mut later = BTreeSet::new();
+    for change in changes.iter_mut().rev() {
+        for phase in &mut change.stages {
+            let is_needed = |task: &Task<'_>| {
+                task.recreation != Recreation::Deferred || !later.contains(&task.member.name)
+            };
+            phase.steps.retain(is_needed);
+        }
+        change.stages.retain(|phase| !phase.steps.is_empty());
+        let recreated = change.tasks().filter(|task| task.tells.is_none());
+        later.extend(recreated.map(|task| task.member.name.clone()));
+    }
 }

@@ -34,7 +34,7 @@ pub(super) enum Recreation {
     Usual,
     /// With the name of the temporary login in its URLs.
     TemporaryLogin,
-    /// Whenever it is recreated next. It was told the value before.
+    /// It was told the value before, and is recreated only so that it matches its Compose service. A later change may do that.
     Deferred,
 }
 

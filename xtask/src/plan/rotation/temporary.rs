@@ -51,7 +51,7 @@ pub(super) fn phases<'p>(
         false => (
             told,
             members,
-            "does not restart",
+            "gets a rolling restart at the end, primary last",
             "Their open connections stay open, but new ones",
         ),
     };
@@ -113,7 +113,7 @@ pub(super) fn phases<'p>(
             tell(&login.remove, ": remove the temporary login"),
         ),
         (
-            "Keep the password for the members' next start".to_owned(),
+            format!("Give the new password to the {} members", secret.owner),
             recreate(&deferred, Recreation::Deferred),
         ),
     ];
