@@ -28,6 +28,12 @@ fn a_target_is_reached_on_any_timeline_or_refused() {
 
 #[test]
 #[ignore = "needs Docker and the images; .ci/run has them"]
+fn a_promotion_skips_the_archived_timelines_and_a_failing_archiver_is_named() {
+    passes("timelines");
+}
+
+#[test]
+#[ignore = "needs Docker and the images; .ci/run has them"]
 fn tables_and_databases_are_restored_beside_the_live_ones_and_swapped() {
     passes("beside");
 }

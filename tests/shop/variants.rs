@@ -6,7 +6,7 @@
 //! | `provided` | its certificate is provided |
 //! | `load` | its certificate is provided, its hosts have `CORES`, and its application is fast |
 //! | `pooled` | only PostgreSQL and its proxies, with PgBouncer |
-//! | `failover` | the same with NATS behind HAProxy and Redis Cluster, and it claims 30 s |
+//! | `failover` | the same with backups, NATS behind HAProxy and Redis Cluster, and it claims 30 s |
 //! | `rented` | only the edge and an application, on two hosts with public addresses |
 //! | `stores` | it is the staging cluster, with only PostgreSQL, etcd and Redis |
 //! | `changed` | it is the cluster of `variants/changed.rs` |
@@ -114,7 +114,20 @@ pub(crate) fn cluster(variant: &str) -> Cluster {
             shop.add(pool);
         }
         "failover" => {
-            shop = cluster("pooled").survives_within(Loss::of(1).hosts(), "30s");
+            shop.components
+                .retain(|own| ["etcd", "patroni", "haproxy", "backups"].contains(&own.kind()));
+            shop.survives.clear();
+            shop.recovers.clear();
+            shop.add(pool);
+            let mut backups = None;
+            edit(&mut shop, |own: Backups| {
+                backups = Some(own.reference());
+                own
+            });
+            let loss = Loss::of(1)
+                .hosts()
+                .except(&backups.expect("the template has backups"));
+            shop = shop.survives_within(loss, "30s");
             let events = Stream::new("EVENTS").subject("events.>").max_bytes("64MiB");
             let nats = Nats::new("nats").on(ALL).max_file_store("1GiB");
             let nats = shop.add(nats.stream(events));

@@ -4,7 +4,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from hosts import HOSTS, call, cut_off, filtered
+from hosts import HOSTS, Host, call, cut_off, filtered
 
 
 def lose(host, wait):
@@ -71,11 +71,14 @@ class Case:
     moves_primary: bool = False
     unharmed: tuple = ()
     clients: tuple = ("kept", "new", "pooled")
+    # The host that gets the primary first.
+    primary: Host | None = None
 
 
 CASES = {
     "loss": Case("the primary's host goes silent, in odd runs with etcd's leader", lose, 30, moves_primary=True),
-    "reloaded": Case("the same, while old HAProxy processes have the sessions", lose_after_reload, 30, moves_primary=True),
+    "repository": Case("the same, and that host also has the backup repository", lose, 30, moves_primary=True, primary=HOSTS[2]),
+    "reloaded": Case("a loss while old HAProxy processes have the sessions", lose_after_reload, 30, moves_primary=True),
     "cut": Case("it is silent for 10 s", cut, unharmed=("kept",)),
     "packets": Case("20 % of its packets are lost for 30 s", drop_packets),
     "hang": Case("the postmaster stops", hang, 30, moves_primary=True),

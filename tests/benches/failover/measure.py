@@ -79,6 +79,9 @@ def measure(case, number):
     victim = HOSTS[number % 3]
     if has_postgres:
         victim, timeline = eventually("a primary", healthy_primary)
+        if case.primary not in (None, victim):
+            victim.run("pg", "python3", "/etc/patroni/switchover.py", f"https://{victim.address}:8008", f"pg-{case.primary.number}")
+            victim, timeline = eventually("the switchover", lambda: (found := healthy_primary()) and found[0] == case.primary and found)
         eventually("etcd", lambda: heal_etcd(victim if number % 2 else HOSTS[victim.number % 3]))
     elif "nats" in case.clients:
         eventually("NATS", lambda: all(get(f"http://{host.address}:8222/healthz") for host in HOSTS))
@@ -115,6 +118,7 @@ def run_cases(names, runs, profiles):
     if any("kept" in CASES[name].clients for name in names):
         primary, _ = eventually("a primary", healthy_primary)
         eventually("the database", lambda: primary.sql("CREATE TABLE IF NOT EXISTS writes (key text); GRANT ALL ON writes TO app"))
+        eventually("the WAL archive", lambda: primary.run("pg", "pgbackrest", "check") == "")
         generated = json.loads(get(f"https://{primary.address}:8008/config"))
         settings = PEERS | {"lurus": ([generated[name] for name in TIMERS], "")}
     pauses, misses, current = defaultdict(list), [], "lurus"
@@ -143,7 +147,7 @@ def main():
     if unknown := (set(arguments.cases) - set(CASES)) | (set(profiles) - {"lurus", *PEERS}):
         parser.error(f"unknown: {', '.join(unknown)}")
     kinds = {kind for name in arguments.cases for kind in CASES[name].clients}
-    with running({"haproxy", *kinds, *(("etcd", "pg", "pool") if "kept" in kinds else ())}):
+    with running({"haproxy", *kinds, *(("etcd", "pg", "pool", "backups") if "kept" in kinds else ())}):
         pauses, misses = run_cases(arguments.cases, arguments.runs, profiles)
 
     print("\n| case | timers | runs | shortest | median | longest |\n|---|---|---|---|---|---|")

@@ -35,6 +35,17 @@ unready() {
     done
 }
 
+# Compose recreates a container whose service has another hash, or whose tag names another image.
+outdated_for_compose() {
+    local described member hash image tag label='index .Config.Labels "com.docker.compose'
+    described=$(docker compose --file /opt/lurus/shop/docker-compose.yml config --hash '*')
+    containers --quiet | xargs docker inspect --format "{{$label.service\"}} {{$label.config-hash\"}} {{.Image}} {{.Config.Image}}" |
+        while read -r member hash image tag; do
+            grep -qxF "$member $hash" <<<"$described" || printf '%s\tservice\n' "$member"
+            [ "$(docker image inspect --format '{{.Id}}' "$tag")" = "$image" ] || printf '%s\timage\n' "$member"
+        done
+}
+
 image_of() { docker inspect --format '{{.Config.Image}}' "lurus-shop-$1-1"; }
 etcd() { inside "$1" etcdctl "--endpoints=https://$(hostname -I | cut -d ' ' -f 1):2379" "${@:2}"; }
 patroni() { inside "$1" patronictl -c /etc/patroni/patroni.yml "${@:2}"; }
@@ -64,6 +75,15 @@ freeze() { docker pause "lurus-shop-pg-$1-1"; }
 thaw() { containers --quiet --filter status=paused | xargs --no-run-if-empty docker unpause; }
 sicken() { inside "web-$1" touch /tmp/unready; }
 cure() { inside "web-$1" rm -f /tmp/unready || true; }
+stop_member() { docker stop "lurus-shop-$1-1"; }
+start_member() { docker start "lurus-shop-$1-1"; }
+# Keeps this host from replicating from another, while Patroni's members still reach each other.
+block_replication() { nft "add table ip missed; add chain ip missed out { type filter hook output priority 0; }; add rule ip missed out ip daddr $1 tcp dport 5432 reject with tcp reset"; }
+allow_replication() { nft 'add table ip missed; delete table ip missed'; }
+forget_timeline() {
+    local key=/service/shop-pg/config
+    etcd "$1" put $key "$(etcd "$1" get --print-value-only $key | sed -E 's/,"last_timeline":[0-9]+//')"
+}
 leave_etcd() {
     local id
     id=$(etcd "etcd-$1" member list | grep ", etcd-$1," | cut -d , -f 1)
@@ -99,7 +119,7 @@ database() {
         UNION ALL SELECT 'grant ' || roleid::regrole || ' to ' || member::regrole, admin_option::text FROM pg_auth_members
         UNION ALL SELECT 'setting ' || name, setting FROM pg_settings
             WHERE name NOT IN ('listen_addresses', 'primary_conninfo', 'primary_slot_name', 'synchronous_standby_names')"
-    patroni "$1" show-config | sed 's/.*/patroni &\tset/'
+    patroni "$1" show-config | sed '/^last_timeline:/d; s/.*/patroni &\tset/'
 }
 
 backups=lurus-shop_backups-1-repository

@@ -119,7 +119,11 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
         Operation::Backup => return Ok(Intent::typing("backup shop pg")),
         Operation::Restore { scope } => return restore(site, *scope),
         Operation::Copy => return copy(site),
-        Operation::Idle | Operation::Starve | Operation::StopDocker => return Ok(Intent::default()),
+        Operation::Idle
+        | Operation::HastyRestarts { .. }
+        | Operation::TimelineTwice
+        | Operation::Starve
+        | Operation::StopDocker => return Ok(Intent::default()),
         // These have run before the clients.
         Operation::Start
         | Operation::StartReleased

@@ -61,6 +61,10 @@ pub(crate) enum Operation {
         #[arg(required = true)]
         hosts: Vec<String>,
     },
+    /// Restart the PostgreSQL members so quickly that two of them miss the timeline of the third, and type no command
+    HastyRestarts { rounds: u32 },
+    /// The same once, but Patroni's store forgets that timeline; then follow the advice of `status`
+    TimelineTwice,
     /// Run busy loops on all hosts for a while
     Starve,
     /// Stop Docker's daemon on all hosts for a while
@@ -317,6 +321,8 @@ impl Operation {
                     | Self::Fill { .. }
                     | Self::Survive { .. }
                     | Self::PowerCuts { .. }
+                    | Self::HastyRestarts { .. }
+                    | Self::TimelineTwice
                     | Self::Starve
                     | Self::StopDocker
             )

@@ -10,6 +10,7 @@ mod prediction;
 mod rented;
 mod strain;
 mod terminal;
+mod timelines;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -47,7 +48,7 @@ struct Trial<'a> {
     shocks: Vec<f64>,
     /// When a single host has lost its power, which is what the cluster claims to survive.
     host_losses: Vec<f64>,
-    /// From the return of a host until its members are healthy.
+    /// From the return of a host, or the first of several restarts, until the members are healthy.
     booting: Vec<Range<f64>>,
     /// The failures that a plan has announced.
     announced: Vec<(&'static [Kind], Range<f64>)>,
@@ -147,6 +148,12 @@ impl Trial<'_> {
         }
         if let Operation::PowerCuts { .. } = self.step.operation {
             return self.cut_power();
+        }
+        if let Operation::HastyRestarts { rounds } = self.step.operation {
+            return self.restart_hastily(rounds);
+        }
+        if self.step.operation == Operation::TimelineTwice {
+            return self.take_timeline_twice();
         }
         if self.step.operation == Operation::Starve {
             self.strain("start_busy_loops", "stop_busy_loops")?;

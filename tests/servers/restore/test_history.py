@@ -110,6 +110,17 @@ class Routes(unittest.TestCase):
         self.assertEqual([self.it.route(minute) for minute in (50, 280)], [("1-10", 2)] * 2)
         self.assertEqual(archive.state("pg"), (0, at(299), False))
 
+    def test_a_skipped_timeline_leaves_no_gap(self):
+        self.it.wal(2, range(100, 101))
+        self.it.fork(3, 1, 100, "no recovery target specified")
+        self.it.wal(3, range(100, 300))
+        # Its history is either that of its short-lived primary, or the placeholder.
+        self.it.fork(2, 1, 100, "no recovery target specified")
+        self.assertEqual([self.it.route(minute) for minute in (99.5, 280, None)], [("1-10", 2), ("1-10", 3), ("1-10", 3)])
+        self.it.histories["00000002.history"] = "# skipped: another member may have used this timeline\n"
+        self.assertEqual([self.it.route(minute) for minute in (99.5, 280, None)], [("1-10", 3)] * 3)
+        self.assertEqual(archive.state("pg"), (0, at(299), False))
+
     def test_a_time_means_what_clients_saw_although_a_restore_has_abandoned_it(self):
         self.it.backup(1, 60)
         self.it.fork(2, 1, 40, "before 2023-11-14")

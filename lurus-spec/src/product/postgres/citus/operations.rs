@@ -10,6 +10,7 @@ use crate::product::postgres::common::collation;
 use crate::product::postgres::common::image::{CITUS, installed};
 use crate::product::postgres::patroni::configuration::scope;
 use crate::product::postgres::patroni::operations::leaves_slots;
+use crate::product::postgres::patroni::timelines;
 
 const ENGLISH: &str = concat!(
     include_str!("../common/shared.md.hbs"),
@@ -23,7 +24,15 @@ const CHINESE: &str = concat!(
 );
 
 pub(super) fn operations(citus: &Citus, lowering: &Lowering<'_>) -> Vec<Procedure> {
-    data(citus, lowering).map_or_else(Vec::new, |data| runbook(ENGLISH, CHINESE, &data))
+    let mut all =
+        data(citus, lowering).map_or_else(Vec::new, |data| runbook(ENGLISH, CHINESE, &data));
+    let groups = Vec::from_iter(citus.numbers().map(|number| citus.group(number)));
+    all.extend(timelines::operations(
+        &citus.meta.name.value,
+        &groups,
+        lowering,
+    ));
+    all
 }
 
 pub(super) fn automate(citus: &Citus, lowering: &Lowering<'_>, details: &mut Details) {
@@ -35,6 +44,7 @@ pub(super) fn automate(citus: &Citus, lowering: &Lowering<'_>, details: &mut Det
         lowering,
         details,
     );
+    timelines::automate(&citus.meta.name.value, &groups, lowering, details);
     if let Some(data) = data(citus, lowering) {
         details.automate(&citus.meta.name.value, ENGLISH, &data);
     }

@@ -1,8 +1,9 @@
 """Compares Patroni's member list with the description, and repairs members.
 
-compare COMPONENT MEMBER…    prints what differs; after a tab, the procedure that helps
-can-rebuild|rebuild MEMBER   clones the primary again
-can-promote|promote MEMBER   makes a member the primary of a cluster that has none
+compare COMPONENT MEMBER…          prints what differs; after a tab, the procedure that helps
+can-rebuild|rebuild MEMBER         clones the primary again
+list-stuck|rebuild-stuck MEMBER…   on the primary: does that for those that run, but replay none of its WAL
+can-promote|promote MEMBER         makes a member the primary of a cluster that has none
 """
 
 import json
@@ -95,6 +96,26 @@ def rebuild(name: str) -> None:
         time.sleep(2)
 
 
+def replayed() -> dict[str, str]:
+    rows = shell('sql --command="$1"', "SELECT application_name, replay_lsn FROM pg_stat_replication WHERE replay_lsn IS NOT NULL")
+    return dict(row.rsplit("|", 1) for row in rows.splitlines())
+
+
+def stuck(described: list[str]) -> list[str]:
+    """A replica on another timeline of the same number may be `streaming` for moments, so only progress counts."""
+    _, members = cluster()
+    left = [name for name in described if name in members and name != leader(members) and members[name]["state"] != "creating replica"]
+    first: dict[str, str] = {}
+    for _ in range(30):
+        shell("sql --command='SELECT pg_current_xact_id()'")
+        now = replayed()
+        first = now | first
+        if not (left := [name for name in left if name not in now or now[name] == first[name]]):
+            break
+        time.sleep(1)
+    return left
+
+
 def state_of(name: str) -> str:
     return cluster()[1].get(name, {}).get("state", "not listed")
 
@@ -123,5 +144,10 @@ if __name__ == "__main__":
     verb, *arguments = sys.argv[1:]
     if verb == "compare":
         compare(*arguments)
+    elif verb == "list-stuck":
+        print(", ".join(stuck(arguments)) or "none")
+    elif verb == "rebuild-stuck":
+        for replica in stuck(arguments):
+            rebuild(replica)
     else:
         {"can-rebuild": can_rebuild, "rebuild": rebuild, "can-promote": can_promote, "promote": promote}[verb](*arguments)

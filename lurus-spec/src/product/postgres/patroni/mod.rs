@@ -21,6 +21,7 @@ mod shared_settings;
 pub(super) mod slots;
 mod store;
 mod temporary_login;
+pub(super) mod timelines;
 mod timers;
 
 #[cfg(test)]

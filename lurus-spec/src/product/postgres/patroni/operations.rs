@@ -10,7 +10,7 @@ use crate::product::postgres::common::collation;
 use crate::product::postgres::common::copy;
 use crate::product::postgres::common::image::{POSTGRES, installed};
 use crate::product::postgres::patroni::configuration;
-use crate::product::postgres::patroni::{Patroni, REST, major, move_in};
+use crate::product::postgres::patroni::{Patroni, REST, major, move_in, timelines};
 use crate::words::Words;
 
 const SCRIPTS: &str = "/etc/patroni";
@@ -69,18 +69,21 @@ pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Proc
         "stays": version[..] >= STAYS[..],
     });
     let mut all = own(&data);
-    all.extend(major::operations(patroni, lowering));
-    all.extend(move_in::operations(patroni, lowering));
-    all.extend(copy::operations(
-        &patroni.meta.name.value,
-        SCRIPTS,
+    let name = &patroni.meta.name.value;
+    all.extend(timelines::operations(
+        name,
+        std::slice::from_ref(name),
         lowering,
     ));
+    all.extend(major::operations(patroni, lowering));
+    all.extend(move_in::operations(patroni, lowering));
+    all.extend(copy::operations(name, SCRIPTS, lowering));
     all
 }
 
 pub(super) fn automate(patroni: &Patroni, lowering: &Lowering<'_>, details: &mut Details) {
     let name = &patroni.meta.name.value;
+    timelines::automate(name, std::slice::from_ref(name), lowering, details);
     major::automate(patroni, lowering, details);
     move_in::automate(patroni, lowering, details);
     collation::automate(name, std::slice::from_ref(name), SCRIPTS, lowering, details);

@@ -43,6 +43,7 @@ fn own(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Procedure> {
         "new": new,
         "members": [first, new],
         "standbys": standbys,
+        "has_backups": lowering.site.backed_up_by(&streaming.meta.name.value).is_some(),
         "several": !others.is_empty(),
     });
     runbook(

@@ -1,0 +1,135 @@
+//! PostgreSQL members that restart without waiting for replication, as when Docker is upgraded on one host after the other.
+
+use std::collections::BTreeSet;
+use std::thread::{self, sleep};
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, bail, ensure};
+
+use super::{SETTLING, Trial, effects};
+use crate::machines::Host;
+use crate::requests::now;
+use crate::site::{STATUS, eventually};
+
+type Member = (String, Host);
+
+/// The time for an election without the short-lived primary. If it alone may have the last commit, the others rightly wait for it.
+const ELECTION: Duration = Duration::from_secs(12);
+
+#[derive(Clone, Copy, PartialEq)]
+enum Round {
+    /// The third member may receive some of the new timeline.
+    Race,
+    /// It receives none.
+    Missed,
+    /// Nor does Patroni's store keep its number.
+    Forgotten,
+}
+
+impl Trial<'_> {
+    pub(super) fn restart_hastily(&mut self, rounds: u32) -> Result<()> {
+        self.fault.has_struck = true;
+        let (began, mut taken) = (now(), BTreeSet::new());
+        for (number, round) in (1..=rounds).zip([Round::Missed, Round::Race].iter().cycle()) {
+            let short = self.restart_all(*round)?;
+            let timeline = self.wait_until_healed()?;
+            println!("!! round {number}: timeline {short} was short-lived, now {timeline}");
+            ensure!(
+                taken.insert(short) && taken.insert(timeline),
+                "a timeline was taken twice"
+            );
+        }
+        self.booting.push(began..now());
+        eventually(SETTLING, || self.site.must(STATUS)).map(drop)
+    }
+
+    pub(super) fn take_timeline_twice(&mut self) -> Result<()> {
+        const ATTEMPTS: usize = 4;
+        self.fault.has_struck = true;
+        let began = now();
+        for _ in 0..ATTEMPTS {
+            let short = self.restart_all(Round::Forgotten)?;
+            if eventually(SETTLING, || effects::timeline(self.site))? != short {
+                self.wait_until_healed()?;
+                continue;
+            }
+            eventually(SETTLING, || {
+                let status = self.site.read(STATUS)?.text;
+                ensure!(
+                    status.contains("cannot archive WAL"),
+                    "`status` says:\n{status}"
+                );
+                Ok(())
+            })?;
+            self.get_out(None)?;
+            self.booting.push(began..now());
+            return Ok(());
+        }
+        bail!("no timeline was taken twice in {ATTEMPTS} attempts")
+    }
+
+    /// Returns the timeline.
+    fn wait_until_healed(&self) -> Result<u32> {
+        eventually(SETTLING, || self.member_lists()).context("the replicas do not heal")?;
+        let healed = now();
+        eventually(SETTLING, || self.clients.served_since(healed))?;
+        effects::timeline(self.site)
+    }
+
+    /// Stops the primary, and both others as soon as one is promoted. That one starts last. Returns its timeline.
+    fn restart_all(&self, round: Round) -> Result<u32> {
+        let (machines, first) = (&self.site.machines, self.site.primary()?);
+        let mut standbys = self.site.description.members("pg");
+        standbys.retain(|member| *member != first);
+        let [one, other] = &standbys[..] else {
+            bail!("this needs three members");
+        };
+        if round != Round::Race {
+            machines.ask(one.1, &["block_replication", &other.1.address()])?;
+            machines.ask(other.1, &["block_replication", &one.1.address()])?;
+        }
+        self.on_each("stop_member", &[&first])?;
+        let (second, timeline) = self.next_primary(&standbys)?;
+        self.on_each("stop_member", &[one, other])?;
+        self.on_each("allow_replication", &[one, other])?;
+        if round == Round::Forgotten {
+            self.on_each(
+                "forget_timeline",
+                &[&self.site.description.members("etcd")[0]],
+            )?;
+        }
+        let third = if second == one { other } else { one };
+        self.on_each("start_member", &[&first, third])?;
+        sleep(ELECTION);
+        self.on_each("start_member", &[second])?;
+        Ok(timeline)
+    }
+
+    /// Asks without a pause, to be quicker than Patroni's next loop.
+    fn next_primary<'m>(&self, members: &'m [Member]) -> Result<(&'m Member, u32)> {
+        const TIMELINE: &str = "SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)";
+        let deadline = now() + SETTLING;
+        for member in members.iter().cycle().take_while(|_| now() < deadline) {
+            if let Ok(digits) = self
+                .site
+                .machines
+                .ask(member.1, &["sql", &member.0, TIMELINE])
+            {
+                return Ok((member, u32::from_str_radix(&digits, 16)?));
+            }
+        }
+        bail!("no standby was promoted")
+    }
+
+    /// Calls a function of `host.sh` for all these members at once.
+    fn on_each(&self, function: &str, members: &[&Member]) -> Result<()> {
+        let machines = &self.site.machines;
+        thread::scope(|scope| {
+            let calls = members
+                .iter()
+                .map(|(name, host)| scope.spawn(move || machines.ask(*host, &[function, name])));
+            let mut calls = Vec::from_iter(calls).into_iter();
+            calls.try_for_each(|call| call.join().expect("no call panics").map(drop))
+        })
+    }
+}
