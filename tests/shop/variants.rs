@@ -119,15 +119,8 @@ pub(crate) fn cluster(variant: &str) -> Cluster {
             shop.survives.clear();
             shop.recovers.clear();
             shop.add(pool);
-            let mut backups = None;
-            edit(&mut shop, |own: Backups| {
-                backups = Some(own.reference());
-                own
-            });
-            let loss = Loss::of(1)
-                .hosts()
-                .except(&backups.expect("the template has backups"));
-            shop = shop.survives_within(loss, "30s");
+            let backups = Backups::new("backups").reference();
+            shop = shop.survives_within(Loss::of(1).hosts().except(&backups), "30s");
             let events = Stream::new("EVENTS").subject("events.>").max_bytes("64MiB");
             let nats = Nats::new("nats").on(ALL).max_file_store("1GiB");
             let nats = shop.add(nats.stream(events));

@@ -77,6 +77,16 @@ sicken() { inside "web-$1" touch /tmp/unready; }
 cure() { inside "web-$1" rm -f /tmp/unready || true; }
 stop_member() { docker stop "lurus-shop-$1-1"; }
 start_member() { docker start "lurus-shop-$1-1"; }
+# Prints its timeline, or nothing if it is stopped first. It watches files, to be quicker than Patroni's next loop.
+stop_once_promoted() {
+    local data=/var/lib/docker/volumes/lurus-shop_$1-data/_data/pgdata
+    while [ -e "$data/standby.signal" ]; do
+        [ -e "$data/postmaster.pid" ] || return 0
+        sleep 0.05
+    done
+    stop_member "$1" >/dev/null
+    basename --suffix .history "$data"/pg_wal/*.history | tail -n 1
+}
 # Keeps this host from replicating from another, while Patroni's members still reach each other.
 block_replication() { nft "add table ip missed; add chain ip missed out { type filter hook output priority 0; }; add rule ip missed out ip daddr $1 tcp dport 5432 reject with tcp reset"; }
 allow_replication() { nft 'add table ip missed; delete table ip missed'; }

@@ -29,17 +29,29 @@ enum Round {
 impl Trial<'_> {
     pub(super) fn restart_hastily(&mut self, rounds: u32) -> Result<()> {
         self.fault.has_struck = true;
-        let (began, mut taken) = (now(), BTreeSet::new());
+        let (began, mut taken, mut has_skipped) = (now(), BTreeSet::new(), false);
         for (number, round) in (1..=rounds).zip([Round::Missed, Round::Race].iter().cycle()) {
             let short = self.restart_all(*round)?;
             let timeline = self.wait_until_healed()?;
-            println!("!! round {number}: timeline {short} was short-lived, now {timeline}");
+            let history = self.site.sql(&format!(
+                "SELECT pg_read_file('pg_wal/{timeline:08X}.history')"
+            ))?;
+            let is_skipped = !history
+                .lines()
+                .any(|line| line.starts_with(&format!("{short}\t")));
+            let fate = if is_skipped { "skipped" } else { "continued" };
+            println!("!! round {number}: timeline {short} was {fate} by {timeline}");
+            has_skipped |= is_skipped;
             ensure!(
                 taken.insert(short) && taken.insert(timeline),
                 "a timeline was taken twice"
             );
         }
         self.booting.push(began..now());
+        ensure!(
+            has_skipped,
+            "no member that had missed a timeline was promoted"
+        );
         eventually(SETTLING, || self.site.must(STATUS)).map(drop)
     }
 
@@ -88,9 +100,7 @@ impl Trial<'_> {
             machines.ask(one.1, &["block_replication", &other.1.address()])?;
             machines.ask(other.1, &["block_replication", &one.1.address()])?;
         }
-        self.on_each("stop_member", &[&first])?;
-        let (second, timeline) = self.next_primary(&standbys)?;
-        self.on_each("stop_member", &[one, other])?;
+        let (second, timeline) = self.stop_all(&first, [one, other])?;
         self.on_each("allow_replication", &[one, other])?;
         if round == Round::Forgotten {
             self.on_each(
@@ -105,20 +115,29 @@ impl Trial<'_> {
         Ok(timeline)
     }
 
-    /// Asks without a pause, to be quicker than Patroni's next loop.
-    fn next_primary<'m>(&self, members: &'m [Member]) -> Result<(&'m Member, u32)> {
-        const TIMELINE: &str = "SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)";
-        let deadline = now() + SETTLING;
-        for member in members.iter().cycle().take_while(|_| now() < deadline) {
-            if let Ok(digits) = self
-                .site
-                .machines
-                .ask(member.1, &["sql", &member.0, TIMELINE])
-            {
-                return Ok((member, u32::from_str_radix(&digits, 16)?));
-            }
-        }
-        bail!("no standby was promoted")
+    /// Returns the standby that was promoted in between, and its timeline.
+    fn stop_all<'m>(
+        &self,
+        primary: &Member,
+        standbys: [&'m Member; 2],
+    ) -> Result<(&'m Member, u32)> {
+        let machines = &self.site.machines;
+        thread::scope(|scope| {
+            let [one, other] = standbys;
+            let watches = [(one, other), (other, one)].map(|(own, peer)| {
+                scope.spawn(move || -> Result<_> {
+                    let digits = machines.ask(own.1, &["stop_once_promoted", &own.0])?;
+                    if digits.is_empty() {
+                        return Ok(None);
+                    }
+                    machines.ask(peer.1, &["stop_member", &peer.0])?;
+                    Ok(Some((own, u32::from_str_radix(&digits, 16)?)))
+                })
+            });
+            self.on_each("stop_member", &[primary])?;
+            let [one, other] = watches.map(|watch| watch.join().expect("no watch panics"));
+            one?.or(other?).context("no standby was promoted")
+        })
     }
 
     /// Calls a function of `host.sh` for all these members at once.

@@ -145,7 +145,7 @@ if __name__ == "__main__":
     if verb == "compare":
         compare(*arguments)
     elif verb == "list-stuck":
-        print(", ".join(stuck(arguments)) or "none")
+        print("to be cloned again:", ", ".join(stuck(arguments)) or "no replica")
     elif verb == "rebuild-stuck":
         for replica in stuck(arguments):
             rebuild(replica)

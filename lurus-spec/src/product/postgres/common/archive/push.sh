@@ -2,7 +2,8 @@
 # member that rejoins first tries every part that it still has, one after the other.
 set -eu
 away=/tmp/archive-away
-[ -z "$(find "$away" -mmin -0.5 2>/dev/null)" ] || exit 1
+# With the code 45, the repository has answered.
+[ -z "$(find "$away" -mmin -0.5 2>/dev/null)" ] || grep -qs '^45 ' "$away" || exit 1
 code=0
 said=$(pgbackrest archive-push "$1" 2>&1) || code=$?
 [ -z "$said" ] || echo "$said" >&2
