@@ -61,7 +61,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: node-2
-      lurus.config: "306577eaefed567a"
+      lurus.config: "9fc63aa49ca07f14"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
     pull_policy: never

@@ -1112,7 +1112,11 @@ data:
                 timelines.setdefault(run.timeline, []).append(run)
             branches: list[Branch] = []
             for timeline in timelines:
-                switches = re.findall(r"^(\d+)\t(\S+)\t(.*)", archive.history(timeline), re.M)
+                history = archive.history(timeline)
+                # A promotion has skipped it, and its short-lived primary has sent some WAL afterwards.
+                if history.startswith("# skipped"):
+                    continue
+                switches = re.findall(r"^(\d+)\t(\S+)\t(.*)", history, re.M)
                 # Where each earlier timeline was left. After a recovery that stopped before a failover, the file still lists that failover.
                 ends = {int(parent): min(position(lsn) for _, lsn, _ in switches[at:]) for at, (parent, _, _) in enumerate(switches)}
                 fork = max(ends.values(), default=0)
@@ -3052,6 +3056,13 @@ data:
             if status["code"] == 99:
                 raise Refusal(f"Cannot read the backups of {stanza}. Check that the repository runs: {status['message']}")
         return found
+
+
+    def newest_timeline(stanza: str) -> int:
+        """The highest one of which the archive of the current database system has a history file."""
+        archives = sorted(info(stanza)["archive"], key=lambda about: about["database"]["id"])
+        names = [name for about in archives[-1:] for name in paths(stanza, f"archive/{stanza}/{about['id']}")]
+        return max((int(name[:8], 16) for name in names if name.endswith(".history")), default=1)
 
 
     @dataclass

@@ -67,7 +67,7 @@ spec:
         app.kubernetes.io/part-of: backups
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "6fb8364fc6c801c7"
+        lurus/config: "ef072f7fb39d5909"
         lurus/recipe: "ef82d5b8ad16eeff"
     spec:
       serviceAccountName: backups

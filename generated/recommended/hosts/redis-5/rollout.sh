@@ -20,7 +20,6 @@
 #   done                   deletes the older files and old images, and starts the timers that a rollout has added or changed
 #   put                    `take` and `done` at once, for members that you restart and reload yourself
 #   note-applied           after that: notes that they have loaded these files, and that the migrations have run
-#   adopt MEMBER…          notes that these members were told their new passwords, and need no restart
 #   log-in-as TEMPORARY USER VARIABLE MEMBER…
 #                          recreates these members with another user in the URLs that have this password
 #   vacate                 stops the timers and gives up virtual IPs, before members move away
@@ -579,18 +578,6 @@ note_hashes() {
     done > "$state/hashes.new" && mv "$state/hashes.new" "$state/hashes"
 }
 
-# After a rotation that has told these members their new passwords, their containers count as up to date.
-adopt() {
-    find_folder
-    note_hashes
-    containers=$(container_hashes lurus-recommended)
-    for member; do
-        hash=$(printf '%s\n' "$containers" | awk -v member="$member" '$1 == member { print $2 }')
-        [ -n "$hash" ] || fail "$member has no container on redis-5"
-        sed -i "s/^$hash .*/$hash $(definition "$folder" "$member")/" "$state/hashes"
-    done
-}
-
 # log_in_as TEMPORARY USER VARIABLE MEMBER…
 log_in_as() {
     sed "s|://$2:[$][{]$3:|://$1:\${$3:|g" $home/docker-compose.yml > "$state/temporary.yml"
@@ -971,7 +958,6 @@ case $word in
     done) delete_program_copies; note_these; finish ;;
     put) put ;;
     note-applied) make_state; own_files . | note_applied . ;;
-    adopt) adopt "$@" ;;
     log-in-as) log_in_as "$@" ;;
     vacate) vacate < /dev/null ;;
     leave) leave < /dev/null ;;

@@ -14,6 +14,9 @@ On the primary:
   merge-table DATABASE TABLES     adds the restored rows that they lack
   discard-table DATABASE TABLES   drops what was restored; also discard-database DATABASE
 
+On any member:
+  newest-timeline                 prints the highest timeline in the WAL archive
+
 With `check-` before it, a restore, a swap or a merge only refuses, or says what it would do.
 TARGET is a time, an LSN, or empty for that of the recovered server. TABLES has a name on each line; their DATABASE may be empty.
 A swap also takes the state that its check has printed: then a repeated command does not swap again.
@@ -37,7 +40,7 @@ import server
 import tables
 import whole
 from server import Database, literal
-from stanza import Refusal, info
+from stanza import Refusal, info, newest_timeline
 from tables import Table
 
 
@@ -306,6 +309,8 @@ def main(words: list[str]) -> None:
             sys.exit(0 if past.fits() else 1)
         case ["discard"]:
             discard()
+        case ["newest-timeline"]:
+            print(newest_timeline(past.STANZA))
         case ["check-room", member, need]:
             # WAL stays until the next checkpoint.
             if lack := scratch.lack_of_room(int(need) + min(int(need), server.max_wal_size())):

@@ -73,6 +73,13 @@ def info(stanza: str, *options: str) -> Info:
     return found
 
 
+def newest_timeline(stanza: str) -> int:
+    """The highest one of which the archive of the current database system has a history file."""
+    archives = sorted(info(stanza)["archive"], key=lambda about: about["database"]["id"])
+    names = [name for about in archives[-1:] for name in paths(stanza, f"archive/{stanza}/{about['id']}")]
+    return max((int(name[:8], 16) for name in names if name.endswith(".history")), default=1)
+
+
 @dataclass
 class Segment:
     stanza: str

@@ -54,3 +54,39 @@ members() {
     esac
   done
 }
+
+# The highest timeline of which this member has a history file.
+newest_timeline() {
+  newest=1.history
+  for file in "$data"/pg_wal/*.history; do [ ! -e "$file" ] || newest=${file##*/}; done
+  echo "$((0x${newest%.history}))"
+}
+
+# skip_timelines LAST: a promotion takes the first timeline without a history file, so placeholders make it take one after LAST. They are
+# archived because a restore looks for the first free one too.
+skip_timelines() {
+  timeline=$(newest_timeline)
+  while [ $((timeline += 1)) -le "$1" ]; do
+    file=$(printf '%08X.history' "$timeline")
+    echo '# skipped: another member may have used this timeline' >"$data/pg_wal/$file"
+    touch "$data/pg_wal/archive_status/$file.ready"
+    sync "$data/pg_wal/$file" "$data/pg_wal"
+  done
+}
+
+# Removes those that an interrupted promotion has left as the newest history files. Fails if there are none.
+remove_placeholders() {
+  file=$(printf '%08X.history' "$(newest_timeline)")
+  grep -qs '^# skipped' "$data/pg_wal/$file" && rm -f "$data/pg_wal/archive_status/$file.ready" "$data/pg_wal/$file" || return
+  remove_placeholders || true
+}
+
+# Runs before each promotion. This member may have missed a short-lived primary, so Patroni's store has the last timeline that was taken.
+reserve_timeline() {
+  config=$(curl -fsS --max-time 2 "$rest/config") || return
+  last=$(printf %s "$config" | sed -nE 's/.*"last_timeline": ([0-9]+).*/\1/p')
+  skip_timelines "${last:-0}"
+  # Patroni hides its variables from the programs that it starts.
+  tr '\0' '\n' <"/proc/$PPID/environ" | sed -n 's/[\\"]/\\&/g; s/^PATRONI_RESTAPI_PASSWORD=\(.*\)/user = "patroni:\1"/p' |
+    curl -fsS -o /dev/null --max-time 2 --config - -X PATCH --data "{\"last_timeline\": $(($(newest_timeline) + 1))}" "$rest/config"
+}

@@ -158,7 +158,11 @@ class History:
             timelines.setdefault(run.timeline, []).append(run)
         branches: list[Branch] = []
         for timeline in timelines:
-            switches = re.findall(r"^(\d+)\t(\S+)\t(.*)", archive.history(timeline), re.M)
+            history = archive.history(timeline)
+            # A promotion has skipped it, and its short-lived primary has sent some WAL afterwards.
+            if history.startswith("# skipped"):
+                continue
+            switches = re.findall(r"^(\d+)\t(\S+)\t(.*)", history, re.M)
             # Where each earlier timeline was left. After a recovery that stopped before a failover, the file still lists that failover.
             ends = {int(parent): min(position(lsn) for _, lsn, _ in switches[at:]) for at, (parent, _, _) in enumerate(switches)}
             fork = max(ends.values(), default=0)

@@ -11,6 +11,10 @@ if [ -n "$(find /tmp/kept -mmin +10)" ]; then
 fi
 # keep.sh passes this name every minute. A restart of the container ends the process that lets recovered data expire.
 [ "$member" != "this member" ] || [ ! -d "${data%/*}/recovered" ] || python3 /etc/pgbackrest/scratch.py
+# A standby that has started with a placeholder as its newest history file waits forever for the WAL of that timeline.
+if [ "$member" = "this member" ] && [ -e "$data/standby.signal" ] && ! sql --command='' 2>/dev/null && remove_placeholders; then
+  kill -INT "$(head -n 1 "$data/postmaster.pid")"
+fi
 [ ! -e "$data/full" ] || echo "the disk of $member is nearly full, so it refuses writes until 512 MiB are free"
 # move.py removes this file whenever a database that is moving in has made progress. An alert matches the text.
 find /tmp/ -maxdepth 1 -name 'move-*.stalled' -mmin +2 | sed 's|.*/move-\(.*\)\.stalled$|the move of \1 has stalled|'
@@ -28,6 +32,17 @@ SELECT format('%s has %s = %s by `ALTER SYSTEM`, whatever is described', :'membe
 END
 FROM pg_file_settings WHERE sourcefile LIKE '%/postgresql.auto.conf' AND (name <> 'default_transaction_read_only' OR pg_stat_file('full', true) IS NULL)
 ORDER BY name;
+-- push.sh notes why it has failed. Another file of that name in the archive never goes away, whereas a repository may be back soon.
+\set why `cat /tmp/archive-away 2>/dev/null || true`
+\set described `[ -z "$rest" ] && echo '{}' || cat "$here/contents.json"`
+SELECT CASE WHEN :'why' LIKE '45 %' THEN
+  format('%s cannot archive WAL, so backups fail: the archive has another %s, because a timeline was taken twice', :'member', last_failed_wal) ||
+  coalesce(E'\tprocedure repair-timeline ' || (:'described'::jsonb ->> 'component'), '; follow "Make another member the primary" in the runbook, and make a backup')
+ELSE
+  format('%s cannot archive WAL (%s): follow "WAL archiving is failing" in the runbook', :'member', coalesce(substring(:'why' FROM ' (.+)'), 'its log says why'))
+END
+FROM pg_stat_archiver JOIN pg_ls_archive_statusdir() ON name = last_failed_wal || '.ready'
+WHERE NOT pg_is_in_recovery() AND :'why' <> '' AND (:'why' LIKE '45 %' OR modification < now() - interval '2 minutes');
 -- Patroni gives the server some settings as words of its command, and only Patroni knows that they have changed.
 \set patroni `[ -z "$rest" ] || curl -fsS --max-time 4 "$rest/patroni" 2>/dev/null`
 SELECT format('%s has %s = %s until it restarts, whatever is described', :'member', name, current_setting(name))

@@ -22,5 +22,6 @@ SELECT format(CASE WHEN ours.path IS NULL THEN 'setting %s is %s, which is not d
     replace(coalesce(ours.value, 'null'), '''', '''\'''''))
 END
 FROM (SELECT * FROM setting WHERE here) AS ours FULL JOIN (SELECT * FROM setting WHERE NOT here) AS store USING (path)
-WHERE ours.value IS DISTINCT FROM store.value
+-- Each promotion writes the last timeline.
+WHERE ours.value IS DISTINCT FROM store.value AND path <> '{last_timeline}'
 ORDER BY path
