@@ -33,12 +33,14 @@ pub(in crate::product::postgres) fn automate(
 /// `None` without backups.
 fn data(name: &Name, groups: &[Name], lowering: &Lowering<'_>) -> Option<Value> {
     let backups = lowering.site.backed_up_by(name)?;
+    let first = &lowering.members(groups.first()?).first()?.name;
     let groups = groups.iter().map(|group| {
         let members = Vec::from_iter(lowering.members(group).iter().map(|member| &member.name));
         Some(json!({"first": members.first()?, "members": members}))
     });
     Some(json!({
         "name": name,
+        "first": first,
         "groups": groups.collect::<Option<Vec<Value>>>()?,
         "backup": format!("{backups}-{name}"),
         // Citus members do not have this file.
