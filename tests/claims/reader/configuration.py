@@ -76,13 +76,16 @@ def haproxy(files: Files, program: Program, _: Service) -> None:
             [bind] = files.addresses(search(r"(bind \S+)", frontend))
             program.listens.append(bind)
             program.peers += [(ip, int(check)) for ip, _, check in servers if check]
-            program.calls[bind] = Call([(ip, int(port)) for ip, port, _ in servers], closes_sessions_after(backend))
+            # The script closes the sessions of a service whose check cannot connect.
+            is_service = "." in default[1] and f"backend {default[1]}:any" in sections
+            is_scripted = is_service and "shut_sess()" in files.of(program, "hold.lua")
+            closes = is_scripted or "on-marked-down shutdown-sessions" in backend
+            notices = marks_down_after(backend) if closes else MINUTES
+            program.calls[bind] = Call([(ip, int(port)) for ip, port, _ in servers], notices)
 
 
-def closes_sessions_after(backend: str) -> float:
+def marks_down_after(backend: str) -> float:
     """HAProxy's manual, `timeout check`: a check has the shorter of `inter` and `timeout connect` to connect."""
-    if "on-marked-down shutdown-sessions" not in backend:
-        return MINUTES
     words = ("inter", "fastinter", "timeout connect", "fall")
     inter, fastinter, connect, fall = (seconds(re.findall(rf"\b{word} (\w+)", backend)[-1]) for word in words)
     return inter + fall * min(inter, connect) + (fall - 1) * fastinter
