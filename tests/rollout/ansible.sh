@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Ansible starts the cluster of `lurus new` from a fresh clone, and makes six changes while clients write and send requests. Lurus only
+# Ansible starts the cluster of `lurus new` from a fresh clone, and makes changes while clients write and send requests. Lurus only
 # generates the files and the secrets, and reports the status. At last rsync and Compose bring more changes, which `rollout` has to finish.
 # HOSTS=1 takes one host. `hosts.sh` describes the arguments. Needs what `machines.sh` needs, ansible-core, ansible-lint, rsync, psql and curl.
 set -euo pipefail
@@ -10,7 +10,8 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/client.sh
 . tests/rollout/client.sh
 
-scenarios=(new_hosts lint first_start refused check_beside_a_play six_changes second_run failures copied_by_rsync no_write_lost)
+scenarios=(new_hosts lint first_start refused older_release silent_host check_beside_a_play six_changes second_run raised_limit
+    stale_clone new_token failures copied_by_rsync no_write_lost)
 program=shop-edited package=tests/shop
 programs() { get_programs shop shop-edited; }
 mapfile -t numbers < <(seq "${HOSTS:-3}")
@@ -83,6 +84,13 @@ new_hosts() {
     ("${laptop[@]}" python3 "$PWD/tests/rollout/application/pager.py" 8099 &>/dev/null &)
     # Only what a clone has.
     git -C "$work" clean --quiet -dxf generated
+    # It fails for lack of the token.
+    lurus secrets shop >/dev/null 2>&1 || true
+    set_token first
+}
+
+set_token() {
+    echo "$1" | lurus secrets set shop MAIL_TOKEN >/dev/null
     lurus secrets shop >/dev/null
 }
 
@@ -110,14 +118,34 @@ refused() {
     for host in "${hosts[@]}"; do on "$host" test ! -e $home/migrate-web.sh || fail "a refused change has brought files to $host"; done
 }
 
-# The copy of the refused play stands for that of a play which is still running.
+# Releases before 0.6.0 keep no copy of the loaded files.
+older_release() {
+    for host in "${hosts[@]}"; do on "$host" mv $home.state/applied $home.state/hidden; done
+    play_fails "this needs \`cargo xtask rollout shop\`"
+    if grep -F -- --site "$work/said"; then fail "the playbook advises a restore of serving hosts"; fi
+    for host in "${hosts[@]}"; do on "$host" mv $home.state/hidden $home.state/applied; done
+}
+
+silent_host() {
+    local began=$SECONDS
+    [ "${#hosts[@]}" -gt 1 ] || return 0
+    on node-1 nft 'add table inet silence; add chain inet silence input { type filter hook input priority -10; }; add rule inet silence input tcp dport 22 drop'
+    play_fails "rollout shop --without node-1"
+    echo "figures: the playbook names a silent host after $((SECONDS - began)) s"
+    on node-1 nft delete table inet silence
+}
+
+files_of_hosts() { for host in "${hosts[@]}"; do on "$host" sh -c "find $home $home.state /tmp/incoming.* -printf '%p %T@\n' 2>/dev/null | grep -v /issued" || true; done; }
+
 check_beside_a_play() {
-    local copy
-    copy=$(on node-1 sh -c "ls -d $home.state/incoming.*")
-    on node-1 sh -c "mkdir $home.state/incoming.old && touch -d '2 days ago' $home.state/incoming.old"
-    play --check
-    on node-1 test -e "${copy%%$'\n'*}/apply.sh" || fail "--check has deleted the files of another play"
-    on node-1 test ! -e $home.state/incoming.old || fail "an old copy with secrets stays"
+    on node-1 sh -c "mkdir $home.state/incoming.running $home.state/incoming.old && touch -d '2 days ago' $home.state/incoming.old"
+    files_of_hosts >"$work/files"
+    says "would change: edge-1 reloads its configuration" play --check
+    for change in "pg-1 restarts" "web-1 restarts" "web is migrated"; do
+        grep -qF "would change: $change" "$work/said" || fail "--check does not say that $change"
+    done
+    if grep -F "would change: etcd" "$work/said"; then fail "--check names a member that stays"; fi
+    files_of_hosts | diff "$work/files" - || fail "--check has changed files"
 }
 
 six_changes() {
@@ -125,6 +153,8 @@ six_changes() {
     describe ROUND=1 BROKEN=
     without_failed_request play
     has_effects 1 "6MB 150"
+    on node-1 test -e $home.state/incoming.running || fail "the files of another play are gone"
+    on node-1 test ! -e $home.state/incoming.old || fail "an old copy with secrets stays"
     eventually is_clean
 }
 
@@ -134,6 +164,51 @@ second_run() {
     if grep 'changed=[1-9]' "$work/said"; then fail "the second run has changed something"; fi
     containers | diff "$work/containers" - || fail "the second run has restarted members"
     says "nothing to do" lurus rollout shop
+}
+
+sql() { on "node-$1" docker exec "lurus-shop-pg-$1-1" psql -XAtc "$2"; }
+
+# A standby crashes if its primary gets the higher limit first. The primary is on the host that comes first by name.
+raised_limit() {
+    [ "${#hosts[@]}" -gt 1 ] || return 0
+    [ "$(sql 1 'SELECT pg_is_in_recovery()')" = f ] ||
+        on node-1 docker exec lurus-shop-pg-1-1 patronictl -c /etc/patroni/patroni.yml switchover --candidate pg-1 --force
+    eventually is_clean
+    describe LIMIT=155
+    without_failed_request play
+    has_effects 1 "6MB 155"
+    [ "$(containers | grep -F -- -pg- | grep -v exporter | grep -v backups | sort -k 2 | tail -n 1 | cut -d ' ' -f 1)" = /lurus-shop-pg-1-1 ] || fail "pg-1 was not the last to restart"
+    for number in "${numbers[@]}"; do
+        if on "node-$number" docker logs "lurus-shop-pg-$number-1" 2>&1 | grep "insufficient parameter settings"; then fail "pg-$number has crashed"; fi
+    done
+    eventually is_clean
+    grep -F "deployed" <(is_clean) | grep -F "$(git -C "$work" rev-parse --short=7 HEAD)" || fail "status does not show the playbook's commit"
+    lurus history shop --json >"$work/history"
+    [ "$(jq -rs '.[0] | .result, .commit.hash' "$work/history" | xargs)" = "done $(git -C "$work" rev-parse HEAD)" ] || fail "the history lacks the commit: $(<"$work/history")"
+    [ "$(grep -c "$(git -C "$work" rev-parse HEAD)" "$work/history")" = 1 ] || fail "one play has several entries"
+}
+
+stale_clone() {
+    local branch
+    branch=$(git -C "$work" symbolic-ref --short HEAD)
+    git -C "$work" checkout --quiet HEAD~
+    play_fails "this checkout does not contain it"
+    says "would change" play --check -e roll_back=true
+    LIMIT=150 refuses "which this checkout does not contain" lurus rollout shop --yes
+    git -C "$work" checkout --quiet "$branch"
+}
+
+new_token() {
+    cp "$folder/node-1/.env" "$work/old.env"
+    set_token second
+    without_failed_request play
+    for number in "${numbers[@]}"; do
+        [ "$(on "node-$number" docker exec "lurus-shop-web-$number-1" sh -c "echo \$MAIL_TOKEN")" = second ] || fail "web-$number has the old token"
+    done
+    mv "$folder/node-1/.env" "$work/new.env"
+    mv "$work/old.env" "$folder/node-1/.env"
+    refuses "has other values of MAIL_TOKEN" apply_by_rsync 20
+    mv "$work/new.env" "$folder/node-1/.env"
 }
 
 # apply_by_rsync SECONDS: the lines of the manual, for one host.
@@ -147,6 +222,10 @@ failures() {
     describe BROKEN=migration
     refuses "no such table" apply_by_rsync 300
     containers | diff "$work/containers" - || fail "members have changed after a failed migration"
+    on node-1 docker tag "$(pinned nginx)" lurus-test/no-haproxy:3.2
+    describe BROKEN=image
+    if apply_by_rsync 20; then fail "an image without HAProxy was accepted"; fi
+    containers | diff "$work/containers" - || fail "members have changed although an image cannot load its configuration"
     describe BROKEN=release
     refuses "web-1 runs its former release again" apply_by_rsync 20
     describe BROKEN=setup
@@ -166,7 +245,7 @@ copied_by_rsync() {
     local certificate
     writing
     certificate=$(on node-1 cat $home/provided/web/served.pem)
-    describe ROUND=2
+    describe ROUND=2 LIMIT=160
     for host in "${hosts[@]}"; do copy_in_place "$host"; done
     [ "$(get 1 /admin2)" = 200 ] || fail "rsync has broken the edge"
     refuses "edge-1 on node-1 was not told to load its new nginx.conf" is_clean

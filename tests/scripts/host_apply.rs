@@ -12,7 +12,7 @@ use crate::rules::site::{NODES, empty};
 
 /// Prints the refusals, and then what the members of the new folder would be told.
 const DECIDE: &str = r#"
-state=$PWD/../state home=$PWD/../state/applied settings=../settings.txt refusals='' newline='
+state=$PWD/../state home=$PWD/../state/applied settings=../settings.txt is_preview='' refusals='' newline='
 '
 changed() { :; }
 docker() { echo "$phase $*"; }
@@ -33,8 +33,12 @@ fn cluster(edit: impl Fn(Patroni) -> Patroni) -> Cluster {
 }
 
 fn write(cluster: &Cluster, folder: &Path) {
+    write_host(cluster, "node-1", folder);
+}
+
+fn write_host(cluster: &Cluster, host: &str, folder: &Path) {
     for (path, file) in compiled(cluster).tree.iter() {
-        if let Some(path) = path.as_str().strip_prefix("test/hosts/node-1/") {
+        if let Some(path) = path.as_str().strip_prefix(&format!("test/hosts/{host}/")) {
             let path = folder.join(path);
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, &file.text).unwrap();
@@ -56,7 +60,11 @@ fn each_change_gets_its_own_commands_or_a_refusal() {
         ),
         (
             cluster(|pg| app(pg).parameter("max_locks_per_transaction", "128")),
-            &["-p max_locks_per_transaction=128", "restart pg-1"],
+            &[
+                "-p max_locks_per_transaction=128",
+                "restart pg-1",
+                "--pending",
+            ],
         ),
         (cluster(|pg| app(pg).database(SqlDatabase::new("crm"))), &[]),
         (
@@ -121,4 +129,82 @@ fn an_unfinished_or_abandoned_restore_keeps_every_step_out() {
         assert!(said.contains(expected), "{mark}: {said}");
         fs::remove_file(state.join(mark)).unwrap();
     }
+}
+
+/// What the script of a host prints with another ending than `main`.
+fn says(cluster: &Cluster, host: &str, ending: &str) -> String {
+    let root = folder(&[]);
+    write_host(cluster, host, root.path());
+    let path = root.path().join("apply.sh");
+    let script = fs::read_to_string(&path).unwrap();
+    let ending = format!("exec 2>&1; is_preview='' is_unchecked='' has_all_hosts=''\n{ending}");
+    fs::write(&path, script.replace("main \"$@\"", &ending)).unwrap();
+    let output = Command::new("sh").arg(path).output().unwrap();
+    String::from_utf8(output.stdout).unwrap()
+}
+
+#[test]
+fn no_duty_of_the_first_host_is_skipped_on_another() {
+    let mut cluster = cluster(|pg| pg);
+    let web = Service::new("web", ImageRef::new("app")).on(NODES.into_iter().take(3));
+    cluster.add(web.migrate(["migrate"]));
+    let migrates = "has_container() { false; }; migrate() { echo \"$1 migrates\"; }; migrations";
+    assert_eq!(says(&cluster, "node-2", migrates), "web migrates\n");
+    let with_all = format!("has_all_hosts=yes; {migrates}");
+    assert_eq!(says(&cluster, "node-2", &with_all), "");
+    assert_eq!(says(&cluster, "node-1", &with_all), "web migrates\n");
+
+    let stops = |host, flags| {
+        let doubles =
+            "is_ready() { :; }; has_container() { :; }; prints() { false; }; TIME_LIMIT=0";
+        let visit =
+            "stop() { [ \"$store\" != pg ] || { check_store; echo stops; }; }; each_member stop";
+        says(&cluster, host, &format!("{doubles} {flags}; {visit}"))
+    };
+    assert!(stops("node-1", "").contains("pg-1 keeps running, because pg cannot spare it"));
+    assert!(stops("node-2", "").contains("pg has its checks on node-1"));
+    assert_eq!(stops("node-2", "has_all_hosts=yes"), "stops\n");
+    assert_eq!(stops("node-1", "is_unchecked=yes"), "stops\n");
+}
+
+#[test]
+fn the_playbook_knows_a_checkout_that_is_behind() {
+    let (root, compiled) = (folder(&[]), compiled(&cluster(|pg| pg)));
+    let hosts = root.path().join("generated/test/hosts");
+    fs::create_dir_all(&hosts).unwrap();
+    let script = crate::compiled::read(&compiled, "test/hosts/commit.sh");
+    fs::write(hosts.join("commit.sh"), script).unwrap();
+    let story = r#"
+        ask() { echo "$1: $(sh generated/test/hosts/commit.sh $deployed)"; }
+        commit() { git add . && GIT_COMMITTER_DATE="@$1 +0000" git -c user.name=a -c user.email=a@example.com commit -qm "$2"; }
+        deployed="$(printf %040d 0) 1 abc"; ask 'without git'
+        git init -q && commit 1000000000 first && git tag first
+        echo 2 > generated/test/release && commit 1000000100 second
+        deployed=$(sh generated/test/hosts/commit.sh | head -n 3)
+        ask same
+        git checkout -q first; ask behind
+        echo 2 > generated/test/release && commit 1000000200 squashed; ask squashed
+        echo 3 > generated/test/release && commit 1000000300 later; ask later
+    "#;
+    let mut shell = Command::new("sh");
+    shell.args(["-ec", story]).current_dir(root.path());
+    let output = shell
+        .env("GIT_CONFIG_GLOBAL", "/dev/null")
+        .output()
+        .unwrap();
+    let printed = String::from_utf8_lossy(&output.stdout);
+    let verdicts = printed
+        .lines()
+        .map(|line| line.split(": ").take(2).collect());
+    assert_eq!(
+        Vec::<Vec<_>>::from_iter(verdicts),
+        [
+            ["without git", "git has no commit with these files"],
+            ["same", ""],
+            ["behind", "this checkout does not contain it"],
+            ["squashed", ""],
+            ["later", ""],
+        ],
+        "{output:?}"
+    );
 }

@@ -413,7 +413,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "7f69cff7d9448d98"
+      lurus.config: "f8733fc0e621603b"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -491,7 +491,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "9743824de049fda8"
+      lurus.config: "55b55451d677dfc7"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -569,7 +569,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "8d517b6cb3ff0360"
+      lurus.config: "3f44ad0978e70f5f"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:

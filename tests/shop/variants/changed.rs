@@ -1,8 +1,9 @@
 //! The template with six ordinary changes, none of which `docker compose up` puts into effect.
 //!
-//! `ROUND=0` is the template, and each later round has other values. `BROKEN` is `migration`, `release`, `setup` or `encryption`.
+//! `ROUND=0` is the template, and each later round has other values. `LIMIT` sets `max_connections`.
+//! `BROKEN` is `migration`, `release`, `setup`, `image` or `encryption`.
 
-use lurus::model::Described as _;
+use lurus::model::{Described as _, ImagePin};
 use lurus::prelude::*;
 use shop::inventory::production::{hosts::ALL, inventory, networks::LAN};
 
@@ -18,8 +19,10 @@ pub(super) fn cluster() -> Cluster {
     let hosts = &ALL[..variable("HOSTS").unwrap_or(ALL.len())];
     let shop = Cluster::new("shop", inventory()).network(LAN).trusts(LAN);
     let mut shop = shop::system(shop, hosts, DOMAIN).without_target("local");
+    shop.secret("mail-token");
     edit(&mut shop, |web: Service| {
-        web.file("/www/admin1", "open\n")
+        web.env("MAIL_TOKEN", secret!("mail-token"))
+            .file("/www/admin1", "open\n")
             .file("/www/admin2", "open\n")
             .setup(["sh", "-c", SETUP])
     });
@@ -48,7 +51,7 @@ pub(super) fn cluster() -> Cluster {
     });
     edit(&mut shop, |pg: Patroni| {
         let pg = pg.parameter("work_mem", format!("{}MB", 5 + round));
-        pg.max_connections(if round == 1 { 150 } else { 160 })
+        pg.max_connections(variable("LIMIT").unwrap_or(if round == 1 { 150 } else { 160 }))
     });
     edit(&mut shop, |web: Service| {
         let web = web.env("RELEASE", format!("{round}{broken}").as_str());
@@ -66,6 +69,15 @@ pub(super) fn cluster() -> Cluster {
             .command(["true"])
             .schedule("03:00"),
     );
+    if broken == "image" {
+        let before = &shop.inventory;
+        let pins = before.images().iter().map(|pin| match pin.name.as_str() {
+            "haproxy" => ImagePin::new(pin.name.clone(), image!("lurus-test/no-haproxy:3.2")),
+            _ => pin.clone(),
+        });
+        let (networks, hosts) = (before.networks().to_vec(), before.hosts().to_vec());
+        shop.inventory = Inventory::new(networks, hosts, pins.collect());
+    }
     if broken == "encryption" {
         shop.encryption_of(&Redis::new("cache").reference(), Encryption::Accepted);
     }

@@ -152,7 +152,7 @@ spec:
         app.kubernetes.io/managed-by: lurus
         lurus/scope: minimal-pg
       annotations:
-        lurus/config: "ce9b28c40e52737a"
+        lurus/config: "3279ad946df77385"
         lurus/recipe: "3b2c32526bf86365"
     spec:
       serviceAccountName: pg

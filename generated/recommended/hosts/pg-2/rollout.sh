@@ -670,6 +670,12 @@ repair_container_names() {
     done
 }
 
+# With these digests, apply.sh tells a new value from one that an old clone brings back.
+note_replaced_secrets() {
+    [ -s .env ] && [ -s $home/.env ] || return 0
+    grep -vxFf .env $home/.env | while IFS= read -r line; do printf '%s\n' "$line" | sha256sum >> "$state/replaced-secrets"; done
+}
+
 take() {
     find_folder
     make_state
@@ -693,6 +699,7 @@ take() {
     [ ! -d $home/provided ] || chmod 700 $home/provided
     link_issued
     copy_programs
+    note_replaced_secrets
     # The compose file comes last: with it, the folder counts as the cluster's.
     { find . -type f ! -path ./docker-compose.yml | cut -c 3-; echo docker-compose.yml; } | while IFS= read -r file; do
         if [ ! -e "$file" ] || cmp -s "$file" "$home/$file"; then continue; fi
@@ -799,7 +806,7 @@ leave() {
     [ ! -d "$folder" ] || { own_files "$folder" && echo .env; } | delete "$folder"
     rmdir "$folder" 2> /dev/null || true
     rm -rf "$state/attempted" "$state/copied" "$state/put" "$state/renewed" "$state/first" "$state/former-settings" "$state/maintenance"
-    rm -rf "$state/applied" "$state/replaced" "$state"/incoming.*
+    rm -rf "$state/applied" "$state/replaced" "$state/replaced-secrets" "$state"/incoming.*
     rm -rf "$state/pending" "$state/timers" "$state/brought" "$state/hashes" "$state/before" "$state/next"
 }
 

@@ -3,20 +3,27 @@
 # Makes this host run the files of this folder, without `cargo xtask`. Run it as root, in a copy of the host's generated folder that
 # has its secrets and the cluster's settings.txt. Take one host at a time. Each step can be repeated.
 #
-#   apply.sh [--first-start] [STEP…]     without steps: all from `system` to `services`
+#   apply.sh [FLAG…] [STEP…]     without steps: all from `system` to `services`
 #
-#   verify       fails if the change needs `cargo xtask rollout`, and changes nothing. The next six steps begin with this
+#   verify       fails if the change needs `cargo xtask rollout`, and changes nothing. The next eight steps begin with this
+#   preview      prints what the next steps would change
 #   system       packages, system files and the firewall. After new firewall rules it exits with 75: run it again within a minute,
 #                through a new connection, or they are rolled back
 #   images       pulls or builds images, and validates configuration. It reads registry passwords as VARIABLE=PASSWORD lines
-#   stores       installs the files, and updates what applications need
-#   migrations   runs those that are due, if this is the first host of their service
-#   setup        starts and sets up new instances of services with a setup. With several hosts, take it on all before `services`
+#   stores       installs the files, and updates what applications need, but restarts no primary that has replicas
+#   primaries    restarts those, after a switchover
+#   migrations   runs those that are due for the services of this host
+#   setup        starts and sets up new instances of services with a setup
 #   services     updates applications, edges and collectors of metrics, and removes what is no longer described
 #   check        waits until the stores can spare a member. A store's checks run on its first host
 #   check-all    waits for the checks of all components, once every host is done
 #
-# `--first-start` lets members of stores start empty. TIME_LIMIT is the number of seconds for each wait.
+#   --first-start   members of stores may start empty
+#   --all-hosts     you take each step on all hosts before the next, and `check` on all after each host's `stores` and `primaries`.
+#                   Then only the first host of a service migrates. Without it, no member stops whose store this host cannot check
+#   --unchecked     members stop although their store fails its check
+#
+# TIME_LIMIT is the number of seconds for each wait.
 # shellcheck disable=SC2016,SC2317,SC2329
 set -eu
 umask 022
@@ -27,21 +34,25 @@ project='lurus-recommended'
 host='pg-3'
 addresses='10.0.1.12 10.0.2.12'
 open_ports='22/tcp'
+renewable=''
 home='/opt/lurus/recommended'
 state='/opt/lurus/recommended.state'
 
 members() {
     member consul-agents-pg-3 stores server
     has_peers=yes
+    store=consul checked_on='nats-1'
     costs() { if is_changed config/consul-agents-pg-3/on-pg-3/services.json; then at reload docker exec lurus-recommended-consul-agents-pg-3-1 consul reload; fi; }
     visit
     member etcd-3 stores server
     has_peers=yes
+    store=etcd checked_on='pg-1'
     visit
     member node-exporter-pg-3 stores server
     visit
     member pg-3 stores server
     has_peers=yes
+    store=pg checked_on='pg-1'
     dockerfile=build/patroni/Dockerfile
     settles=6
     is_primary() { docker exec lurus-recommended-pg-3-1 sh -c "for rest; do
@@ -355,7 +366,7 @@ at() {
         reload) changed "$member reloads its configuration" ;;
         first | last) changed "$member applies a shared setting" ;;
     esac
-    "$@"
+    case $is_preview:$phase in yes:first | yes:reload | yes:last) ;; *) "$@" ;; esac
 }
 
 # service_lines FOLDER MEMBER
@@ -381,6 +392,12 @@ verify_member() {
 # fixed WHAT VALUE: something that hosts cannot change one at a time.
 fixed() { printf '%s\t%s\n' "$1" "$2"; }
 
+# is_renewal LINE: whether a line of `.env` renews a third party's secret. A value that the host had before comes from an old clone.
+is_renewal() {
+    case " $renewable " in *" ${1%%=*} "*) ;; *) return 1 ;; esac
+    ! grep -qsxF "$(printf '%s\n' "$1" | sha256sum)" "$state/replaced-secrets"
+}
+
 verify_change() {
     [ "$(grep -s '^compiler ' "$base/settings.txt" || grep '^compiler ' "$settings")" = "$(grep '^compiler ' "$settings")" ] ||
         refuse "another version of the compiler has generated these files"
@@ -390,7 +407,8 @@ verify_change() {
     others=$(printf '%s\n' "$others" | grep -vxF -- "$now" | cut -f 1 | sort -u | paste -s -d , - | sed 's/,/, /g')
     [ -z "$others" ] || refuse "this changes $others"
     if [ -s "$home/.env" ] && [ -e .env ]; then
-        others=$(awk -F = '!/^[A-Z0-9_]+=./ { next } NR == FNR { old[$1] = $0; next } $1 in old && old[$1] != $0 { printf " %s", $1 }' "$home/.env" .env)
+        others=$(awk -F = '!/^[A-Z0-9_]+=./ { next } NR == FNR { old[$1] = $0; next } $1 in old && old[$1] != $0' "$home/.env" .env |
+            while IFS= read -r line; do is_renewal "$line" || printf ' %s' "${line%%=*}"; done)
         [ -z "$others" ] || refuse "$host has other values of$others: \`cargo xtask status $cluster --on hosts\` says what to do"
     fi
     for file in provided/tls.d/*/ca.crt; do
@@ -444,6 +462,7 @@ is_running() { is_listed 'running '; }
 # member NAME STEP KIND: begins the description of a member. `visit` ends it.
 member() {
     member=$1 member_step=$2 kind=$3 container=$project-$1-1 has_peers='' has_data='' precedes_edges='' dockerfile='' timer='' start_limit=900 settles=0
+    store='' checked_on=''
     costs() { :; }
     validate() { :; }
     is_primary() { false; }
@@ -527,9 +546,19 @@ prints() {
 # gate STEP MEMBER WHAT COMMAND ['COUNT PATTERN'…]
 gate() {
     [ "$gates_of" = check-all ] || { [ "$1" = check ] && member=$2 && has_container; } || return 0
+    case $3 in "${checked_store:+$checked_store }"*) ;; *) return 0 ;; esac
     claim=$3
     shift 3
-    awaits "$claim" 900 prints "$@"
+    awaits "$claim" 900 prints "$@" || exit 1
+}
+
+# Waits until the member's store can spare it. One that is not ready is no loss, and its restart may be the repair.
+check_store() {
+    [ -n "$store" ] && [ -z "$is_unchecked" ] && is_ready > /dev/null 2>&1 || return 0
+    [ "$checked_on" = "$host" ] || [ -n "$has_all_hosts" ] ||
+        fail "$member has to restart, and $store has its checks on $checked_on: run \`apply.sh check\` there, and then this again with --all-hosts"
+    (gates_of=check checked_store=$store && gates) ||
+        fail "$member keeps running, because $store cannot spare it: see \`cargo xtask status $cluster --on hosts\`, or add --unchecked to risk an outage"
 }
 
 renews() { [ -e "$state/renewed/$member" ] || is_outdated=yes; }
@@ -550,6 +579,7 @@ needs_container() {
 replace_container() {
     was_primary=''
     if is_running; then
+        check_store
         changed "$member restarts"
         if is_primary > /dev/null; then
             was_primary=yes
@@ -582,6 +612,10 @@ update_member() {
     [ "$kind" != scheduled ] || return 0
     if is_running; then run_costs first; fi
     if needs_container; then
+        if [ "$step" = stores ] && [ -n "$has_peers" ] && is_running && is_primary > /dev/null; then
+            echo "$member restarts in the step \`primaries\`"
+            return
+        fi
         replace_container
     elif [ "$kind" != task ]; then
         run_costs reload
@@ -593,14 +627,24 @@ update_member() {
     fi
     # An interrupted run may have left it drained.
     put_back
-    if is_running; then run_costs last; fi
+    [ "$member_step" = stores ] || finish_member
 }
+
+# A standby with a lower limit than its primary crashes, so the primary is the last to get a new one.
+restart_primary() {
+    [ -n "$has_peers" ] && is_running && needs_container || return 0
+    replace_container
+    put_back
+}
+
+# These commands need the new files on every member of the store.
+finish_member() { if is_running; then run_costs last; fi; }
 
 # An edge on another host may learn of a new instance as soon as that host takes `services`.
 start_before_edges() {
     if [ "$member_step" = stores ]; then
         setup
-    elif [ -n "$precedes_edges" ] && [ -z "$(service_lines "$base" "$member")" ]; then
+    elif [ -n "$precedes_edges" ] && { [ -e "$state/first" ] || [ -z "$(service_lines "$base" "$member")" ]; }; then
         update_member
     fi
 }
@@ -625,7 +669,7 @@ prepare_member() {
             sh check-images.sh "$member"
         fi
     fi
-    if is_running && ! diff -r "config/$member" "$base/config/$member" > /dev/null 2>&1; then validate; fi
+    if is_running && { is_redefined "$member" || ! diff -r "config/$member" "$base/config/$member" > /dev/null 2>&1; }; then validate; fi
 }
 
 # A scheduled task would run its new release before the migration. `done` starts its timer again.
@@ -635,17 +679,18 @@ hold_timer() {
     ! systemctl --quiet is-active "$timer" || systemctl stop "$timer"
 }
 
-# is_due SCRIPT MEMBER: whether a migration has yet to run for the release of its first instance.
+# is_due SCRIPT MEMBER FIRST_HOST: whether a migration has yet to run for the release of an instance.
 is_due() {
+    [ "$3" = "$host" ] || [ -z "$has_all_hosts" ] || return 1
     member=$2
     ! has_container || is_redefined "$2" || [ ! -e "$base/$1" ]
 }
 
 # migrate SERVICE SCRIPT
 migrate() {
-    [ -e "$state/migrated-$1" ] || check check
+    [ -n "$is_preview" ] || [ -e "$state/migrated-$1" ] || check check
     changed "$1 is migrated"
-    sh "$next/$2" --once
+    [ -n "$is_preview" ] || sh "$next/$2" --once
 }
 
 orphans() { printf '%s\n' "$containers" | cut -d ' ' -f 1 | grep -vxF -- "$(each_member name_member)" || true; }
@@ -659,13 +704,58 @@ remove_orphans() {
 }
 name_member() { echo "$member"; }
 
+# Prints what the other steps would do. `changed`, `at` and `migrate` then run nothing.
+preview() {
+    verify
+    is_preview=yes
+    cmp -s rollout.sh "$home/rollout.sh" || changed "the system of $host is set up"
+    find . -type f ! -path ./names.txt ! -path ./entry.txt ! -name '._*' | cut -c 3- | sort | while IFS= read -r file; do
+        cmp -s "$file" "$home/$file" || changed "$file is installed"
+    done
+    migrations
+    each_member preview_member
+    for orphan in $(orphans); do changed "$orphan is removed"; done
+    is_preview=''
+}
+
+preview_member() {
+    [ "$kind" != scheduled ] || return 0
+    if ! has_container || { [ "$kind" != task ] && ! is_running; }; then
+        changed "$member starts"
+        return
+    fi
+    is_outdated=''
+    run_costs first
+    run_costs restart
+    if [ -n "$is_outdated" ] || is_redefined "$member" || [ "$(definition . "$member")" != "$(definition "$home" "$member")" ]; then
+        changed "$member restarts"
+    else
+        run_costs reload
+    fi
+    run_costs last
+}
+
 fail() { printf '%s\n' "$*" >&2; exit 1; }
 
-# Its entry in the history has no commit, so no later rollout takes an older one for the deployed one.
 changed() {
-    echo "changed: $*"
-    [ -e "$state/lock/entry" ] || printf '%s\trollout\t%s\t%s\t{"changes":["apply.sh %s"]}\n' "$(od -An -N8 -tx1 /dev/urandom | tr -d ' ')" \
-        "$(date -u '+%F %T')" "${SUDO_USER:-root} on $host" "$steps" > "$state/lock/entry"
+    if [ -n "$is_preview" ]; then echo "would change: $*"; else echo "changed: $*" && note_entry; fi
+}
+
+# The playbook brings its entry for the history. Any other has no commit, so that no later rollout takes an older one for the deployed one.
+note_entry() {
+    [ ! -e "$state/lock/entry" ] || return 0
+    if [ -e "$source/entry.txt" ]; then
+        cat "$source/entry.txt"
+    else
+        printf '%s\trollout\t%s\t%s\t{"changes":["apply.sh %s"]}\n' "$(od -An -N8 -tx1 /dev/urandom | tr -d ' ')" \
+            "$(date -u '+%F %T')" "${SUDO_USER:-root} on $host" "$steps"
+    fi > "$state/lock/entry"
+}
+
+# A host on which nothing changes runs the playbook's commit too.
+note_commit() {
+    commit=$(grep -s -o -m 1 '[0-9a-f]\{40,\}' "$source/entry.txt" | head -n 1)
+    [ -z "$commit" ] || awk -F '\t' '$3 == "rollout" { last = $0 } END { print last }' "$state/history" | grep -q "^done.*$commit" || note_entry
 }
 
 # The lock of `cargo xtask`. The kernel's lock tells whether an earlier run of this script still has it.
@@ -673,23 +763,31 @@ lock() {
     holder="apply.sh on $host"
     exec 9> "/run/$project.apply.lock"
     flock --nonblock 9 || fail "another apply.sh runs on $host"
+    install -d -m 700 "$state"
+    touch "$state/history"
     if grep -qsxF "$holder" "$state/lock/by"; then unlock interrupted; fi
-    install -d -m 700 "$state" "$state/lock"
+    install -d -m 700 "$state/lock"
     (set -C && echo "$holder" > "$state/lock/by") 2> /dev/null ||
         fail "$host is locked by $(cat "$state/lock/by"); if that has ended, run \`cargo xtask rollout $cluster --unlock\`"
     trap 'clean_up $?' EXIT
     trap 'exit 1' HUP INT PIPE TERM
 }
 
-# unlock RESULT
+# unlock RESULT: the steps of a play share one entry.
 unlock() {
-    [ ! -s "$state/lock/entry" ] || printf '%s\t%s\n' "$1" "$(cat "$state/lock/entry")" >> "$state/history"
+    if [ -s "$state/lock/entry" ]; then
+        sed -i "/^[a-z]*.$(cut -f 1 "$state/lock/entry")/d" "$state/history"
+        printf '%s\t%s\n' "$1" "$(cat "$state/lock/entry")" >> "$state/history"
+    fi
     rm -r "$state/lock"
 }
 
 clean_up() {
     [ -z "$is_staged" ] || rm -rf "$next"
-    case $1 in 0 | 75) unlock 'done' ;; *) unlock failed ;; esac
+    result='done'
+    # The playbook marks its entry as done once all hosts are.
+    [ ! -e "$source/entry.txt" ] || result=interrupted
+    case $1 in 0 | 75) unlock "$result" ;; *) unlock failed ;; esac
 }
 
 # Puts the files where a rollout would send them, whatever owners and modes the copy has.
@@ -700,7 +798,7 @@ stage() {
     is_staged=yes
     rm -rf "$next"
     mkdir "$next"
-    tar --exclude='._*' --exclude=./names.txt -cf "$next/files.tar" .
+    tar --exclude='._*' --exclude=./names.txt --exclude=./entry.txt -cf "$next/files.tar" .
     tar --no-same-owner -C "$next" -xf "$next/files.tar"
     rm "$next/files.tar"
     cp "$settings" "$next"
@@ -760,6 +858,10 @@ run_step() {
             install_files
             update update_member stores
             ;;
+        primaries)
+            install_files
+            update restart_primary stores
+            ;;
         migrations) migrations ;;
         setup)
             migrations
@@ -771,12 +873,15 @@ run_step() {
             # Once this step is done, the migrations count as run.
             migrations
             install_files
+            update restart_primary stores
+            each_member finish_member stores
             # First, because a new member may need the port of an old one.
             remove_orphans
             # A first start does not wait for the applications that a migration needs.
             each_member setup stores
             update update_member services
             is_installed || sh rollout.sh 'done'
+            note_commit
             ;;
     esac
 }
@@ -784,18 +889,26 @@ run_step() {
 main() {
     newline='
 '
-    source=$PWD next=$state/next is_staged='' is_first_start='' passwords=''
-    if [ "${1:-}" = --first-start ]; then is_first_start=yes && shift; fi
-    steps=${*:-system images stores migrations services}
+    source=$PWD next=$state/next is_staged='' is_preview='' is_first_start='' has_all_hosts='' is_unchecked='' passwords=''
+    while :; do
+        case ${1:-} in
+            --first-start) is_first_start=yes ;;
+            --all-hosts) has_all_hosts=yes ;;
+            --unchecked) is_unchecked=yes ;;
+            *) break ;;
+        esac
+        shift
+    done
+    steps=${*:-system images stores primaries migrations services}
     case $steps in *images*) [ -t 0 ] || ! grep -q '^log_in()' rollout.sh || passwords=$(cat) ;; esac
     exec < /dev/null
     for step in $steps; do
         cd "$source"
         case $step in
             fixed) fixed_values ;;
-            verify) verify ;;
+            verify | preview) "$step" ;;
             check | check-all) check "$step" ;;
-            system | images | stores | migrations | setup | services)
+            system | images | stores | primaries | migrations | setup | services)
                 stage
                 cd "$next"
                 run_step "$step"

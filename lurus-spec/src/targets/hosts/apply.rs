@@ -22,6 +22,7 @@ pub(super) const SCRIPT: &str = "apply.sh";
 const FUNCTIONS: &str = concat!(
     include_str!("apply/changes.sh"),
     include_str!("apply/members.sh"),
+    include_str!("apply/preview.sh"),
     include_str!("apply/steps.sh"),
 );
 
@@ -36,6 +37,10 @@ pub(super) struct Scripts<'p> {
     fixed: Vec<String>,
     /// The calls of `gate`.
     gates: BTreeMap<&'p HostName, Vec<String>>,
+    /// The hosts with the gates that a component has to pass before a member stops.
+    checked_on: BTreeMap<&'p Name, BTreeSet<&'p HostName>>,
+    /// The variables of secrets whose new values need only a restart.
+    renewable: String,
 }
 
 impl<'p> Scripts<'p> {
@@ -47,6 +52,8 @@ impl<'p> Scripts<'p> {
             before_edges: before_edges(plan),
             fixed: fixed::lines(plan),
             gates: BTreeMap::new(),
+            checked_on: BTreeMap::new(),
+            renewable: renewable(plan),
         };
         scripts.add_gates();
         scripts
@@ -84,6 +91,7 @@ impl<'p> Scripts<'p> {
             ("host", name.to_string()),
             ("addresses", shell::line(addresses)),
             ("open_ports", shell::line(ports)),
+            ("renewable", self.renewable.clone()),
             ("home", Hosts::folder(plan)),
             ("state", Hosts::state_folder(plan)),
         ];
@@ -93,17 +101,18 @@ impl<'p> Scripts<'p> {
             + "\n"
     }
 
-    /// Each runs on the first host of its service, as in a rollout.
+    /// Every host of a service has its migration, because the first one may be absent.
     fn migrations(&self, host: &HostName) -> Vec<String> {
         let mut lines = Vec::new();
         for (service, _) in self.plan.migrations() {
-            let Some(first) = service.members.first().filter(|one| one.host == *host) else {
+            let Some(instance) = service.members.iter().find(|one| one.host == *host) else {
                 continue;
             };
+            let first_host = service.members[0].host.as_str();
             let script = migration::script(service);
             let mut commands = self.migration_guards(service, host);
             commands.push(shell::line(["migrate", service.name.as_str(), &script]));
-            let is_due = shell::line(["is_due", &script, first.name.as_str()]);
+            let is_due = shell::line(["is_due", &script, instance.name.as_str(), first_host]);
             lines.extend(conditional(&is_due, &commands));
         }
         lines
@@ -156,6 +165,8 @@ impl<'p> Scripts<'p> {
                     continue;
                 };
                 let when = if is_needed && !step.gate.only_settled {
+                    let hosts = self.checked_on.entry(component).or_default();
+                    hosts.insert(&first.host);
                     "check"
                 } else {
                     "check-all"
@@ -210,6 +221,19 @@ fn services(plan: &Plan) -> BTreeSet<&Name> {
         }
     }
     late
+}
+
+/// A third party has issued them, and no data depends on them.
+fn renewable(plan: &Plan) -> String {
+    let secrets = plan.secrets.iter().filter(|secret| {
+        secret.given.is_some() && !secret.in_data && !plan.rotations.contains_key(&secret.name)
+    });
+    let names = BTreeSet::from_iter(secrets.map(|secret| &secret.name));
+    let read = plan.workloads.iter().flat_map(Workload::secrets);
+    let variables = read
+        .filter(|(name, _)| names.contains(name))
+        .map(|(name, spelling)| spelling.variable(name).to_string());
+    shell::line(BTreeSet::from_iter(variables))
 }
 
 fn before_edges(plan: &Plan) -> BTreeSet<Name> {

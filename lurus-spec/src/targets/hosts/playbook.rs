@@ -7,6 +7,14 @@ use crate::targets::hosts::{Hosts, names};
 /// The file's name in the folder of the target.
 pub(super) const NAME: &str = "playbook.yml";
 
+/// The name of the script beside it, with which it asks git.
+pub(super) const COMMIT: &str = "commit.sh";
+
+pub(super) fn commit_script(plan: &Plan) -> File {
+    let (header, script) = (header(&plan.cluster), include_str!("commit.sh"));
+    File::text(format!("#!/bin/sh\n# {header}\n{script}"))
+}
+
 /// Its template is not one for Handlebars, because Jinja uses the same braces.
 pub(super) fn file(plan: &Plan) -> File {
     let logins = plan.workloads.iter().flat_map(|own| plan.logins_of(own));

@@ -66,6 +66,7 @@ pub(super) fn render(plan: &Plan) -> FileTree {
         system::inventory(plan, &machines, &names),
     );
     tree.put(playbook::NAME, playbook::file(plan));
+    tree.put(playbook::COMMIT, playbook::commit_script(plan));
     if names::are_shared(plan) {
         tree.put(names::FILE, names::file(plan, &names));
     }

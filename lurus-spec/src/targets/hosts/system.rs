@@ -108,6 +108,9 @@ fn variables(plan: &Plan) -> [String; 4] {
     ["packages", "units", "timers", "names"].map(|what| plan.identity().of_hosts(what))
 }
 
+/// The user's own options, and one without which a play waits for minutes at a host that has lost power.
+const KEEP_ALIVE: &str = "{{ lookup('ansible.builtin.config', 'ssh_extra_args', plugin_type='connection', plugin_name='ssh') or '' }} -o ServerAliveInterval=8";
+
 /// All hosts, as Ansible reads them: how they are reached, and what their systems need.
 pub(super) fn inventory(plan: &Plan, machines: &Machines<'_>, names: &str) -> File {
     let [in_packages, in_units, in_timers, in_names] = variables(plan);
@@ -130,7 +133,8 @@ pub(super) fn inventory(plan: &Plan, machines: &Machines<'_>, names: &str) -> Fi
             .with_filled(in_timers.clone(), seq(task::timers(plan, machine)));
         (host.to_string(), vars)
     });
-    let all = map([("hosts", map(hosts))]).with("vars", map([(in_names, names)]));
+    let vars = map([(in_names, names)]).with("ansible_ssh_extra_args", KEEP_ALIVE);
+    let all = map([("hosts", map(hosts))]).with("vars", vars);
     let text = document(&header(&plan.cluster), &map([("all", all)]));
     File::text(text)
 }

@@ -72,7 +72,7 @@ at() {
         reload) changed "$member reloads its configuration" ;;
         first | last) changed "$member applies a shared setting" ;;
     esac
-    "$@"
+    case $is_preview:$phase in yes:first | yes:reload | yes:last) ;; *) "$@" ;; esac
 }
 
 # service_lines FOLDER MEMBER
@@ -98,6 +98,12 @@ verify_member() {
 # fixed WHAT VALUE: something that hosts cannot change one at a time.
 fixed() { printf '%s\t%s\n' "$1" "$2"; }
 
+# is_renewal LINE: whether a line of `.env` renews a third party's secret. A value that the host had before comes from an old clone.
+is_renewal() {
+    case " $renewable " in *" ${1%%=*} "*) ;; *) return 1 ;; esac
+    ! grep -qsxF "$(printf '%s\n' "$1" | sha256sum)" "$state/replaced-secrets"
+}
+
 verify_change() {
     [ "$(grep -s '^compiler ' "$base/settings.txt" || grep '^compiler ' "$settings")" = "$(grep '^compiler ' "$settings")" ] ||
         refuse "another version of the compiler has generated these files"
@@ -107,7 +113,8 @@ verify_change() {
     others=$(printf '%s\n' "$others" | grep -vxF -- "$now" | cut -f 1 | sort -u | paste -s -d , - | sed 's/,/, /g')
     [ -z "$others" ] || refuse "this changes $others"
     if [ -s "$home/.env" ] && [ -e .env ]; then
-        others=$(awk -F = '!/^[A-Z0-9_]+=./ { next } NR == FNR { old[$1] = $0; next } $1 in old && old[$1] != $0 { printf " %s", $1 }' "$home/.env" .env)
+        others=$(awk -F = '!/^[A-Z0-9_]+=./ { next } NR == FNR { old[$1] = $0; next } $1 in old && old[$1] != $0' "$home/.env" .env |
+            while IFS= read -r line; do is_renewal "$line" || printf ' %s' "${line%%=*}"; done)
         [ -z "$others" ] || refuse "$host has other values of$others: \`cargo xtask status $cluster --on hosts\` says what to do"
     fi
     for file in provided/tls.d/*/ca.crt; do

@@ -49,6 +49,11 @@ impl Scripts<'_> {
         let mut lines = vec![shell::line(["member", member.name.as_str(), step, kind])];
         if is_store(workload) && workload.kind == Kind::Service && workload.members.len() > 1 {
             lines.push("has_peers=yes".to_owned());
+            let store = &workload.component;
+            lines.extend(self.checked_on.get(store).map(|hosts| {
+                let hosts = shell::line(hosts.iter().map(|host| host.as_str()));
+                format!("store={store} checked_on='{hosts}'")
+            }));
         } else if !workload.volumes.is_empty() && workload.kind == Kind::Service {
             lines.push("has_data=yes".to_owned());
         }
@@ -149,7 +154,7 @@ impl Scripts<'_> {
             if file.impact.workloads.contains(member.name.as_str())
                 && !is_compose_file(path.as_str())
             {
-                add(path.as_str(), self.of_file(&file.impact, workload, member));
+                add(path.as_str(), self.of_file(&file.impact, member));
             }
         }
         let provided = workload
@@ -160,16 +165,16 @@ impl Scripts<'_> {
         let internal = serves.map(|own| (format!("{}/{}", Tls::FOLDER, member.name), &own.renewal));
         for (folder, cost) in provided.chain(internal) {
             let path = format!("provided/{folder}/{}", Content::CHAIN);
-            add(&path, self.of_cost(cost, workload, member));
+            add(&path, self.of_cost(cost, member));
         }
         lines
     }
 
-    fn of_file(&self, impact: &Impact, workload: &Workload, member: &Member) -> Vec<String> {
+    fn of_file(&self, impact: &Impact, member: &Member) -> Vec<String> {
         // These are in a label of the container.
         let whole = match matches!(impact.cost, Cost::Restart | Cost::Recreate) {
             true => Vec::new(),
-            false => self.of_cost(&impact.cost, workload, member),
+            false => self.of_cost(&impact.cost, member),
         };
         if impact.keys.is_empty() {
             return whole;
@@ -177,13 +182,13 @@ impl Scripts<'_> {
         let keys = impact.keys.iter().rev();
         let keys = keys.filter(|(key, _)| !key.ends_with(crate::plan::cost::ONLY_REMOVED));
         let keys = keys.flat_map(|(key, cost)| {
-            let commands = self.of_cost(cost, workload, member);
+            let commands = self.of_cost(cost, member);
             conditional(&shell::line(["takes_key", key]), &commands)
         });
         keys.chain(conditional("has_other_keys", &whole)).collect()
     }
 
-    fn of_cost(&self, cost: &Cost, workload: &Workload, member: &Member) -> Vec<String> {
+    fn of_cost(&self, cost: &Cost, member: &Member) -> Vec<String> {
         let at =
             |phase: &str, how: &str| format!("at {phase} {}", self.run(member, &shell::words(how)));
         let restart = "at restart renews".to_owned();
@@ -192,15 +197,8 @@ impl Scripts<'_> {
             Cost::Reload(how) => vec![at("reload", how)],
             Cost::Restart | Cost::Recreate => vec![restart],
             Cost::Steps(steps) => {
-                // Hosts take their turns in the order of their names.
-                let last = workload.members.iter().max_by_key(|one| &one.host);
-                let is_last = last.is_some_and(|last| last.name == member.name);
                 let first = steps.first.iter().map(|how| at("first", how));
-                let last = steps
-                    .last
-                    .iter()
-                    .filter(|_| is_last)
-                    .map(|how| at("last", how));
+                let last = steps.last.iter().map(|how| at("last", how));
                 first
                     .chain(steps.renews.then_some(restart))
                     .chain(last)

@@ -15,6 +15,7 @@ is_running() { is_listed 'running '; }
 # member NAME STEP KIND: begins the description of a member. `visit` ends it.
 member() {
     member=$1 member_step=$2 kind=$3 container=$project-$1-1 has_peers='' has_data='' precedes_edges='' dockerfile='' timer='' start_limit=900 settles=0
+    store='' checked_on=''
     costs() { :; }
     validate() { :; }
     is_primary() { false; }
@@ -98,9 +99,19 @@ prints() {
 # gate STEP MEMBER WHAT COMMAND ['COUNT PATTERN'…]
 gate() {
     [ "$gates_of" = check-all ] || { [ "$1" = check ] && member=$2 && has_container; } || return 0
+    case $3 in "${checked_store:+$checked_store }"*) ;; *) return 0 ;; esac
     claim=$3
     shift 3
-    awaits "$claim" 900 prints "$@"
+    awaits "$claim" 900 prints "$@" || exit 1
+}
+
+# Waits until the member's store can spare it. One that is not ready is no loss, and its restart may be the repair.
+check_store() {
+    [ -n "$store" ] && [ -z "$is_unchecked" ] && is_ready > /dev/null 2>&1 || return 0
+    [ "$checked_on" = "$host" ] || [ -n "$has_all_hosts" ] ||
+        fail "$member has to restart, and $store has its checks on $checked_on: run \`apply.sh check\` there, and then this again with --all-hosts"
+    (gates_of=check checked_store=$store && gates) ||
+        fail "$member keeps running, because $store cannot spare it: see \`cargo xtask status $cluster --on hosts\`, or add --unchecked to risk an outage"
 }
 
 renews() { [ -e "$state/renewed/$member" ] || is_outdated=yes; }
@@ -121,6 +132,7 @@ needs_container() {
 replace_container() {
     was_primary=''
     if is_running; then
+        check_store
         changed "$member restarts"
         if is_primary > /dev/null; then
             was_primary=yes
@@ -153,6 +165,10 @@ update_member() {
     [ "$kind" != scheduled ] || return 0
     if is_running; then run_costs first; fi
     if needs_container; then
+        if [ "$step" = stores ] && [ -n "$has_peers" ] && is_running && is_primary > /dev/null; then
+            echo "$member restarts in the step \`primaries\`"
+            return
+        fi
         replace_container
     elif [ "$kind" != task ]; then
         run_costs reload
@@ -164,14 +180,24 @@ update_member() {
     fi
     # An interrupted run may have left it drained.
     put_back
-    if is_running; then run_costs last; fi
+    [ "$member_step" = stores ] || finish_member
 }
+
+# A standby with a lower limit than its primary crashes, so the primary is the last to get a new one.
+restart_primary() {
+    [ -n "$has_peers" ] && is_running && needs_container || return 0
+    replace_container
+    put_back
+}
+
+# These commands need the new files on every member of the store.
+finish_member() { if is_running; then run_costs last; fi; }
 
 # An edge on another host may learn of a new instance as soon as that host takes `services`.
 start_before_edges() {
     if [ "$member_step" = stores ]; then
         setup
-    elif [ -n "$precedes_edges" ] && [ -z "$(service_lines "$base" "$member")" ]; then
+    elif [ -n "$precedes_edges" ] && { [ -e "$state/first" ] || [ -z "$(service_lines "$base" "$member")" ]; }; then
         update_member
     fi
 }
@@ -196,7 +222,7 @@ prepare_member() {
             sh check-images.sh "$member"
         fi
     fi
-    if is_running && ! diff -r "config/$member" "$base/config/$member" > /dev/null 2>&1; then validate; fi
+    if is_running && { is_redefined "$member" || ! diff -r "config/$member" "$base/config/$member" > /dev/null 2>&1; }; then validate; fi
 }
 
 # A scheduled task would run its new release before the migration. `done` starts its timer again.
@@ -206,17 +232,18 @@ hold_timer() {
     ! systemctl --quiet is-active "$timer" || systemctl stop "$timer"
 }
 
-# is_due SCRIPT MEMBER: whether a migration has yet to run for the release of its first instance.
+# is_due SCRIPT MEMBER FIRST_HOST: whether a migration has yet to run for the release of an instance.
 is_due() {
+    [ "$3" = "$host" ] || [ -z "$has_all_hosts" ] || return 1
     member=$2
     ! has_container || is_redefined "$2" || [ ! -e "$base/$1" ]
 }
 
 # migrate SERVICE SCRIPT
 migrate() {
-    [ -e "$state/migrated-$1" ] || check check
+    [ -n "$is_preview" ] || [ -e "$state/migrated-$1" ] || check check
     changed "$1 is migrated"
-    sh "$next/$2" --once
+    [ -n "$is_preview" ] || sh "$next/$2" --once
 }
 
 orphans() { printf '%s\n' "$containers" | cut -d ' ' -f 1 | grep -vxF -- "$(each_member name_member)" || true; }

@@ -1,11 +1,25 @@
 
 fail() { printf '%s\n' "$*" >&2; exit 1; }
 
-# Its entry in the history has no commit, so no later rollout takes an older one for the deployed one.
 changed() {
-    echo "changed: $*"
-    [ -e "$state/lock/entry" ] || printf '%s\trollout\t%s\t%s\t{"changes":["apply.sh %s"]}\n' "$(od -An -N8 -tx1 /dev/urandom | tr -d ' ')" \
-        "$(date -u '+%F %T')" "${SUDO_USER:-root} on $host" "$steps" > "$state/lock/entry"
+    if [ -n "$is_preview" ]; then echo "would change: $*"; else echo "changed: $*" && note_entry; fi
+}
+
+# The playbook brings its entry for the history. Any other has no commit, so that no later rollout takes an older one for the deployed one.
+note_entry() {
+    [ ! -e "$state/lock/entry" ] || return 0
+    if [ -e "$source/entry.txt" ]; then
+        cat "$source/entry.txt"
+    else
+        printf '%s\trollout\t%s\t%s\t{"changes":["apply.sh %s"]}\n' "$(od -An -N8 -tx1 /dev/urandom | tr -d ' ')" \
+            "$(date -u '+%F %T')" "${SUDO_USER:-root} on $host" "$steps"
+    fi > "$state/lock/entry"
+}
+
+# A host on which nothing changes runs the playbook's commit too.
+note_commit() {
+    commit=$(grep -s -o -m 1 '[0-9a-f]\{40,\}' "$source/entry.txt" | head -n 1)
+    [ -z "$commit" ] || awk -F '\t' '$3 == "rollout" { last = $0 } END { print last }' "$state/history" | grep -q "^done.*$commit" || note_entry
 }
 
 # The lock of `cargo xtask`. The kernel's lock tells whether an earlier run of this script still has it.
@@ -13,23 +27,31 @@ lock() {
     holder="apply.sh on $host"
     exec 9> "/run/$project.apply.lock"
     flock --nonblock 9 || fail "another apply.sh runs on $host"
+    install -d -m 700 "$state"
+    touch "$state/history"
     if grep -qsxF "$holder" "$state/lock/by"; then unlock interrupted; fi
-    install -d -m 700 "$state" "$state/lock"
+    install -d -m 700 "$state/lock"
     (set -C && echo "$holder" > "$state/lock/by") 2> /dev/null ||
         fail "$host is locked by $(cat "$state/lock/by"); if that has ended, run \`cargo xtask rollout $cluster --unlock\`"
     trap 'clean_up $?' EXIT
     trap 'exit 1' HUP INT PIPE TERM
 }
 
-# unlock RESULT
+# unlock RESULT: the steps of a play share one entry.
 unlock() {
-    [ ! -s "$state/lock/entry" ] || printf '%s\t%s\n' "$1" "$(cat "$state/lock/entry")" >> "$state/history"
+    if [ -s "$state/lock/entry" ]; then
+        sed -i "/^[a-z]*.$(cut -f 1 "$state/lock/entry")/d" "$state/history"
+        printf '%s\t%s\n' "$1" "$(cat "$state/lock/entry")" >> "$state/history"
+    fi
     rm -r "$state/lock"
 }
 
 clean_up() {
     [ -z "$is_staged" ] || rm -rf "$next"
-    case $1 in 0 | 75) unlock 'done' ;; *) unlock failed ;; esac
+    result='done'
+    # The playbook marks its entry as done once all hosts are.
+    [ ! -e "$source/entry.txt" ] || result=interrupted
+    case $1 in 0 | 75) unlock "$result" ;; *) unlock failed ;; esac
 }
 
 # Puts the files where a rollout would send them, whatever owners and modes the copy has.
@@ -40,7 +62,7 @@ stage() {
     is_staged=yes
     rm -rf "$next"
     mkdir "$next"
-    tar --exclude='._*' --exclude=./names.txt -cf "$next/files.tar" .
+    tar --exclude='._*' --exclude=./names.txt --exclude=./entry.txt -cf "$next/files.tar" .
     tar --no-same-owner -C "$next" -xf "$next/files.tar"
     rm "$next/files.tar"
     cp "$settings" "$next"
@@ -100,6 +122,10 @@ run_step() {
             install_files
             update update_member stores
             ;;
+        primaries)
+            install_files
+            update restart_primary stores
+            ;;
         migrations) migrations ;;
         setup)
             migrations
@@ -111,12 +137,15 @@ run_step() {
             # Once this step is done, the migrations count as run.
             migrations
             install_files
+            update restart_primary stores
+            each_member finish_member stores
             # First, because a new member may need the port of an old one.
             remove_orphans
             # A first start does not wait for the applications that a migration needs.
             each_member setup stores
             update update_member services
             is_installed || sh rollout.sh 'done'
+            note_commit
             ;;
     esac
 }
@@ -124,18 +153,26 @@ run_step() {
 main() {
     newline='
 '
-    source=$PWD next=$state/next is_staged='' is_first_start='' passwords=''
-    if [ "${1:-}" = --first-start ]; then is_first_start=yes && shift; fi
-    steps=${*:-system images stores migrations services}
+    source=$PWD next=$state/next is_staged='' is_preview='' is_first_start='' has_all_hosts='' is_unchecked='' passwords=''
+    while :; do
+        case ${1:-} in
+            --first-start) is_first_start=yes ;;
+            --all-hosts) has_all_hosts=yes ;;
+            --unchecked) is_unchecked=yes ;;
+            *) break ;;
+        esac
+        shift
+    done
+    steps=${*:-system images stores primaries migrations services}
     case $steps in *images*) [ -t 0 ] || ! grep -q '^log_in()' rollout.sh || passwords=$(cat) ;; esac
     exec < /dev/null
     for step in $steps; do
         cd "$source"
         case $step in
             fixed) fixed_values ;;
-            verify) verify ;;
+            verify | preview) "$step" ;;
             check | check-all) check "$step" ;;
-            system | images | stores | migrations | setup | services)
+            system | images | stores | primaries | migrations | setup | services)
                 stage
                 cd "$next"
                 run_step "$step"

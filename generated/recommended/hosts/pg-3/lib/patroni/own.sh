@@ -37,7 +37,7 @@ ORDER BY name;
 \set described `[ -z "$rest" ] && echo '{}' || cat "$here/contents.json"`
 SELECT CASE WHEN :'why' LIKE '45 %' THEN
   format('%s cannot archive WAL, so backups fail: the archive has another %s, because a timeline was taken twice', :'member', last_failed_wal) ||
-  coalesce(E'\tprocedure repair-timeline ' || (:'described'::jsonb ->> 'component'), '; follow "Make another member the primary" in the runbook, and make a backup')
+  coalesce(E'\tprocedure repair-timeline ' || (:'described'::jsonb ->> 'component'), '; follow the runbook''s switchover, and make a backup')
 ELSE
   format('%s cannot archive WAL (%s): follow "WAL archiving is failing" in the runbook', :'member', coalesce(substring(:'why' FROM ' (.+)'), 'its log says why'))
 END
