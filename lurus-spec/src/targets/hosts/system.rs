@@ -108,8 +108,8 @@ fn variables(plan: &Plan) -> [String; 4] {
     ["packages", "units", "timers", "names"].map(|what| plan.identity().of_hosts(what))
 }
 
-/// The user's own options, and one without which a play waits for minutes at a host that has lost power.
-const KEEP_ALIVE: &str = "{{ lookup('ansible.builtin.config', 'ssh_extra_args', plugin_type='connection', plugin_name='ssh') or '' }} -o ServerAliveInterval=8";
+/// Without it, a play waits for minutes at a host that has lost power.
+const KEEP_ALIVE: &str = "-o ServerAliveInterval=8";
 
 /// All hosts, as Ansible reads them: how they are reached, and what their systems need.
 pub(super) fn inventory(plan: &Plan, machines: &Machines<'_>, names: &str) -> File {
