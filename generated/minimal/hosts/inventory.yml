@@ -52,4 +52,4 @@ all:
         - lurus-minimal.readiness.timer
   vars:
     lurus_names: "10.0.0.11 node-1 node-1-app\n10.0.1.11 node-1-data\n10.0.2.11 node-1-monitoring\n10.0.0.12 node-2 node-2-app\n10.0.1.12 node-2-data\n10.0.2.12 node-2-monitoring\n10.0.0.13 node-3 node-3-app\n10.0.1.13 node-3-data\n10.0.2.13 node-3-monitoring\n"
-    ansible_ssh_extra_args: "-o ServerAliveInterval=8"
+    ansible_ssh_extra_args: "-o ServerAliveInterval=5"

@@ -109,7 +109,7 @@ fn variables(plan: &Plan) -> [String; 4] {
 }
 
 /// Without it, a play waits for minutes at a host that has lost power.
-const KEEP_ALIVE: &str = "-o ServerAliveInterval=8";
+const KEEP_ALIVE: &str = "-o ServerAliveInterval=5";
 
 /// All hosts, as Ansible reads them: how they are reached, and what their systems need.
 pub(super) fn inventory(plan: &Plan, machines: &Machines<'_>, names: &str) -> File {
