@@ -222,9 +222,13 @@ fn only_the_clients_of_a_transaction_pool_are_warned_and_show_in_review() {
         let pool = cluster.add(pool.session_mode(is_session));
         for (name, server) in [("pooled", pool.replica()), ("direct", pg.primary())] {
             let service = Service::new(name, APP).on(NODES);
+            let service = service.env("SAFE", server.dsn("app") + "&binary_parameters=yes");
             cluster.add(service.env("DSN", server.dsn("app")));
         }
         let compiled = compiled(&cluster);
+        let lines = read(&compiled, "test/guarantees.txt");
+        assert_eq!(lines.contains("pooling in DSN without"), is_pooled);
+        assert!(!lines.contains("pooling in SAFE"), "{lines}");
         for (name, is_warned) in [("pooled", is_pooled), ("direct", false)] {
             let line = format!("{name} durability: allows transaction pooling by pool ");
             let guarantees = read(&compiled, "test/guarantees.txt");
@@ -236,6 +240,28 @@ fn only_the_clients_of_a_transaction_pool_are_warned_and_show_in_review() {
             }
         }
     }
+}
+
+#[test]
+fn two_proxies_of_one_database_are_advised_shares_that_fit() {
+    let findings = |edit: fn(HaProxy) -> HaProxy| {
+        let mut cluster = empty().without_target("local");
+        let etcd = cluster.add(Etcd::new("etcd").on(NODES));
+        let pg = cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd).database("app"));
+        for (name, hosts) in [("one", &NODES[..2]), ("other", &NODES[2..])] {
+            cluster.add(edit(
+                HaProxy::new(name).on(hosts.iter().copied()).postgres(&pg),
+            ));
+        }
+        format!("{:?}", crate::compiled::found(&cluster))
+    };
+    let refused = findings(|proxy| proxy);
+    assert!(
+        refused.contains(".write_connections(40).read_connections(20)"),
+        "{refused}"
+    );
+    let advised = findings(|proxy| proxy.write_connections(40).read_connections(20));
+    assert!(!advised.contains("L0503"), "{advised}");
 }
 
 #[test]

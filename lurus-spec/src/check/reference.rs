@@ -183,7 +183,7 @@ fn fronted(view: &View<'_>, report: &mut Report) {
                         .error(format!("`{endpoint}` of `{other}` has no load balancer in front of it"))
                         .primary(need.origin.clone(), here)
                         .note("one member at a time has this role, and only the members know which one it is")
-                        .help(format!("add a load balancer in front of `{other}`, such as `HaProxy`")),
+                        .help(format!("add a `HaProxy` if there is none, and give it `{other}` with `.postgres(…)` or `.redis(…, PORT)`")),
                 );
             }
         }

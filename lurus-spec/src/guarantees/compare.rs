@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use super::access::Site;
-use super::fact::Key;
+use super::fact::{Key, REMARK};
 use super::{
     Admission, DENIED, Fact, Guarantees, HOST, Kind, MAINTENANCE, NOBODY, PASSWORD, Verb, former,
     warning,
@@ -35,6 +35,13 @@ impl Change {
             .as_ref()
             .is_some_and(|new| new.ends_with(MAINTENANCE))
     }
+
+    /// Whether it is about who may request a path of a site.
+    pub fn changes_access(&self) -> bool {
+        let lines = self.old.iter().chain(&self.new);
+        let mut texts = lines.filter_map(|line| Some(line.split_once(' ')?.1));
+        texts.any(|text| Admission::is_topic_of(text) || text.starts_with(DENIED))
+    }
 }
 
 /// A sentence without the kind: `pg no longer ensures fsync`.
@@ -46,7 +53,13 @@ impl fmt::Display for Change {
                 let common = old.split(' ').zip(new.split(' '));
                 let common = common.take_while(|(old, new)| old == new).count();
                 let rest = old.splitn(common + 1, ' ').last().unwrap_or_default();
-                write!(f, "{subject} {new} (was {rest})")
+                let (value, _) = rest.split_once(REMARK).unwrap_or((rest, ""));
+                match new.split_once(REMARK) {
+                    Some((new, remark)) => {
+                        write!(f, "{subject} {new} (was {value}){REMARK}{remark}")
+                    }
+                    None => write!(f, "{subject} {new} (was {value})"),
+                }
             }
             (Some(old), None) => write!(f, "{subject} no longer {old}"),
             (None, Some(new)) => write!(f, "{subject} now {new}"),

@@ -6,7 +6,7 @@ use super::bound::Bound;
 use super::warning;
 
 /// Texts have single spaces only, so none contains this.
-const REMARK: &str = "  # ";
+pub(super) const REMARK: &str = "  # ";
 
 /// One statement about a cluster, such as `pg recovery: ensures RPO <= 1m`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -65,7 +65,11 @@ pub(super) fn add_pooling(one: &Deployed<'_>, all: &[Deployed<'_>], facts: &mut 
     for need in &one.declaration.needs {
         if find(all, &need.endpoint).is_some_and(|(_, endpoint)| endpoint.pools_transactions) {
             let text = format!("transaction pooling by {}", need.endpoint.component);
-            own.add(Verb::Allows, &text, "Go's lib/pq gets wrong answers");
+            own.add(
+                Verb::Allows,
+                &text,
+                "Go's lib/pq gets wrong answers without binary_parameters=yes",
+            );
         }
     }
 }

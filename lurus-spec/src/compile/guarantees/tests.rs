@@ -34,7 +34,8 @@ no login | edge/shop.example.com no longer ensures a password | yes
 no allow list | allows clients from anyone | yes
 unprotected route | allows clients from 10.9.0.0/16 to /staff/export, /staff/export/* with the password of team | yes
 no route list | allows clients from 10.9.0.0/16 with the password of team | yes
-IPv6 proxy | edge now allows forwarded addresses from 2001:db8::/32 | yes
+IPv6 proxy | edge now allows forwarded addresses from 2001:db8::/32 | no
+no proxy | no longer ensures that its lists see the clients behind 10.9.0.5/32 | no
 maintenance | edge/shop.example.com now allows a maintenance page | yes
 rotated | key:data-key no longer ensures that it is never rotated | yes
 no singleton | cron no longer ensures at most one instance | no
@@ -224,10 +225,12 @@ fn add_applications(cluster: &mut Cluster, edit: &str, dsn: Value, mut loss: Los
         _ => site,
     };
     let proxies = (edit == "IPv6 proxy").then_some("2001:db8::/32");
+    let proxies = proxies
+        .into_iter()
+        .chain((edit != "no proxy").then_some("10.9.0.5/32"));
     let certificate = Certificate::new("web").covers("shop.example.com");
     cluster.add(
         proxies
-            .into_iter()
             .fold(Nginx::new("edge"), Nginx::behind)
             .on(NODES)
             .certificate(certificate)
@@ -374,6 +377,20 @@ fn harmless_edits_weaken_nothing_and_releases_change_nothing() {
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
+fn users_feel_new_access_rules_also_if_nothing_weakens() {
+    let before = guarantees("").unwrap();
+    for (edit, is_felt) in [
+        ("shorter route list", true),
+        ("no deny", true),
+        ("service", false),
+    ] {
+        let changes = guarantees(edit).unwrap().changes_since(&before);
+        let found = changes.iter().any(|change| change.changes_access());
+        assert_eq!(found, is_felt, "{edit}");
+    }
 }
 
 #[test]

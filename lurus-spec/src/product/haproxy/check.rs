@@ -253,7 +253,7 @@ fn budget(view: &View<'_>, report: &mut Report) {
                 origin,
                 format!("{most} connections, {} of them reserved", most - free),
             );
-        for haproxy in balancers {
+        for haproxy in &balancers {
             let shares = haproxy.shares(free);
             finding = finding.primary(
                 haproxy.shares_origin(),
@@ -265,6 +265,17 @@ fn budget(view: &View<'_>, report: &mut Report) {
                     haproxy.meta.hosts().len(),
                 ),
             );
+        }
+        let instances: usize = balancers.iter().map(|one| one.meta.hosts().len()).sum();
+        let share = free as usize / instances.max(1);
+        // By default, each of them shares out all connections, however many there are.
+        if balancers.len() > 1 && share >= 3 {
+            let write = share * 2 / 3;
+            report.push(finding.help(format!(
+                "write `.write_connections({write}).read_connections({})` on each of these proxies",
+                share - write
+            )));
+            continue;
         }
         let kept = u64::from(most - free);
         report.push(finding.help(format!(

@@ -3,7 +3,7 @@
 use super::Nginx;
 use super::directives::statements;
 use super::policy::{Routes, as_fact, restricts};
-use crate::guarantees::{Kind, MAINTENANCE, NOBODY, Writer};
+use crate::guarantees::{Addresses, Admission, Kind, MAINTENANCE, NOBODY, Writer};
 use crate::plan::Details;
 use crate::product::statement::Statement;
 
@@ -27,6 +27,12 @@ pub(super) fn describe(nginx: &Nginx, details: &mut Details) {
         if admissions.is_empty() {
             site.allows(NOBODY);
         }
+        // Without its proxy, every client has the proxy's address, which the list may admit.
+        if admissions.is_empty() || admissions.iter().any(asks_for_address) {
+            for network in nginx.access_options().networks() {
+                site.ensures(&format!("that its lists see the clients behind {network}"));
+            }
+        }
         for admission in admissions {
             site.allows(&admission.to_string());
         }
@@ -40,6 +46,10 @@ pub(super) fn describe(nginx: &Nginx, details: &mut Details) {
             }
         }
     }
+}
+
+fn asks_for_address(admission: &Admission) -> bool {
+    admission.clients.from != Addresses::ANYONE || !admission.clients.but.is_empty()
 }
 
 /// The directives that Lurus does not evaluate, but whose words show that they open or restrict something.

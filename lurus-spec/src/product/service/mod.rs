@@ -288,7 +288,8 @@ pub struct Service {
     )]
     pools: Vec<Setting<Pool>>,
     /// A system outside the cluster that the service calls: a name, an address or a network, and the port there. Where
-    /// egress is restricted, as it is for pods, the service can reach no other outside system.
+    /// egress is restricted, as it is for pods, the service can reach no other outside system. A network policy knows no
+    /// names, so a name opens its port to every outside address.
     #[option(
         each = "reaches",
         cost = "nothing",
@@ -1021,9 +1022,15 @@ impl Component for Service {
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
         let own = details.workload_mut(&self.meta.name.value);
         own.container = lower::container(self, lowering);
-        own.connection_warnings = lower::pooling_warnings(self, lowering);
+        let pooled = lower::pooled_variables(self, lowering);
+        own.connection_warnings = lower::pooling_warnings(&pooled);
+        let mut own = details.about(&self.meta.name.value, crate::guarantees::Kind::Durability);
+        for (variable, _) in pooled.iter().filter(|(_, is_safe)| !is_safe) {
+            own.allows(&format!(
+                "transaction pooling in {variable} without binary_parameters=yes"
+            ));
+        }
         if self.is_singleton() {
-            let mut own = details.about(&self.meta.name.value, crate::guarantees::Kind::Durability);
             own.ensures("at most one instance");
         }
     }

@@ -121,6 +121,17 @@ impl Report {
                 }
                 None => return None,
             }
+            let access = cluster
+                .guarantees
+                .iter()
+                .filter(|change| change.changes_access());
+            let sites = access.filter_map(|change| Some(change.subject.split_once('/')?.1));
+            let sites = std::collections::BTreeSet::from_iter(sites);
+            clauses.extend(
+                sites
+                    .iter()
+                    .map(|site| format!("who may use {site} changes")),
+            );
             let line = if clauses.is_empty() {
                 "nothing".to_owned()
             } else {
