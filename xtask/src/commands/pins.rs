@@ -2,9 +2,10 @@
 //! still gets fixes. This is the only command whose output depends on the day.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, SystemTime};
 
 use clap::Args;
+use jiff::Timestamp;
+use jiff::civil::Date;
 use lurus_spec::__private::first_good_image;
 use lurus_spec::literal::Image;
 use lurus_spec::versions::{Program, Version};
@@ -31,7 +32,7 @@ pub(crate) struct Arguments {
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
     let day = match &arguments.date {
         Some(day) => day.clone(),
-        None => today()?,
+        None => Timestamp::now().strftime("%F").to_string(),
     };
     let clusters = (workspace.spec.clusters)();
     let pins = clusters.iter().flat_map(|one| one.inventory.images());
@@ -124,63 +125,17 @@ impl Known {
     }
 }
 
-/// Today's date in UTC.
-fn today() -> Result<String, Failure> {
-    let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
-    let since = since
-        .map_err(|_| Failure::Machine("the clock of this machine is before 1970".to_owned()))?;
-    Ok(date(since))
-}
-
-/// The date that is this long after the beginning of 1970, in the Gregorian calendar.
-fn date(since: Duration) -> String {
-    // Years are counted from March, so that the leap day is the last day of a year.
-    let days = since.as_secs() / 86_400 + 719_468;
-    let (era, of_era) = (days / 146_097, days % 146_097);
-    let year = (of_era - of_era / 1_460 + of_era / 36_524 - of_era / 146_096) / 365;
-    let of_year = of_era - (365 * year + year / 4 - year / 100);
-    let month = (5 * of_year + 2) / 153;
-    let day = of_year - (153 * month + 2) / 5 + 1;
-    let (year, month) = match month {
-        0..=9 => (year + era * 400, month + 3),
-        _ => (year + era * 400 + 1, month - 9),
-    };
-    format!("{year:04}-{month:02}-{day:02}")
-}
-
-/// Parses a date of the form `YYYY-MM-DD`.
+/// Parses a date of the form `YYYY-MM-DD`, which compares as text.
 fn day(text: &str) -> Result<String, String> {
-    let is_form = text.len() == 10
-        && text.bytes().enumerate().all(|(at, byte)| match at {
-            4 | 7 => byte == b'-',
-            _ => byte.is_ascii_digit(),
-        });
-    let is_day =
-        is_form && ("01"..="12").contains(&&text[5..7]) && ("01"..="31").contains(&&text[8..]);
-    match is_day {
-        true => Ok(text.to_owned()),
-        false => Err("write a date such as 2027-06-30".to_owned()),
+    match text.parse::<Date>() {
+        Ok(date) if date.to_string() == text => Ok(text.to_owned()),
+        _ => Err("write a date such as 2027-06-30".to_owned()),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn dates_are_those_of_the_calendar() {
-        let check = |days: u64, expected: &str| {
-            assert_eq!(date(Duration::from_secs(days * 86_400 + 86_399)), expected);
-        };
-        check(0, "1970-01-01");
-        check(11_016, "2000-02-29");
-        check(11_017, "2000-03-01");
-        check(20_805, "2026-12-18");
-        check(20_818, "2026-12-31");
-        check(20_819, "2027-01-01");
-        check(47_540, "2100-02-28");
-        check(47_541, "2100-03-01");
-    }
 
     #[test]
     fn a_day_is_written_in_one_way() {

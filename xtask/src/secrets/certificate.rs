@@ -9,6 +9,8 @@ use std::process::Stdio;
 use std::sync::{Mutex, PoisonError};
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use jiff::SignedDuration;
+use jiff::civil::{DateTime, datetime};
 use lurus_spec::file_tree::digest;
 
 use crate::system::environment;
@@ -292,56 +294,32 @@ impl Certificate {
 }
 
 impl Time {
+    /// A `Timestamp` could not hold the last second of the year 9999, with which a certificate says that it never expires.
+    const EPOCH: DateTime = datetime(1970, 1, 1, 0, 0, 0, 0);
+
     /// `2026-12-31 23:59 UTC`
     pub(crate) fn minute(seconds: i64) -> String {
-        let [year, month, day, hour, minute, _] = Self::parts(seconds);
-        format!("{year}-{month:02}-{day:02} {hour:02}:{minute:02} UTC")
+        Self::in_utc(seconds).strftime("%F %R UTC").to_string()
     }
 
     /// As a certificate has it: `261231235959Z`, and from 2050 on with the century.
     pub(super) fn stamp(seconds: i64) -> String {
-        let mut parts = Self::parts(seconds);
-        if parts[0] < 2050 {
-            parts[0] %= 100;
-        }
-        parts.map(|part| format!("{part:02}")).concat() + "Z"
+        let time = Self::in_utc(seconds);
+        let stamp = time.strftime("%Y%m%d%H%M%SZ").to_string();
+        stamp[if time.year() < 2050 { 2 } else { 0 }..].to_owned()
     }
 
-    /// Year, month, day, hour, minute and second.
-    fn parts(seconds: i64) -> [i64; 6] {
-        let (days, clock) = (seconds.div_euclid(DAY) + 719_468, seconds.rem_euclid(DAY));
-        // As in `read`, years begin in March.
-        let before = |years: i64| 365 * years + years / 4 - years / 100 + years / 400;
-        let years = (0..=days / 365).rfind(|years| before(*years) <= days);
-        let years = years.unwrap_or_default();
-        let days = days - before(years);
-        let from_march = (5 * days + 2) / 153;
-        let (month, day) = (
-            (from_march + 2) % 12 + 1,
-            days - (153 * from_march + 2) / 5 + 1,
-        );
-        let year = years + i64::from(month < 3);
-        [year, month, day, clock / 3600, clock / 60 % 60, clock % 60]
+    fn in_utc(seconds: i64) -> DateTime {
+        Self::EPOCH.saturating_add(SignedDuration::from_secs(seconds))
     }
 
     /// Reads a time as `openssl` prints it: `Dec 31 23:59:59 2026 GMT`.
     fn read(text: &str) -> Option<Self> {
-        const MONTHS: &str = "JanFebMarAprMayJunJulAugSepOctNovDec";
-        let mut words = text.split_whitespace();
-        let month = i64::try_from(MONTHS.find(words.next()?)? / 3).ok()? + 1;
-        let day: i64 = words.next()?.parse().ok()?;
-        let clock = words.next()?.split(':').map(str::parse);
-        let clock: Vec<i64> = clock.collect::<Result<_, _>>().ok()?;
-        let year: i64 = words.next()?.parse().ok()?;
-        // The year begins in March, so that the day that some years have is its last.
-        let (from_march, years) = ((month + 9) % 12, year - i64::from(month < 3));
-        let leap_days = years / 4 - years / 100 + years / 400;
-        // 719,468 days lie between the first of March in the year 0 and 1970.
-        let days = 365 * years + leap_days + (153 * from_march + 2) / 5 + day - 1 - 719_468;
-        let seconds = clock.iter().fold(0, |sum, part| sum * 60 + part);
+        let words = Vec::from_iter(text.split_whitespace().take(4)).join(" ");
+        let time = DateTime::strptime("%b %d %H:%M:%S %Y", words).ok()?;
         Some(Self {
-            day: format!("{year}-{month:02}-{day:02}"),
-            seconds: days * DAY + seconds,
+            day: time.date().to_string(),
+            seconds: time.duration_since(Self::EPOCH).as_secs(),
         })
     }
 }

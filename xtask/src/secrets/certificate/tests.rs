@@ -172,6 +172,12 @@ fn a_time_is_read_as_it_is_printed() {
         read("Dec 31 23:59:59 2026 GMT"),
         time("2026-12-31", 1_798_761_599)
     );
+    assert_eq!(
+        read("Dec 31 23:59:59 9999 GMT"),
+        time("9999-12-31", 253_402_300_799)
+    );
+    assert_eq!(Time::stamp(1_798_761_599), "261231235959Z");
+    assert_eq!(Time::stamp(2_524_608_000), "20500101000000Z");
     assert_eq!(read("tomorrow"), None);
 }
 
