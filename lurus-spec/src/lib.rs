@@ -129,6 +129,7 @@ pub mod __private {
     pub use crate::targets::compose::programs::LINKED_CONFIG;
     pub use crate::targets::compose::questions::exit_codes_and_answers;
     pub use crate::targets::hosts::differences::NEEDS_REBOOT;
+    pub use crate::targets::hosts::holds::Hold;
     pub use crate::targets::hosts::journal::journal_tag;
     pub use crate::targets::hosts::questions::Questions;
     pub use crate::targets::k3s::deployment::{is_deployment, number_pods};

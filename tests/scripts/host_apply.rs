@@ -106,7 +106,7 @@ fn each_change_gets_its_own_commands_or_a_refusal() {
 }
 
 #[test]
-fn an_unfinished_or_abandoned_restore_keeps_every_step_out() {
+fn each_hold_keeps_every_step_out() {
     let root = folder(&[]);
     let (new, state) = (root.path().join("new"), root.path().join("state"));
     write(&cluster(|pg| pg), &new);
@@ -122,6 +122,9 @@ fn an_unfinished_or_abandoned_restore_keeps_every_step_out() {
         ("history", "it may begin"),
         ("procedure", "is unfinished"),
         ("procedure-abandoned", "may lose data"),
+        ("maintenance", "in maintenance"),
+        ("former-settings", "a move is unfinished"),
+        ("missed-rotation.node-2", "missed a rotation"),
     ] {
         fs::write(state.join(mark), "{}\n").unwrap();
         let output = Command::new("sh").arg(new.join("apply.sh")).output();

@@ -1,19 +1,32 @@
-//! Checks a plan before it runs. It replays the [`Effect`]s of the steps on what was observed, and knows nothing of how they were planned.
+//! Decides whether a member may stop or start. Planners propose stages, and [`check`] takes them through these:
+//!
+//! - the [`State`] has the health of each member, and the holds on the hosts;
+//! - the [`rules`] answer each stop and start with typed [refusals](Refusal), which only a named [waiver](Waivers) overrides;
+//! - the [`gates`] put a component's own check before each stop;
+//! - the replay, below, applies the [`Effect`]s of the steps, and finds outages and lost data.
 //!
 //! A command may end after any step, so the rules have to hold after each. Of steps that run together, all stop before any starts.
 
 mod felt;
+mod gates;
 mod prediction;
+mod rules;
+mod state;
 mod survival;
 #[cfg(test)]
 mod tests;
 mod verdict;
+mod waivers;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) use self::felt::felt;
+pub(crate) use self::gates::{all_healthy, healthy};
+pub(crate) use self::rules::may_deploy;
+pub(crate) use self::state::{Holds, State, is_served};
 use self::survival::Requirement;
-pub(crate) use self::verdict::{CheckedPlan, check, checked_groups, in_place, is_served};
+pub(crate) use self::verdict::{CheckedPlan, check};
+pub(crate) use self::waivers::{Exception, Refusal, Risk, Waivers};
 use crate::step::{Does, Effect, Instance, Stage};
 
 /// By the names of the groups.
@@ -188,6 +201,11 @@ impl Group {
             }
             Does::Join => drop(self.voters.insert(to.clone())),
             Does::Leave => drop(self.voters.remove(to)),
+            Does::Forget => {
+                for set in [&mut self.voters, &mut self.ready] {
+                    set.retain(|one| one.member != to.member);
+                }
+            }
             Does::CopyFrom(source) => {
                 if self.running.contains(source) {
                     return Some((

@@ -33,9 +33,9 @@ pub(crate) struct Stage {
 }
 
 impl Stage {
-    /// Whether it has no line to run.
+    /// Whether it has nothing to run.
     pub(crate) fn is_empty(&self) -> bool {
-        self.steps.iter().all(|step| step.lines.is_empty())
+        self.steps.iter().all(Step::is_empty)
     }
 
     /// Whether it only asks. If it then gets no answer, there is no reason to undo anything.
@@ -128,6 +128,15 @@ impl Step {
             lines,
             is_attached: false,
         }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.lines.is_empty() && !self.is_blank_check()
+    }
+
+    /// Whether it is a check that has no lines yet. Only the [checker](crate::check) adds those.
+    pub(crate) fn is_blank_check(&self) -> bool {
+        self.lines.is_empty() && matches!(self.action, Action::Healthy(_) | Action::AllHealthy)
     }
 
     /// Extends the deadline by a time that the description or the operator has set.

@@ -35,14 +35,13 @@ impl HostSteps<'_> {
         Step::new(Action::Unmark(self.name.to_owned()), vec![line])
     }
 
-    /// Unless the operator goes on `anyway`, it waits for the tasks that are running.
-    pub(crate) fn take_out(&self, purpose: Purpose, anyway: bool) -> Step {
+    pub(crate) fn take_out(&self, purpose: Purpose, awaits_tasks: bool) -> Step {
         let (plan, name) = (self.plan(), self.name);
         let mark = Hosts::maintenance_mark(plan);
         let mut lines = vec![Root(name).script(MARKS, &["take_out", &mark, purpose.word()])];
         if self.on == On::K3s {
             lines.push(format!("kubectl cordon {name}"));
-        } else if !anyway {
+        } else if awaits_tasks {
             let project = format!(
                 "label=com.docker.compose.project={}",
                 plan.identity().project()

@@ -1,15 +1,17 @@
 
-# lock STATE HOST HOLDER ENTRY SEEN: keeps others from changing the cluster on a host; prints the holder if there is another one. ENTRY is
+# lock STATE HOST HOLDER ENTRY SEEN HOLDS: keeps others from changing the cluster on a host; prints the holder if there is another one. ENTRY is
 # for the host's history. Fails if the last entry there is neither SEEN nor ENTRY itself, unless SEEN is `any`. May be repeated.
-# While the journal of a procedure is there, it also fails unless `resumes_procedure` is set.
+# While the host has one of the marks HOLDS, it also fails with the first line of that, unless `resumes_procedure` is set.
 # Its status is 10 for another holder, and 11 for the other two refusals.
 lock() {
     # shellcheck disable=SC2016
-    on_host='read -r holder; read -r entry; read -r seen; read -r resumes
+    on_host='read -r holder; read -r entry; read -r seen; read -r holds; read -r resumes
         install -d -m 700 "$1" "$1/lock"
         cd "$1"
         (set -C; printf "%s\n" "$holder" >lock/by) 2>/dev/null || [ "$(cat lock/by)" = "$holder" ] || { cat lock/by >&2; exit 10; }
-        if [ -e procedure ] && [ -z "$resumes" ]; then rm -r lock; head -n 1 procedure >&2; exit 11; fi
+        for hold in $holds; do
+            if [ -e "$hold" ] && [ -z "$resumes" ]; then rm -r lock; head -n 1 "$hold" >&2; exit 11; fi
+        done
         touch history
         last() { awk -F "\t" "NF > 5 { last = \$$1 } END { print last }" history; }
         id=$(last 2)
@@ -19,7 +21,7 @@ lock() {
             exit 11
         fi
         printf "%s\n" "$entry" >lock/entry'
-    printf '%s\n' "$3" "$4" "$5" "${resumes_procedure:-}" | ssh "$2" "sudo sh -ec '$on_host' lock $1"
+    printf '%s\n' "$3" "$4" "$5" "$6" "${resumes_procedure:-}" | ssh "$2" "sudo sh -ec '$on_host' lock $1"
 }
 
 # unlock STATE HOST RESULT [HOLDER]: removes the lock, unless it has another holder. Its entry goes into the history, unless RESULT is `unused`.

@@ -13,7 +13,7 @@ pub(crate) struct RestartSteps<'a> {
     pub(crate) runtime: &'a dyn Runtime,
     pub(crate) leaders: &'a BTreeSet<String>,
     /// Whether a primary restarts although its switchover has failed.
-    pub(crate) anyway: bool,
+    pub(crate) may_fail_switchover: bool,
 }
 
 impl RestartSteps<'_> {
@@ -92,7 +92,7 @@ impl RestartSteps<'_> {
     fn switchover(&self, one: &Restart<'_>) -> Option<String> {
         let step = step_down(self.runtime, one.workload, one.member);
         let line = step.filter(|_| one.is_serving())?.lines.pop()?;
-        Some(match self.anyway {
+        Some(match self.may_fail_switchover {
             true => format!("{line} || true"),
             false => line,
         })
@@ -102,7 +102,7 @@ impl RestartSteps<'_> {
     fn switch_back(&self, one: &Restart<'_>) -> Option<String> {
         let contract = self.runtime.plan().contract(one.workload);
         let words = contract.settle.get(&one.member.name);
-        let words = words.filter(|_| self.leads(one) && !self.anyway)?;
+        let words = words.filter(|_| self.leads(one) && !self.may_fail_switchover)?;
         let (target, plan) = (self.runtime.target(), self.runtime.plan());
         target.asks(plan, one.member, words)
     }

@@ -15,7 +15,7 @@ mod filter;
 mod order;
 mod overview;
 
-pub(crate) use self::order::{Action, Disturbance, Stale, forced_restarts, order};
+pub(crate) use self::order::{Disturbance, Stale, forced_restarts, order};
 pub(super) use self::order::{disturbance, orders};
 pub(super) use self::overview::Overview;
 pub(crate) use self::overview::fits;

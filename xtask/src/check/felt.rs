@@ -6,21 +6,13 @@ use lurus_spec::ir::Plan;
 use lurus_spec::targets::hosts::Hosts;
 
 use super::survival::requirements;
-use super::{Cluster, Group, checked_groups, replay_effects};
+use super::{State, replay_effects};
 use crate::changes::Disturbance;
-use crate::step::{Does, Instance, Subject, Watch};
+use crate::step::{Does, Subject, Watch};
 
 /// One clause for each kind of effect, the worst first; empty if users feel nothing.
 pub(crate) fn felt(plan: &Plan, disturbance: &Disturbance) -> Vec<String> {
-    let mut cluster = Cluster::from_iter(checked_groups(plan).map(|workload| {
-        let all = BTreeSet::from_iter(workload.members.iter().map(Instance::of));
-        let group = Group {
-            running: all.clone(),
-            ready: all,
-            ..Group::described(plan, workload)
-        };
-        (workload.name.to_string(), group)
-    }));
+    let mut cluster = State::running(plan, |_, _| true, &BTreeSet::new()).groups;
     let restarted = plan
         .members()
         .filter(|(_, member)| disturbance.restarted.contains(member.name.as_str()));

@@ -1,16 +1,15 @@
-//! The checker's side of a command: the cluster as it was seen, and a refusal or notes.
+//! Walks through a proposed plan with the [rules](super::rules), the [gates](super::gates) and the replay, and refuses it or adds notes.
 
 use std::collections::BTreeSet;
 
-use lurus_spec::__private::conditions;
 use lurus_spec::ir::Plan;
-use lurus_spec::plan::{Kind, Workload};
 
-use super::survival::{requirements, shards};
-use super::{Cluster, Group, Harm, replay};
-use crate::backend::runtime::{Runtime, States};
-use crate::changes::relocated::is_rebuilt;
-use crate::step::{Action, Instance, Stage};
+use super::gates::Gates;
+use super::rules::Rules;
+use super::survival::{Requirement, requirements};
+use super::waivers::name_once;
+use super::{Cluster, Harm, Refusal, Risk, State, Violation, Waivers, replay, replay_effects};
+use crate::step::{Action, Does, Stage};
 use crate::system::outcome::{Failure, refuse};
 use crate::system::target::On;
 
@@ -20,6 +19,7 @@ pub(crate) struct CheckedPlan {
     stages: Vec<Stage>,
     outages: BTreeSet<String>,
     pub(super) before: Cluster,
+    after: State,
 }
 
 impl CheckedPlan {
@@ -33,116 +33,172 @@ impl CheckedPlan {
     }
 
     /// The cluster as it leaves it, against which the next phase is checked.
-    pub(crate) fn after(&self) -> Cluster {
-        let mut cluster = self.before.clone();
-        replay(&mut cluster, &[], &self.stages);
-        cluster
+    pub(crate) fn after(&self) -> State {
+        self.after.clone()
     }
 }
 
-/// Refuses a plan that does harm, and adds a note to each stage with an outage that cannot be avoided, or that the operator accepts.
+/// Refuses a plan that does harm. Else it adds the checks, and a note for each waiver and for each outage that cannot be avoided.
 pub(crate) fn check(
     plan: &Plan,
     on: On,
-    mut cluster: Cluster,
-    mut stages: Vec<Stage>,
-    anyway: bool,
+    mut state: State,
+    stages: Vec<Stage>,
+    waivers: Waivers,
 ) -> Result<CheckedPlan, Failure> {
-    let (before, mut outages) = (cluster.clone(), BTreeSet::new());
-    let mut refusals = Vec::new();
-    let status = format!("cargo xtask status {} --on {}", plan.folder, on.name());
-    let requirements = requirements(plan, &cluster);
-    for violation in replay(&mut cluster, &requirements, &stages) {
-        let group = violation.group;
-        let is_first = outages.insert(group.clone());
-        let (stage, text) = (&mut stages[violation.stage], violation.text);
-        let title = &stage.steps[0].action.title();
-        match violation.harm {
-            Harm::DataLoss => refusals.push(format!(
-                "at \"{title}\", {text}: move one host at a time, while `{status}` shows the others healthy; `--anyway` does not override this"
-            )),
-            // A procedure stops a whole group on purpose, so it does not matter which member is the last.
-            _ if matches!(stage.steps[0].action, Action::DeclaredRestart(..)) => {
-                let note = format!("outage: {group} is down until it is started again");
-                stage.notes.extend(is_first.then_some(note));
-            }
-            Harm::Outage if !anyway => refusals.push(format!("at \"{title}\", {text}: first fix what `{status}` reports, or accept it with `--anyway`")),
-            Harm::Outage | Harm::UnavoidableOutage => stage.notes.push(text),
-        }
+    let (rules, before) = (
+        Rules {
+            plan,
+            on,
+            stages: &stages,
+        },
+        state.groups.clone(),
+    );
+    let mut gates = Gates::new(&rules, &state, waivers);
+    let mut verdict = Verdict {
+        rules: &rules,
+        requirements: requirements(plan, &state.groups),
+        waivers,
+        refusals: Vec::new(),
+        outages: BTreeSet::new(),
+    };
+    let mut notes = waivers.decide(state.holds.unfinished())?;
+    notes.extend(waivers.sort_out(rules.may_take_hosts_out(&state), &mut verdict.refusals));
+    notes.extend(state.undecided.iter().filter_map(|member| {
+        let fact = format!("{member} does not say whether it is the primary");
+        waivers.note(Risk::UnknownPrimary, &fact)
+    }));
+    let mut checked = Vec::from_iter(gates.first(&state, &mut notes));
+    for (at, stage) in stages.iter().enumerate() {
+        let (mut stage, stops) = (stage.clone(), rules.interruptions(stage));
+        let mut found = verdict.holds(&state, &stage);
+        found.extend(stops.iter().flat_map(|one| rules.may_stop(&state, one)));
+        stage
+            .notes
+            .extend(waivers.sort_out(found, &mut verdict.refusals));
+        checked.extend(gates.before(&state, &stops, &mut stage.notes));
+        gates.fill(&state, at, &mut stage);
+        verdict.replay_undo(&state, &mut stage);
+        verdict.replay(&mut state, &mut stage);
+        gates.pass(&mut state, &stage);
+        checked.push(stage);
     }
-    // A rotation may restart a member several times.
-    let mut said = BTreeSet::new();
-    refusals.retain(|refusal| said.insert(refusal.clone()));
-    refuse(refusals)?;
+    refuse(verdict.refusals)?;
+    checked.retain(|stage| stage.steps.iter().any(|step| !step.is_blank_check()));
+    if let Some(first) = checked.first_mut() {
+        first.notes.splice(..0, notes);
+    }
+    let mut named = BTreeSet::new();
+    for stage in &mut checked {
+        name_once(&mut stage.notes, &mut named);
+    }
+    let members = stages.iter().flat_map(|stage| &stage.restarts);
+    let groups = members.filter_map(|name| plan.member(name));
+    state
+        .restarted
+        .extend(groups.map(|(group, _)| group.component.to_string()));
     Ok(CheckedPlan {
-        stages,
-        outages,
+        stages: checked,
+        outages: verdict.outages,
         before,
+        after: state,
     })
 }
 
-/// Whether users notice when a group has no member left.
-pub(crate) fn is_served(group: &Workload) -> bool {
-    group.kind == Kind::Service
-        && (group.connections.is_some() || group.draining.is_some() || !group.volumes.is_empty())
+struct Verdict<'a> {
+    rules: &'a Rules<'a>,
+    requirements: Vec<Requirement<'a>>,
+    waivers: Waivers,
+    refusals: Vec<String>,
+    outages: BTreeSet<String>,
 }
 
-/// The groups that the checker follows: those that their components need to survive, and those with data to lose. As in
-/// `survives(…)`, a component that declares no condition needs all of its groups.
-pub(crate) fn checked_groups(plan: &Plan) -> impl Iterator<Item = &Workload> {
-    let all = conditions(&plan.details);
-    let counted = BTreeSet::from_iter(all.iter().flat_map(|one| &one.of));
-    plan.workloads.iter().filter(move |group| {
-        let is_needed = group.members.iter().any(|one| counted.contains(&one.name))
-            || all.iter().all(|one| one.component != group.component);
-        group.kind == Kind::Service && (is_needed || !group.volumes.is_empty())
-    })
-}
-
-impl Group {
-    /// Without any member that runs.
-    pub(crate) fn described(plan: &Plan, workload: &Workload) -> Self {
-        let preferred = plan.contract(workload).settle.keys();
-        Self {
-            described: workload
-                .members
-                .iter()
-                .map(|one| one.name.to_string())
-                .collect(),
-            has_volumes: !workload.volumes.is_empty(),
-            is_replicated: is_rebuilt(plan, workload),
-            can_switch_over: workload.switchover.is_some(),
-            is_application: workload.connections.is_some(),
-            shards: shards(plan, workload),
-            preferred: preferred.map(ToString::to_string).collect(),
-            ..Self::default()
-        }
-    }
-}
-
-/// A cluster whose members are where the description has them.
-pub(crate) fn in_place(
-    runtime: &dyn Runtime,
-    states: &States,
-    leaders: &BTreeSet<String>,
-) -> Cluster {
-    let plan = runtime.plan();
-    let mut cluster = Cluster::new();
-    for workload in checked_groups(plan) {
-        let mut group = Group::described(plan, workload);
-        for member in &workload.members {
-            let name = member.name.as_str();
-            let state = states.get(name).filter(|state| state.is_running);
-            let is_healthy = state.is_some_and(|state| state.problem.is_none());
-            for (set, is_in) in [
-                (&mut group.running, state.is_some()),
-                (&mut group.ready, is_healthy && !runtime.is_unready(name)),
-                (&mut group.primaries, leaders.contains(name)),
-            ] {
-                set.extend(is_in.then(|| Instance::of(member)));
+impl Verdict<'_> {
+    fn holds(&self, state: &State, stage: &Stage) -> Vec<Refusal> {
+        let mut found = Vec::new();
+        for step in stage.steps.iter().chain(&stage.undo) {
+            for effect in step.action.effects() {
+                found.extend(self.rules.may_touch(state, &step.action, &effect));
             }
         }
-        cluster.insert(workload.name.to_string(), group);
+        found
     }
-    cluster
+
+    fn replay(&mut self, state: &mut State, stage: &mut Stage) {
+        let alone = std::slice::from_ref(&*stage);
+        for violation in replay(&mut state.groups, &self.requirements, alone) {
+            self.weigh(violation, stage.steps[0].action.clone(), &mut stage.notes);
+        }
+    }
+
+    /// An undo begins where its stage has stopped its members, and has not brought them back.
+    fn replay_undo(&mut self, state: &State, stage: &mut Stage) {
+        if stage.undo.is_empty() {
+            return;
+        }
+        let (mut groups, mut failed) = (state.groups.clone(), stage.effects());
+        failed.retain(|effect| effect.does != Does::Start);
+        replay_effects(&mut groups, &[], [failed].into_iter());
+        for step in &stage.undo {
+            // One step rolls its members back one at a time.
+            let effects = step.action.effects();
+            let turns = effects.chunk_by(|one, next| one.to == next.to);
+            let turns = turns.map(<[_]>::to_vec);
+            for violation in replay_effects(&mut groups, &self.requirements, turns) {
+                // An instance is rolled back because it does not serve.
+                let is_release = groups
+                    .get(&violation.group)
+                    .is_some_and(|own| own.is_application);
+                if violation.harm == Harm::DataLoss || violation.harm == Harm::Outage && !is_release
+                {
+                    self.weigh(violation, step.action.clone(), &mut stage.notes);
+                }
+            }
+        }
+    }
+
+    fn weigh(&mut self, violation: Violation, action: Action, notes: &mut Vec<String>) {
+        let (
+            Violation {
+                group, harm, text, ..
+            },
+            Rules { plan, on, .. },
+        ) = (violation, self.rules);
+        let is_on_one_host = self.rules.group(&group).is_some_and(|own| {
+            let mut members = own.members.iter();
+            members.all(|one| one.host == own.members[0].host)
+        });
+        // The plan already names what is unavailable while a host is out.
+        if matches!(action, Action::StopHost(..)) && is_on_one_host && harm != Harm::DataLoss {
+            return;
+        }
+        let is_first = self.outages.insert(group.clone());
+        let status = format!("cargo xtask status {} --on {}", plan.folder, on.name());
+        let at = format!("at \"{}\", {text}", action.title());
+        let refusal = match harm {
+            Harm::DataLoss => {
+                let advice = format!(
+                    "move one host at a time, while `{status}` shows the others healthy; \
+                     `--anyway` does not override this"
+                );
+                Refusal::new(Risk::DataLoss, at, advice)
+            }
+            // A procedure stops a whole group on purpose, so it does not matter which member is the last.
+            _ if matches!(action, Action::DeclaredRestart(..)) => {
+                let note = format!("outage: {group} is down until it is started again");
+                return notes.extend(is_first.then_some(note));
+            }
+            Harm::UnavoidableOutage => return notes.push(text),
+            Harm::Outage if self.waivers.cover(Risk::Outage) => {
+                let fact = text.trim_start_matches("outage: ");
+                Refusal::new(Risk::Outage, fact, "")
+            }
+            Harm::Outage => {
+                let advice =
+                    format!("first fix what `{status}` reports, or accept it with `--anyway`");
+                Refusal::new(Risk::Outage, at, advice)
+            }
+        };
+        notes.extend(self.waivers.sort_out([refusal], &mut self.refusals));
+    }
 }

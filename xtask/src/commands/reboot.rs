@@ -72,13 +72,16 @@ pub(crate) struct Service {
 
 pub(crate) fn reboot(workspace: &Workspace, arguments: &Reboot) -> Result<Verdict, Failure> {
     let cluster = Running::open(workspace, &arguments.place)?;
-    let observed = observe(workspace, &cluster, arguments.anyway)?;
+    let observed = observe(workspace, &cluster, arguments.anyway, true)?;
     let mut chosen = observed.named(&arguments.hosts)?;
     chosen.extend(observed.hosts.iter().filter(|host| {
         let is_needed = host.needs_reboot || host.booted_since_mark.is_some();
         arguments.all || arguments.needed && is_needed
     }));
-    if chosen.is_empty() && observed.silent.is_empty() {
+    if chosen.is_empty() {
+        // A host that does not answer may need one.
+        let silent = observed.silent.iter().map(|(host, _)| host.clone());
+        observed.named(&Vec::from_iter(silent))?;
         print("nothing to do: no host needs a reboot\n")?;
         return Ok(Verdict::Fine);
     }
@@ -96,7 +99,7 @@ pub(crate) fn reboot(workspace: &Workspace, arguments: &Reboot) -> Result<Verdic
 
 pub(crate) fn maintenance(workspace: &Workspace, arguments: &Service) -> Result<Verdict, Failure> {
     let cluster = Running::open(workspace, &arguments.place)?;
-    let observed = observe(workspace, &cluster, arguments.anyway || arguments.end)?;
+    let observed = observe(workspace, &cluster, arguments.anyway, !arguments.end)?;
     let host = observed.named(std::slice::from_ref(&arguments.host))?[0];
     let (checked, done) = match arguments.end {
         true => (observed.end_maintenance(host)?, "back in service"),
@@ -113,6 +116,7 @@ fn observe<'c>(
     workspace: &Workspace,
     cluster: &'c Running,
     anyway: bool,
+    needs_roles: bool,
 ) -> Result<InPlace<'c>, Failure> {
     let (plan, name) = (&cluster.plan, cluster.plan.folder.as_str());
     if cluster.on == On::Local {
@@ -120,7 +124,7 @@ fn observe<'c>(
             "a local cluster has no hosts: use `--on hosts` or `--on k3s`".to_owned(),
         ));
     }
-    let mut observed = cluster.observe(anyway, |_| true)?;
+    let mut observed = cluster.observe(anyway, |group, _| needs_roles || group.leads.is_none())?;
     let clusters = description::clusters(workspace, Some(name))?;
     let checked = check(&clusters[0]).map_err(|_| Failure::Refused)?;
     let outages = loss::outages(&checked);

@@ -46,7 +46,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         }
         names.extend(members.iter().map(|(_, member)| &member.name));
     }
-    let observed = cluster.observe(anyway, |one| names.contains(&&one.name))?;
+    let observed = cluster.observe(anyway, |_, one| names.contains(&&one.name))?;
     let checked = observed.restart(&names)?;
     for (host, why) in observed.silent.iter().filter(|_| cluster.on == On::Hosts) {
         eprint(&format!(

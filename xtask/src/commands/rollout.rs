@@ -6,9 +6,10 @@ use lurus_spec::__private::undeclared_risk;
 use lurus_spec::literal::HostName;
 
 use crate::backend::shell::Shell;
+use crate::check::Waivers;
 use crate::observe::outside;
 use crate::operations::rollout::{
-    Extent, Options, Pass, Rollout, local, must_be_committed, saved_images,
+    Extent, Options, Pass, Rollout, local, name_waivers, saved_images, uncommitted_files,
 };
 use crate::repo::commit::Checkout;
 use crate::repo::description::{self, Warnings};
@@ -61,7 +62,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "SECONDS")]
     patience: Option<u64>,
     /// Proceed even if members are unhealthy, manual steps are left, ports of other programs would be closed, a store would restart
-    /// while a host is down, or `generated/` is not committed
+    /// while a host is down, or `generated/` is not committed. The plan lists each refusal that this overrides
     #[arg(long)]
     anyway: bool,
     /// Deploy this checkout although it lacks the commit that the hosts run, and so undo that commit's changes
@@ -94,14 +95,13 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     }
     let description = description::compiled(workspace, Some(cluster), Warnings::Hidden)?;
     description.must_be_fresh(workspace)?;
-    if !anyway {
-        must_be_committed(workspace, cluster)?;
-    }
+    let waivers = Waivers::of(*anyway);
+    name_waivers(&waivers.decide(uncommitted_files(workspace, cluster)?)?)?;
     let root = workspace.runbook_root("rollout")?;
     let options = Options {
         on: *on,
         consent: consent.clone(),
-        anyway: *anyway,
+        waivers,
         checkout: Checkout::of(workspace, cluster),
         from: arguments.from.as_ref().map(ToString::to_string),
         rolls_back: arguments.roll_back,

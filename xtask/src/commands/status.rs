@@ -141,7 +141,7 @@ impl Report<'_> {
         let rotations = unfinished(workspace, compiled, on)?;
         let is_rotating = !rotations.is_empty();
         self.findings(rotations)?;
-        let journals = Journals::of(plan, on, &observed)?;
+        let journals = Journals::of(plan, on, &observed).map_err(Failure::Machine)?;
         for host in &journals.behind {
             self.findings(vec![Finding {
                 subject: None,

@@ -52,7 +52,7 @@ fn run(
             )));
         }
     }
-    let observed = cluster.observe(true, |_| false)?;
+    let observed = cluster.observe(false, |_, _| false)?;
     let checked = observed
         .toggle(&members, step)
         .map_err(|failure| match failure {

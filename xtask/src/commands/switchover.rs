@@ -48,7 +48,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     if members[0].0.switchover.is_none() {
         return Err(no_switchover(component));
     }
-    let mut observed = cluster.observe(true, |_| false)?;
+    let mut observed = cluster.observe(false, |_, _| false)?;
     // A replica that is down does not stand in the way.
     let primaries = || {
         let mut answers = Observed::default();

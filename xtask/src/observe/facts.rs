@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use lurus_spec::__private::Hold;
 use lurus_spec::plan::{Member, Workload};
 use lurus_spec::targets::compose::{ComposeFile, ObservedContainer, ServiceKind};
 
@@ -148,9 +149,10 @@ impl HostFacts {
 
     /// Why it is out of service.
     pub(crate) fn out(&self) -> Option<Purpose> {
+        let mark = Hold::Maintenance.mark();
         self.marks
-            .contains("maintenance")
-            .then(|| Purpose::read(self.note("maintenance")))
+            .contains(mark)
+            .then(|| Purpose::read(self.note(mark)))
     }
 
     /// Whose lock another command has to wait for.

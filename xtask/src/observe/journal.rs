@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 
 use camino::{Utf8Path, Utf8PathBuf};
+use lurus_spec::__private::Hold;
 use lurus_spec::ir::Plan;
 use lurus_spec::plan::automation::Values;
 use lurus_spec::targets::hosts::{Hosts, quoted};
@@ -13,15 +14,12 @@ use serde::{Deserialize, Serialize};
 use super::facts::HostFacts;
 use super::hosts::Observed;
 use super::observer::LOCAL_STATE;
-use crate::system::outcome::{Failure, refuse};
 use crate::system::remote::Root;
 use crate::system::target::On;
 
-/// The file's name in a host's folder of state. `lock.sh`, `marks.sh` and `journal.sh` know it too.
-pub(crate) const FILE: &str = "procedure";
-
-/// The file of those that were abandoned while members were unfit to start.
-pub(crate) const ABANDONED: &str = "procedure-abandoned";
+/// The files in a host's folder of state.
+pub(crate) const FILE: &str = Hold::Restore.mark();
+pub(crate) const ABANDONED: &str = Hold::AbandonedRestore.mark();
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Journal {
@@ -69,23 +67,34 @@ impl Journal {
         )
     }
 
+    pub(crate) fn way_on(&self) -> String {
+        let command = &self.command;
+        format!("resume it with `{command}`, or add `--abandon` to that command")
+    }
+
+    pub(crate) fn refusal(&self) -> String {
+        format!("{}: {}", self.summary(), self.way_on())
+    }
+
     /// For one that was abandoned.
-    pub(crate) fn aftermath(&self) -> String {
+    pub(crate) fn danger(&self) -> String {
+        let (title, done, all) = (&self.title, self.done, self.steps.len());
         format!(
-            "{} was abandoned after {} of {} steps, and members that start now may lose data: restore again, to another time if need be; or accept their data with `{} --abandon --anyway`",
-            self.title,
-            self.done,
-            self.steps.len(),
+            "{title} was abandoned after {done} of {all} steps, \
+             and members that start now may lose data"
+        )
+    }
+
+    pub(crate) fn way_out(&self) -> String {
+        format!(
+            "restore again, to another time if need be; \
+             or accept their data with `{} --abandon --anyway`",
             self.command
         )
     }
 
-    pub(crate) fn refusal(&self) -> String {
-        format!(
-            "{}: resume it with `{}`, or add `--abandon` to that command",
-            self.summary(),
-            self.command
-        )
+    pub(crate) fn aftermath(&self) -> String {
+        format!("{}: {}", self.danger(), self.way_out())
     }
 }
 
@@ -114,7 +123,7 @@ pub(crate) fn local_folder(root: &Utf8Path, cluster: &str) -> Utf8PathBuf {
 }
 
 impl Journals {
-    pub(crate) fn of(plan: &Plan, on: On, observed: &Observed) -> Result<Self, Failure> {
+    pub(crate) fn of(plan: &Plan, on: On, observed: &Observed) -> Result<Self, String> {
         let mut all = Self {
             folder: match on {
                 On::Local => format!("{LOCAL_STATE}/{}", plan.folder),
@@ -142,7 +151,7 @@ impl Journals {
                     .filter(|line| line.starts_with('{'))
                 {
                     list.push(serde_json::from_str(json).map_err(|why| {
-                        Failure::Machine(format!("cannot read {host}:{}/{file}: {why}", all.folder))
+                        format!("cannot read {host}:{}/{file}: {why}", all.folder)
                     })?);
                 }
             }
@@ -179,19 +188,21 @@ impl Journals {
         hosts.filter(|host| !host.is_empty()).collect()
     }
 
-    pub(crate) fn must_be_finished(&self) -> Result<(), Failure> {
-        refuse(match &self.unfinished {
-            Some(journal) => vec![journal.refusal()],
-            None => self.abandoned.iter().map(Journal::aftermath).collect(),
-        })
-    }
-
     /// The line that runs `journal.sh` on a host.
     pub(crate) fn line(&self, host: &str, word: &str) -> String {
         let script = include_str!("journal.sh");
         match host {
-            "" => quoted(&["sh", "-ec", script, "sh", &self.folder, word]),
-            _ => Root(host).script(script, &[&self.folder, word]),
+            "" => quoted(&[
+                "sh",
+                "-ec",
+                script,
+                "sh",
+                &self.folder,
+                word,
+                FILE,
+                ABANDONED,
+            ]),
+            _ => Root(host).script(script, &[&self.folder, word, FILE, ABANDONED]),
         }
     }
 }

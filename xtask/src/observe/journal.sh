@@ -1,23 +1,23 @@
-# journal.sh FOLDER save|end|abandon|forget: the files of `journal.rs` on one host.
+# journal.sh FOLDER save|end|abandon|forget JOURNAL ABANDONED: the files of `journal.rs` on one host.
 mkdir -p "$1"
 cd "$1" || exit
 case $2 in
     save)
-        cat >procedure.new
+        cat >"$3.new"
         # A lost connection looks like the end of the input.
-        [ $(($(wc -l <procedure.new))) = 2 ]
-        sync procedure.new
-        mv procedure.new procedure
+        [ $(($(wc -l <"$3.new"))) = 2 ]
+        sync "$3.new"
+        mv "$3.new" "$3"
         sync .
         ;;
     end)
         cat >>procedures-ended
-        rm -f procedure
+        rm -f "$3"
         ;;
-    abandon) cat >>procedure-abandoned ;;
+    abandon) cat >>"$4" ;;
     forget)
         read -r began
         echo "$began forgotten" >>procedures-ended
-        if grep -vsF "\"$began\"" procedure-abandoned >procedure.new; then mv procedure.new procedure-abandoned; else rm -f procedure.new procedure-abandoned; fi
+        if grep -vsF "\"$began\"" "$4" >"$3.new"; then mv "$3.new" "$4"; else rm -f "$3.new" "$4"; fi
         ;;
 esac

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use lurus_spec::__private::Hold;
 use lurus_spec::ir::Plan;
 use lurus_spec::literal::Name;
 use lurus_spec::plan::Workload;
@@ -14,7 +15,7 @@ use crate::system::outcome::Failure;
 use crate::system::target::On;
 
 /// The beginning of its name in the folder of state.
-pub(crate) const PREFIX: &str = "missed-rotation.";
+pub(crate) const PREFIX: &str = Hold::Rotation.mark();
 
 pub(crate) fn mark(host: &str) -> String {
     format!("{PREFIX}{host}")

@@ -22,7 +22,7 @@ use super::former;
 use super::hosts::{LOCAL, Observed};
 use super::question::{ALERTS, DRAINED, Question, ROLE};
 use super::reply::{Replies, Reply};
-use super::topic::{self, MARKS, Topic};
+use super::topic::{self, Topic};
 use crate::backend::answer::Answer;
 use crate::backend::runtime::Ask;
 use crate::backend::shell::Shell;
@@ -131,7 +131,7 @@ impl<'a> Observer<'a> {
                 replies = Replies::read(&(self.run)(&local_state(plan, &self.file))?);
             }
             let marks = quoted(&["marks", &format!("{LOCAL_STATE}/{}", plan.folder)]);
-            replies.insert("marks", (self.run)(&[MARKS, &marks].concat())?);
+            replies.insert("marks", (self.run)(&(topic::marks() + &marks))?);
             return HostFacts::read(plan, host, replies);
         }
         let replies = self.call(host, &topic::questions(plan, self.on, host, topics))?;

@@ -1,5 +1,6 @@
 //! What a command wants to know of each host, and the questions for it. Marks, history and clock are always asked for.
 
+use lurus_spec::__private::Hold;
 use lurus_spec::__private::{NEEDS_REBOOT, Questions};
 use lurus_spec::file_tree::{File, FileTree};
 use lurus_spec::ir::Plan;
@@ -10,7 +11,11 @@ use super::history::History;
 use crate::backend::host::BOOT_ID;
 use crate::system::target::On;
 
-pub(super) const MARKS: &str = include_str!("marks.sh");
+/// Defines the shell function `marks`.
+pub(super) fn marks() -> String {
+    let holds = Hold::ALL.map(Hold::pattern).join(" ");
+    format!("holds='{holds}'\n{}", include_str!("marks.sh"))
+}
 pub(super) const FUNCTIONS: &str = include_str!("host.sh");
 pub(super) const FIREWALL: &str = "/etc/nftables.conf";
 
@@ -70,7 +75,7 @@ pub(super) fn questions<'p>(
     let mut questions = Questions::to(plan, host);
     questions.define(&format!("notes={}\n", Hosts::rollout_folder(plan)));
     questions.define(FUNCTIONS);
-    questions.define(MARKS);
+    questions.define(&marks());
     for topic in topics {
         let mut ask_all = |table: &[(&str, &str)]| {
             for (name, command) in table {

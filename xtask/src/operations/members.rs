@@ -11,7 +11,7 @@ use lurus_spec::targets::Access;
 use lurus_spec::targets::hosts::quoted;
 
 use crate::backend::shell::Shell;
-use crate::check::CheckedPlan;
+use crate::check::{CheckedPlan, Waivers};
 use crate::observe::{Observer, Question, Topic};
 use crate::plan::in_place::InPlace;
 use crate::repo::description::{self, Warnings};
@@ -82,10 +82,10 @@ impl Running {
     pub(crate) fn observe(
         &self,
         anyway: bool,
-        is_meant: impl Fn(&Member) -> bool,
+        is_meant: impl Fn(&Workload, &Member) -> bool,
     ) -> Result<InPlace<'_>, Failure> {
         let (plan, on, shell) = (&self.plan, self.on, &self.deploy_shell());
-        let meant = Vec::from_iter(plan.members().filter(|(_, one)| is_meant(one)));
+        let meant = Vec::from_iter(plan.members().filter(|(group, one)| is_meant(group, one)));
         let mut topics = vec![Topic::Containers, Topic::Reboot];
         if meant.iter().any(|(group, _)| group.gate.is_some()) {
             topics.push(Topic::Readiness);
@@ -100,7 +100,7 @@ impl Running {
             questions.extend(Question::alerts(plan, is_known));
         }
         observer.ask(&mut observed, &questions);
-        InPlace::of(plan, on, &observed, anyway)
+        InPlace::of(plan, on, &observed, Waivers::of(anyway))
     }
 
     /// Shows the stages, asks, and runs them while the hosts are locked. `words` are the command, what is printed at the end, and
@@ -113,9 +113,6 @@ impl Running {
         checked: CheckedPlan,
     ) -> Result<Verdict, Failure> {
         let (plan, shell, [command, done, advice]) = (&self.plan, &self.deploy_shell(), words);
-        if self.on == On::Local {
-            observed.journals.must_be_finished()?;
-        }
         let hosts = Vec::from_iter(observed.hosts.iter().map(|host| host.name.as_str()));
         let mut lock = HostLock::new(plan, shell, hosts, command);
         if consent.may_wait() {

@@ -27,9 +27,9 @@ use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::hosts::Hosts;
 
 use self::passes::{Deploy, Goal, Passes};
-pub(crate) use self::preflight::{must_be_committed, saved_images};
+pub(crate) use self::preflight::{name_waivers, saved_images, uncommitted_files};
 use crate::backend::shell::Shell;
-use crate::check::CheckedPlan;
+use crate::check::{CheckedPlan, Waivers};
 use crate::observe::facts::HostFacts;
 use crate::observe::former;
 use crate::observe::history::{Deployment, ROLLOUT};
@@ -52,8 +52,7 @@ use crate::system::terminal::{GOOD, HEADING, WARNING, count, print};
 pub(crate) struct Options {
     pub(crate) on: On,
     pub(crate) consent: Consent,
-    /// Whether the operator accepts unhealthy members, manual steps and an outage.
-    pub(crate) anyway: bool,
+    pub(crate) waivers: Waivers,
     /// The operator's own, also while a pass deploys files from elsewhere.
     pub(crate) checkout: Checkout,
     /// Whether it may lack the commit that the hosts run.
@@ -94,9 +93,8 @@ impl Rollout<'_> {
     ) -> Result<(), Failure> {
         let observed = self.observe(options)?;
         let hosts = &observed.hosts;
-        self.check_procedures(options, &observed)?;
         self.check_commits(options, hosts)?;
-        self.check_hosts(&observed, options)?;
+        name_waivers(&self.check_hosts(&observed, options)?)?;
         print(&self.check_empty_start(options, &observed, is_ci())?)?;
         self.warn_of_hosts(options.on, hosts);
         print(&self.check_dangers(options, &observed)?)?;

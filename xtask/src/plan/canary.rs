@@ -11,7 +11,7 @@ use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use crate::backend::checks::{When, health_check};
 use crate::backend::served;
-use crate::step::{Action, Stage, Step};
+use crate::step::{Action, Stage, Step, Subject};
 use crate::system::target::On;
 
 /// How many seconds each check may take. No data has to be copied, so a component's own limit would only prolong a failure.
@@ -90,12 +90,13 @@ impl<'a> Canary<'a> {
         trial.extend(self.checks(PATIENCE).into_iter().chain(clean_up.clone()));
         // A component that fails with the old files too must not hold up the next rollout, which may repair it.
         undo.extend(clean_up.into_iter().chain(self.checks(PATIENCE)));
+        let subject = Subject::of(self.holder.workload, member);
         Stage {
             undo: vec![Step::new(
-                Action::RestoreCertificate(member.name.to_string()),
+                Action::RestoreCertificate(subject.clone(), self.restarts()),
                 undo,
             )],
-            ..Stage::alone(Action::TryCertificate(member.name.to_string()), trial)
+            ..Stage::alone(Action::TryCertificate(subject, self.restarts()), trial)
         }
     }
 

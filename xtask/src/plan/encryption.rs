@@ -16,8 +16,8 @@ use lurus_spec::targets::hosts::quoted;
 
 use super::restart::RollingRestart;
 use super::rollout::placement::Placement;
-use crate::backend::runtime::{self, MemberState};
-use crate::check::{CheckedPlan, check, in_place};
+use crate::backend::runtime;
+use crate::check::{CheckedPlan, Exception, State, Waivers, check};
 use crate::step::{Action, Reason, Restart, Stage, Step};
 use crate::system::outcome::Failure;
 use crate::system::target::On;
@@ -155,27 +155,12 @@ impl Pass {
                 runtime,
                 component: &workload.component,
                 leaders,
-                check: None,
-                alerts: None,
-                is_resumed: false,
-                anyway: false,
+                waivers: Waivers::default(),
             };
             stages.extend(rolling.stages(&Vec::from_iter(members)));
         }
-        let healthy = MemberState {
-            is_running: true,
-            ..MemberState::default()
-        };
-        let states = plan
-            .members()
-            .map(|(_, one)| (one.name.to_string(), healthy.clone()));
-        check(
-            plan,
-            on,
-            in_place(runtime, &states.collect(), leaders),
-            stages,
-            true,
-        )
+        let state = State::running(plan, |_, _| true, leaders);
+        check(plan, on, state, stages, Exception::Forecast.into())
     }
 
     /// The stage that fails if somebody still uses what this pass closes. It changes nothing.

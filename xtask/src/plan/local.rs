@@ -20,7 +20,7 @@ use super::restart::RollingRestart;
 use crate::backend::checks::When;
 use crate::backend::image_check;
 use crate::backend::runtime::{OnLocal, Runtime as _, States};
-use crate::check::{CheckedPlan, check, in_place, is_served};
+use crate::check::{CheckedPlan, Exception, State, Waivers, check, is_served};
 use crate::observe::alerts::Alerts;
 use crate::step::{Reason, Restart, Stage};
 use crate::system::outcome::Failure;
@@ -68,7 +68,6 @@ impl<'a> Up<'a> {
         order.any(|turn| &turn.component == component && turn.watches)
     }
 
-    /// Outages are only announced: nothing may keep `up` from repairing a cluster.
     pub(crate) fn plan(&self) -> Result<CheckedPlan, Failure> {
         let (plan, states) = (self.runtime.plan(), &self.states);
         let mut stages = vec![
@@ -89,8 +88,12 @@ impl<'a> Up<'a> {
         // Those of services that Compose starts.
         stages.extend(plan.order.iter().flat_map(|turn| migrate(&turn.component)));
         stages.retain(|stage| !stage.is_empty());
-        let cluster = in_place(self.runtime, states, &self.leaders);
-        check(plan, On::Local, cluster, stages, true)
+        let mut state = State::new(plan, states, &BTreeSet::new(), &self.leaders);
+        state.alerts.clone_from(&self.alerts);
+        state.failing = self.failing.iter().map(Name::to_string).collect();
+        let components = plan.order.iter().map(|turn| turn.component.to_string());
+        (state.older, state.leaves_settings) = (components.collect(), true);
+        check(plan, On::Local, state, stages, Exception::Up.into())
     }
 
     /// A sentence for each safeguard that the plan does without.
@@ -143,21 +146,17 @@ impl<'a> Up<'a> {
 
     fn rolling(&self, members: &[Restart<'_>]) -> Vec<Stage> {
         let component = &members[0].workload.component;
-        let is_checked = !self.failing.contains(component) && !self.watches(component);
         let (broken, others): (Vec<Restart<'_>>, Vec<Restart<'_>>) = members
             .iter()
             .partition(|one| self.cannot_switch_over(one).is_some());
-        let rolling = |anyway, is_resumed| RollingRestart {
+        let rolling = |waivers| RollingRestart {
             runtime: self.runtime,
             component,
             leaders: &self.leaders,
-            check: is_checked.then_some(WHEN),
-            alerts: self.alerts.as_ref(),
-            is_resumed,
-            anyway,
+            waivers,
         };
-        let mut stages = rolling(true, false).stages(&broken);
-        stages.extend(rolling(false, !broken.is_empty()).stages(&others));
+        let mut stages = rolling(Exception::Repair.into()).stages(&broken);
+        stages.extend(rolling(Waivers::default()).stages(&others));
         stages
     }
 }

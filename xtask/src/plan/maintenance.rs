@@ -13,11 +13,11 @@ use lurus_spec::ir::Plan;
 use lurus_spec::plan::{Kind, Member, Workload};
 
 use self::state::HostState;
-use crate::backend::checks::{When, health_check};
-use crate::backend::host::{HostSteps, awaits};
+use crate::backend::host::HostSteps;
 use crate::backend::runtime::Runtime;
-use crate::observe::alerts::Alerts;
+use crate::check::{Risk, Waivers, all_healthy};
 use crate::plan::fail_back::fail_back;
+use crate::plan::restart::failed_switchover;
 use crate::step::{Action, Purpose, Stage, Step, Subject, Watch};
 use crate::system::target::On;
 
@@ -27,9 +27,7 @@ pub(crate) struct Maintenance<'a> {
     pub(crate) on: On,
     /// The primaries and leaders.
     pub(crate) leaders: BTreeSet<String>,
-    pub(crate) alerts: Option<&'a Alerts>,
-    /// Whether a host is taken out although the cluster is not healthy, or a switchover fails.
-    pub(crate) anyway: bool,
+    pub(crate) waivers: Waivers,
     /// Whether a host installs its updates before it reboots.
     pub(crate) updates: bool,
 }
@@ -47,7 +45,6 @@ impl Maintenance<'_> {
         let downloads = due.iter().filter(|_| self.updates);
         let downloads = downloads.map(|host| self.backend(host).download_updates());
         let mut stages = vec![
-            self.healthy_before(due.first().copied()),
             Stage::of(downloads.collect()),
             Stage::of(remember.collect()),
         ];
@@ -64,7 +61,7 @@ impl Maintenance<'_> {
                 stages.extend(self.reboot(host));
             }
             stages.push(self.backend(host).put_back(Purpose::Reboot).alone());
-            stages.push(self.healthy());
+            stages.push(all_healthy());
             stages.push(fail_back(self.runtime, &self.members(host)));
         }
         let forget = hosts.iter().map(|host| self.backend(host).unmark());
@@ -75,8 +72,7 @@ impl Maintenance<'_> {
 
     /// Takes a host out until somebody ends its maintenance.
     pub(crate) fn begin(&self, host: &HostState) -> Vec<Stage> {
-        let mut stages = vec![self.healthy_before(Some(host))];
-        stages.extend(self.take_out(host, Purpose::Maintenance));
+        let mut stages = self.take_out(host, Purpose::Maintenance);
         stages.retain(|stage| !stage.is_empty());
         stages
     }
@@ -85,7 +81,7 @@ impl Maintenance<'_> {
     pub(crate) fn end(&self, host: &HostState, is_last: bool) -> Vec<Stage> {
         let mut stages = vec![self.backend(host).put_back(Purpose::Maintenance).alone()];
         if is_last {
-            stages.extend([self.healthy(), fail_back(self.runtime, &self.members(host))]);
+            stages.extend([all_healthy(), fail_back(self.runtime, &self.members(host))]);
         }
         stages.retain(|stage| !stage.is_empty());
         stages
@@ -102,8 +98,10 @@ impl Maintenance<'_> {
 
     fn take_out(&self, host: &HostState, purpose: Purpose) -> Vec<Stage> {
         let backend = self.backend(host);
-        let mut first = backend.take_out(purpose, self.anyway).alone();
-        first.notes.clone_from(&host.warnings);
+        let fact = format!("tasks that run on {} are cut off", host.name);
+        let waiver = self.waivers.note(Risk::RunningTask, &fact);
+        let mut first = backend.take_out(purpose, waiver.is_none()).alone();
+        first.notes = host.warnings.iter().cloned().chain(waiver).collect();
         let mut last = backend.stop().alone();
         last.notes = self.virtual_ip_notes(host);
         [vec![first], self.switchovers(host), vec![last]].concat()
@@ -154,39 +152,18 @@ impl Maintenance<'_> {
             let action = Action::MovePrimaries(host.name.clone(), component.to_string(), members);
             let lines =
                 own.filter_map(|(group, one)| target.asks(plan, one, group.switchover.as_ref()?));
-            let lines = lines.map(|line| {
-                if self.anyway {
-                    format!("{line} || true")
-                } else {
-                    line
-                }
+            let waiver = failed_switchover(self.waivers, component);
+            let lines = lines.map(|line| match waiver {
+                Some(_) => format!("{line} || true"),
+                None => line,
             });
             Stage {
                 watch: Watch::of(target, plan, component, led.contains(component.as_str())),
+                notes: Vec::from_iter(waiver.clone()),
                 ..Stage::alone(action, lines.collect())
             }
         });
         stages.collect()
-    }
-
-    /// The checks before the first host. They cannot pass if that one is out already.
-    fn healthy_before(&self, first: Option<&HostState>) -> Stage {
-        match self.anyway || first.is_some_and(|host| host.out.is_some()) {
-            true => Stage::default(),
-            false => self.healthy(),
-        }
-    }
-
-    fn healthy(&self) -> Stage {
-        let (target, plan) = (self.runtime.target(), self.plan());
-        let checks = plan.order.iter();
-        let checks =
-            checks.flat_map(|turn| health_check(target, plan, &turn.component, When::SETTLED));
-        // Alerts about the host that was out take a few minutes to resolve.
-        let alerts = self.alerts.iter();
-        let alerts =
-            alerts.map(|alerts| awaits("new alerts to resolve", 600, &alerts.no_new_alerts()));
-        Step::new(Action::AllHealthy, checks.chain(alerts).collect()).alone()
     }
 
     fn settle(&self) -> Stage {

@@ -13,13 +13,12 @@ use std::collections::BTreeSet;
 
 use camino::Utf8Path;
 use lurus_spec::ir::Plan;
-use lurus_spec::plan::Act;
 use lurus_spec::plan::automation::{AutomatedStep, Automation, Effect, Values};
+use lurus_spec::plan::{Act, Member};
 
 pub(crate) use self::resume::{Abandonment, Start, fitted};
 pub(crate) use self::stages::{Seen, label};
-use crate::backend::runtime::{self, MemberState, States};
-use crate::check::{CheckedPlan, Cluster, check, in_place};
+use crate::check::{CheckedPlan, Exception, Holds, State, check};
 use crate::observe::journal::Journals;
 use crate::step::Stage;
 use crate::system::outcome::Failure;
@@ -143,23 +142,20 @@ impl<'a> Procedure<'a> {
         Ok(phases)
     }
 
-    /// A procedure stops members on purpose, so its outages are announced, and not refused.
-    pub(crate) fn check(
-        &self,
-        cluster: Cluster,
-        stages: Vec<Stage>,
-    ) -> Result<CheckedPlan, Failure> {
-        check(self.plan, self.on, cluster, stages, true)
+    pub(crate) fn check(&self, state: State, stages: Vec<Stage>) -> Result<CheckedPlan, Failure> {
+        let exception = match self.automation.verb.starts_with("restore") {
+            true => Exception::Restore,
+            false => Exception::Procedure,
+        };
+        check(self.plan, self.on, state, stages, exception.into())
     }
 
     /// Members that run count as healthy: they may be unhealthy only because of what the procedure repairs.
-    pub(crate) fn cluster(&self, running: &BTreeSet<String>) -> Cluster {
-        let state = MemberState {
-            is_running: true,
-            ..MemberState::default()
-        };
-        let states = States::from_iter(running.iter().map(|name| (name.clone(), state.clone())));
-        in_place(&*runtime::of(self.on, self.plan), &states, &BTreeSet::new())
+    pub(crate) fn cluster(&self, running: &BTreeSet<String>) -> State {
+        let runs = |_: &_, member: &Member| running.contains(member.name.as_str());
+        let mut state = State::running(self.plan, runs, &BTreeSet::new());
+        state.holds = Holds::abandoned(&self.journals.abandoned);
+        state
     }
 }
 

@@ -1,8 +1,8 @@
 //! The rolling restart: turns "these members restart, for this reason" into stages, on every target.
 //!
-//! Members that are down start first, together. The others restart a few at a time, unready ones first and the primary last, after a switchover. Between two
-//! batches, the component has to pass its own check, and no new critical alert may fire. A member that load balancers route
-//! to is drained while it restarts. Nothing is run here.
+//! Members that are down start first, together. The others restart a few at a time, unready ones first and the primary last, after a
+//! switchover. A member that load balancers route to is drained while it restarts. The [checker](crate::check) adds what has to
+//! hold before each batch.
 
 #[cfg(test)]
 mod tests;
@@ -10,37 +10,29 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::literal::Name;
-use lurus_spec::plan::Workload;
+use lurus_spec::plan::{Kind, Workload};
 
-use crate::backend::checks::{When, health_check};
 use crate::backend::crashes;
 use crate::backend::members::RestartSteps;
 use crate::backend::runtime::Runtime;
-use crate::observe::alerts::Alerts;
-use crate::step::{Action, Restart, Stage, Step, Watch};
+use crate::check::{Risk, Waivers};
+use crate::step::{Action, Restart, Stage, Subject, Watch};
 
-/// The safeguards for a rolling restart of one component.
+/// A rolling restart of one component.
 #[derive(Clone, Copy)]
 pub(crate) struct RollingRestart<'a> {
     pub(crate) runtime: &'a dyn Runtime,
     pub(crate) component: &'a Name,
     /// The primaries and leaders.
     pub(crate) leaders: &'a BTreeSet<String>,
-    /// The state in which the component is checked; `None` if its check cannot pass before the end.
-    pub(crate) check: Option<When>,
-    /// The critical alerts that fired before; `None` if new ones say nothing about this restart.
-    pub(crate) alerts: Option<&'a Alerts>,
-    /// Whether a member may still be catching up from an earlier restart, so that the check also comes before the first batch.
-    pub(crate) is_resumed: bool,
-    /// Whether a primary restarts although its switchover has failed.
-    pub(crate) anyway: bool,
+    pub(crate) waivers: Waivers,
 }
 
 /// Members of one host that restart together.
 type Unit<'p> = Vec<Restart<'p>>;
 
 impl RollingRestart<'_> {
-    /// The stages in which these members restart. The caller adds [`healthy`](Self::healthy) once nothing else is due.
+    /// The stages in which these members restart.
     pub(crate) fn stages(&self, members: &[Restart<'_>]) -> Vec<Stage> {
         let (down, mut running) = units(members);
         // They may wait for one another.
@@ -51,9 +43,6 @@ impl RollingRestart<'_> {
         let at_once = self.at_once();
         let mut done = Vec::new();
         for (at, batch) in ranks.flat_map(|same| same.chunks(at_once)).enumerate() {
-            if (at > 0 || self.is_resumed) && batch[0].1.iter().any(Restart::is_serving) {
-                stages.push(self.healthy());
-            }
             let batch: Vec<Unit<'_>> = batch.iter().map(|(_, unit)| unit.clone()).collect();
             stages.push(self.batch(&batch));
             done.extend(batch.concat());
@@ -61,15 +50,6 @@ impl RollingRestart<'_> {
         }
         stages.retain(|stage| !stage.is_empty());
         stages
-    }
-
-    /// The stage that waits for the component's own check, and fails at a new critical alert.
-    pub(crate) fn healthy(&self) -> Stage {
-        let (target, plan) = (self.runtime.target(), self.runtime.plan());
-        let check = self.check.into_iter();
-        let check = check.flat_map(|when| health_check(target, plan, self.component, when));
-        let lines = check.chain(self.alerts.map(Alerts::no_new_alerts));
-        Step::new(Action::Healthy(self.component.to_string()), lines.collect()).alone()
     }
 
     /// The stage that fails if an instance has crashed since its release, and then rolls all of them back, one at a time.
@@ -81,7 +61,9 @@ impl RollingRestart<'_> {
             .iter()
             .filter_map(|one| self.backend().roll_back(one));
         let undo = undo.reduce(|mut all, next| {
-            all.action = Action::RollBackAll(self.component.to_string());
+            let members = released.iter().filter(|one| one.is_release());
+            let members = members.map(|one| Subject::of(one.workload, one.member));
+            all.action = Action::RollBackAll(self.component.to_string(), members.collect());
             all.lines.extend(next.lines);
             all.allowing(next.deadline.as_secs())
         });
@@ -95,7 +77,7 @@ impl RollingRestart<'_> {
         RestartSteps {
             runtime: self.runtime,
             leaders: self.leaders,
-            anyway: self.anyway,
+            may_fail_switchover: self.waivers.cover(Risk::FailedSwitchover),
         }
     }
 
@@ -104,7 +86,10 @@ impl RollingRestart<'_> {
         let all = || units.iter().flatten();
         let has_leader = all().any(|one| self.backend().leads(one));
         let watch = Watch::of(target, plan, self.component, has_leader);
+        let switches = all().any(|one| one.is_serving() && one.workload.switchover.is_some());
+        let waiver = failed_switchover(self.waivers, self.component).filter(|_| switches);
         Stage {
+            notes: Vec::from_iter(waiver),
             watch: watch.filter(|_| all().any(Restart::is_serving)),
             restarts: all().map(|one| one.member.name.clone()).collect(),
             undo: all()
@@ -154,8 +139,14 @@ impl RollingRestart<'_> {
     }
 }
 
-/// Sorts members into those of hosts on which none of them runs, and the other units, each with its number on its host. No unit has two
-/// running members of one group.
+/// The note of a plan that goes on after a failed switchover.
+pub(crate) fn failed_switchover(waivers: Waivers, component: &Name) -> Option<String> {
+    let fact = format!("the primary of {component} stops even if no other member takes over");
+    waivers.note(Risk::FailedSwitchover, &fact)
+}
+
+/// Sorts members into the units that only start, and the others, each with its number on its host. No unit has two running members of one
+/// group.
 fn units<'p>(members: &[Restart<'p>]) -> (Vec<Unit<'p>>, Vec<(usize, Unit<'p>)>) {
     let mut hosts: Vec<Vec<Unit<'p>>> = Vec::new();
     let mut places: BTreeMap<&str, usize> = BTreeMap::new();
@@ -176,6 +167,17 @@ fn units<'p>(members: &[Restart<'p>]) -> (Vec<Unit<'p>>, Vec<(usize, Unit<'p>)>)
     let is_down = |units: &Vec<Unit<'_>>| units.iter().flatten().all(|one| !one.is_running);
     let (down, running): (Vec<_>, Vec<_>) = hosts.into_iter().partition(is_down);
     let running = running.into_iter();
-    let running = running.flat_map(|units| units.into_iter().enumerate());
-    (down.concat(), running.collect())
+    let mut running = Vec::from_iter(running.flat_map(|units| units.into_iter().enumerate()));
+    let mut down = down.concat();
+    // No peer may stop before a member with data is back, so that one cannot wait for the turn of its host.
+    for (_, unit) in &mut running {
+        let is_missed = |one: &mut Restart<'_>| {
+            let group = one.workload;
+            !one.is_running && group.kind == Kind::Service && !group.volumes.is_empty()
+        };
+        let missed = Vec::from_iter(unit.extract_if(.., is_missed));
+        down.extend((!missed.is_empty()).then_some(missed));
+    }
+    running.retain(|(_, unit)| !unit.is_empty());
+    (down, running)
 }

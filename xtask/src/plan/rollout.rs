@@ -1,14 +1,14 @@
-//! The plan of a rollout on hosts, from values alone.
+//! The plan of a rollout on hosts, from values alone. [`phases`](crate::changes::phases) has its order.
 
 pub(crate) mod admission;
 pub(crate) mod certificates;
 pub(crate) mod change;
-pub(crate) mod check;
 pub(crate) mod compare;
 pub(crate) mod departures;
 pub(crate) mod exposure;
 pub(crate) mod first_runs;
 mod growth;
+mod leftovers;
 pub(crate) mod lists;
 mod lost;
 pub(crate) mod membership;
@@ -26,13 +26,14 @@ pub(crate) mod turnover;
 
 use lurus_spec::ir::{Compiled, Plan};
 
+use self::change::Change;
 pub(crate) use self::compare::Differences;
+use self::roles::Roles;
 pub(crate) use self::secrets::LocalSecrets;
-use crate::check::{self as safety, CheckedPlan};
+use crate::check::{CheckedPlan, State, Waivers, check};
 use crate::observe::former;
 use crate::observe::hosts::Observed;
 use crate::plan::encryption::Pass;
-use crate::repo::description::Description;
 use crate::step::{Stage, StepKind};
 use crate::system::images::SavedImages;
 use crate::system::outcome::Failure;
@@ -65,8 +66,7 @@ impl Extent {
 /// What is deployed, and what the operator has asked for.
 #[derive(Clone, Copy)]
 pub(crate) struct Planner<'a> {
-    /// Of this one cluster.
-    pub(crate) description: &'a Description,
+    pub(crate) compiled: &'a Compiled,
     pub(crate) plan: &'a Plan,
     /// Images that hosts get from files.
     pub(crate) images: &'a SavedImages,
@@ -77,8 +77,7 @@ pub(crate) struct Planner<'a> {
     pub(crate) skips_migrations: bool,
     pub(crate) pass: &'a Pass,
     pub(crate) secrets: &'a LocalSecrets,
-    /// Whether the operator accepts unhealthy members, manual steps and an outage.
-    pub(crate) anyway: bool,
+    pub(crate) waivers: Waivers,
     /// Whether a store that has lost all its copies may start.
     pub(crate) starts_empty: bool,
     /// Whether only the encryption changes, whose manual steps the pass does itself.
@@ -86,7 +85,7 @@ pub(crate) struct Planner<'a> {
     pub(crate) extent: Extent,
 }
 
-impl<'a> Planner<'a> {
+impl Planner<'_> {
     /// The checked stages that bring [admitted](Self::admit) hosts to today's files; none if they run with them.
     pub(crate) fn plan(
         &self,
@@ -102,22 +101,32 @@ impl<'a> Planner<'a> {
         };
         let change = planner.change(observed, differences)?;
         let roles = planner.roles(observed, &change)?;
-        let cluster = check::cluster(self.plan, observed, &roles.leaders);
-        let mut stages = planner.stages(observed, change, roles, self.is_lenient());
+        planner.checked(observed, change, &roles)
+    }
+
+    fn checked<'p>(
+        &'p self,
+        observed: &Observed,
+        change: Change<'p>,
+        roles: &Roles,
+    ) -> Result<CheckedPlan, Failure> {
+        let state = self.state(observed, &change, roles);
+        let mut stages = self.stages(observed, change, roles);
         // The restore of a site makes its own backups, once the data is back.
-        if self.extent == Extent::Whole && without.is_empty() {
+        if self.extent == Extent::Whole && self.without.is_empty() {
             first_runs::add(self.plan, observed, &mut stages);
         }
         self.extent.limit(&mut stages);
-        safety::check(self.plan, On::Hosts, cluster, stages, self.anyway)
+        check(self.plan, On::Hosts, state, stages, self.waivers)
     }
 
-    /// Whether it goes on in spite of manual steps and failed switchovers. An outage needs `anyway` itself.
-    pub(crate) fn is_lenient(&self) -> bool {
-        self.anyway || self.needs_no_person
-    }
-
-    fn compiled(&self) -> &'a Compiled {
-        &self.description.compiled[0]
+    fn state(&self, observed: &Observed, change: &Change<'_>, roles: &Roles) -> State {
+        let mut state = State::before_rollout(self.plan, observed, &roles.leaders);
+        (state.left_out, state.alerts) = (self.without.to_vec(), roles.alerts.clone());
+        let forming = self.plan.workloads.iter().filter(|group| {
+            membership::becomes_a_cluster(self.plan, group, change.before.members_of(group))
+        });
+        state.forming = forming.map(|group| group.component.to_string()).collect();
+        state
     }
 }

@@ -21,10 +21,9 @@ use lurus_spec::targets::hosts::Hosts;
 pub(crate) use self::change::Change;
 pub(crate) use self::situation::{BEHIND, Situation};
 use super::restart::RollingRestart;
-use crate::backend::checks::When;
 use crate::backend::drain;
 use crate::backend::runtime::{self, OnHosts, Runtime};
-use crate::check::{CheckedPlan, Cluster, check, in_place};
+use crate::check::{CheckedPlan, Exception, State, Waivers, check, healthy};
 use crate::observe::missed;
 use crate::step::{Action, Reason, Restart, Stage};
 use crate::system::outcome::Failure;
@@ -38,10 +37,9 @@ pub(crate) struct Planner<'p> {
     pub(crate) seen: Situation,
     /// Whether an earlier run was interrupted.
     pub(crate) has_begun: bool,
-    /// Whether outages are only announced.
-    anyway: bool,
+    waivers: Waivers,
     /// The cluster after the rounds so far.
-    cluster: Cluster,
+    state: State,
     /// The components of which members have restarted.
     restarted: BTreeSet<Name>,
     /// What the operator has to know about hosts that are left out.
@@ -49,7 +47,6 @@ pub(crate) struct Planner<'p> {
 }
 
 impl<'p> Planner<'p> {
-    /// A rotation that has begun is not refused for an outage: until it ends, no rollout can replace a host that is down.
     pub(crate) fn new(
         plan: &'p Plan,
         on: On,
@@ -57,14 +54,21 @@ impl<'p> Planner<'p> {
         has_begun: bool,
         anyway: bool,
     ) -> Self {
-        let runtime = runtime_of(plan, on, &seen, None);
+        let mut state = State::new(plan, &seen.states, &seen.unready, &seen.leaders);
+        (state.holds, state.alerts) = (seen.holds.clone(), seen.alerts.clone());
+        (state.left_out, state.leaves_settings) = (seen.without.clone(), true);
+        let mut exception = Exception::Rotation;
+        if has_begun {
+            let components = plan.order.iter().map(|turn| turn.component.to_string());
+            (state.restarted, exception) = (components.collect(), Exception::BegunRotation);
+        }
         Self {
             plan,
             on,
-            cluster: in_place(&*runtime, &seen.states, &seen.leaders),
+            state,
             seen,
             has_begun,
-            anyway: anyway || has_begun,
+            waivers: Waivers::of(anyway).and(exception),
             restarted: BTreeSet::new(),
             warnings: Vec::new(),
         }
@@ -73,16 +77,16 @@ impl<'p> Planner<'p> {
     /// The planner for the run itself, which must not be refused half-way. The runner asks about an outage that was not shown.
     pub(crate) fn confirmed(&self) -> Self {
         Self {
-            anyway: true,
+            waivers: self.waivers.and(Exception::BegunRotation),
             ..self.clone()
         }
     }
 
     fn checked(&mut self, mut stages: Vec<Stage>) -> Result<CheckedPlan, Failure> {
         stages.retain(|stage| !stage.is_empty());
-        let cluster = std::mem::take(&mut self.cluster);
-        let checked = check(self.plan, self.on, cluster, stages, self.anyway)?;
-        self.cluster = checked.after();
+        let state = std::mem::take(&mut self.state);
+        let checked = check(self.plan, self.on, state, stages, self.waivers)?;
+        self.state = checked.after();
         Ok(checked)
     }
 
@@ -145,56 +149,15 @@ impl<'p> Planner<'p> {
             }
         }
         let component = &group.component;
-        if !group.volumes.is_empty() && missed::missing(group, &self.seen.without) > 0 {
-            let warning = format!(
-                "{component} restarts while a member is down, so it may refuse writes meanwhile"
-            );
-            if !self.warnings.contains(&warning) {
-                self.warnings.push(warning);
-            }
-        }
-        let is_again = !self.restarted.insert(component.clone());
-        let runtime = runtime_of(self.plan, self.on, &self.seen, login);
+        self.restarted.insert(component.clone());
         let rolling = RollingRestart {
-            // The check of a single member may need others to have the new value, too.
-            is_resumed: group.members.len() > 1 && (is_again || self.has_begun),
-            ..self.safeguards(&*runtime, component, false)
-        };
-        rolling.stages(&restarts)
-    }
-
-    /// The stage in which these components pass their checks.
-    fn healthy<'n>(&self, components: impl Iterator<Item = &'n Name>) -> Stage {
-        let runtime = runtime_of(self.plan, self.on, &self.seen, None);
-        let stages = components.map(|name| self.safeguards(&*runtime, name, true).healthy());
-        let stages = stages.filter(|stage| !stage.is_empty());
-        Stage::of(stages.flat_map(|stage| stage.steps).collect())
-    }
-
-    /// A component that watches others passes its check only at the end.
-    fn safeguards<'s>(
-        &'s self,
-        runtime: &'s dyn Runtime,
-        component: &'s Name,
-        is_end: bool,
-    ) -> RollingRestart<'s> {
-        let mut order = self.plan.order.iter();
-        let watches = order.any(|turn| &turn.component == component && turn.watches);
-        let can_pass = missed::can_be_checked(self.plan, &self.seen.without, component);
-        // A setting that waits for a restart is not the rotation's concern.
-        let when = When {
-            settings_pending: true,
-            ..When::SETTLED
-        };
-        RollingRestart {
-            runtime,
+            runtime: &*runtime_of(self.plan, self.on, &self.seen, login),
             component,
             leaders: &self.seen.leaders,
-            check: (can_pass && (is_end || !watches)).then_some(when),
-            alerts: self.seen.alerts.as_ref(),
-            is_resumed: false,
-            anyway: false,
-        }
+            // Not even `--anyway` lets a rotation stop a primary that has not handed over.
+            waivers: Waivers::default(),
+        };
+        rolling.stages(&restarts)
     }
 
     /// The line that runs a command in a member.
@@ -205,6 +168,11 @@ impl<'p> Planner<'p> {
             Failure::Machine(format!("{}: no command can be run in it", member.name))
         })
     }
+}
+
+/// The stage in which these components pass their checks.
+fn all_pass<'n>(components: impl Iterator<Item = &'n Name>) -> Stage {
+    Stage::of(components.flat_map(|name| healthy(name).steps).collect())
 }
 
 fn runtime_of<'p>(

@@ -11,9 +11,9 @@ use lurus_spec::prelude::{
 };
 use released::inventory::{images, minimal};
 
-use crate::backend::checks::When;
 use crate::backend::runtime;
 use crate::backend::shell::{FUNCTIONS, Shell};
+use crate::check::{State, Waivers, check, healthy};
 use crate::observe::alerts::Alerts;
 use crate::plan::restart::RollingRestart;
 use crate::run::script::script;
@@ -93,13 +93,7 @@ impl Hosts {
             runtime: &*runtime,
             component: &workload.component,
             leaders: &leaders,
-            check: Some(When {
-                settings_pending: true,
-                ..When::SETTLED
-            }),
-            alerts: alerts.as_ref(),
-            is_resumed: !self.flags("new.").is_empty(),
-            anyway: false,
+            waivers: Waivers::default(),
         };
         let members = workload.members.iter().map(|member| Restart {
             workload,
@@ -108,7 +102,15 @@ impl Hosts {
             is_running: true,
         });
         let mut stages = rolling.stages(&Vec::from_iter(members));
-        stages.push(rolling.healthy());
+        stages.push(healthy(&workload.component));
+        let mut state = State::running(plan, |_, _| true, &leaders);
+        (state.alerts, state.leaves_settings) = (alerts, true);
+        state
+            .restarted
+            .extend((!self.flags("new.").is_empty()).then(|| group.to_owned()));
+        let mut stages = check(plan, On::Hosts, state, stages, Waivers::default())?
+            .stages()
+            .to_vec();
         // It only measures, and the number of its calls depends on the clock.
         stages.iter_mut().for_each(|stage| stage.watch = None);
         Ok((shell, stages))

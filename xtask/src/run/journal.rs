@@ -47,7 +47,8 @@ impl<'a> JournalFiles<'a> {
             plan,
             on,
             shell,
-            seen: Journals::of(plan, on, &Observer::new(plan, on, shell).observe(&[]))?,
+            seen: Journals::of(plan, on, &Observer::new(plan, on, shell).observe(&[]))
+                .map_err(Failure::Machine)?,
             _local_lock: local_lock,
         })
     }
@@ -67,7 +68,8 @@ impl<'a> JournalFiles<'a> {
     fn must_be_unchanged(&self) -> Result<(), Failure> {
         let observer = Observer::new(self.plan, self.on, self.shell);
         let now = observer.only(self.seen.remote_hosts()).observe(&[]);
-        if Journals::of(self.plan, self.on, &now)?.unfinished == self.seen.unfinished {
+        let now = Journals::of(self.plan, self.on, &now).map_err(Failure::Machine)?;
+        if now.unfinished == self.seen.unfinished {
             return Ok(());
         }
         let why = "another procedure has run meanwhile: repeat the command";

@@ -9,6 +9,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::SystemTime;
 
+use lurus_spec::__private::Hold;
 use lurus_spec::file_tree::digest;
 use lurus_spec::ir::Plan;
 use lurus_spec::targets::hosts::{Hosts, quoted};
@@ -154,7 +155,15 @@ impl<'a> HostLock<'a> {
         ]
         .join("\t");
         let refused = each(&self.hosts, |host| {
-            let lock = quoted(&["lock", &state, host, holder, &entry, self.seen(host)]);
+            let lock = quoted(&[
+                "lock",
+                &state,
+                host,
+                holder,
+                &entry,
+                self.seen(host),
+                &holds(),
+            ]);
             let mut answer = self.status_of(&lock);
             if answer.0 == HELD && is_abandoned(&answer.1) {
                 let unlock = quoted(&["unlock", &state, host, "interrupted", &answer.1]);
@@ -215,10 +224,12 @@ impl<'a> HostLock<'a> {
         let hosts = hosts.map(|host| quoted(&[&format!("{host}:{}", self.seen(host))]));
         let hosts = hosts.collect::<Vec<_>>().join(" ");
         let holder = self.holder(&format!("{ACCOUNT} (process $$)"), "$lock_time");
+        let holds = holds();
         let (head, json) = (quoted(&[&self.id, self.command]), quoted(&[&self.json()]));
         format!(
             r#"{}lock_time={NOW}
 lock_holder="{holder}"
+lock_holds='{holds}'
 lock_entry=$(printf '%s\t%s\t%s\t%s\t%s' {head} "$lock_time" "{PERSON}" {json})
 lock_hosts {cluster} {state} {hosts}
 "#,
@@ -240,6 +251,12 @@ lock_hosts {cluster} {state} {hosts}
         let commit = commit.map(|commit| format!(", with commit {},", commit.short()));
         format!("{process}{} since {time} UTC", commit.unwrap_or_default())
     }
+}
+
+/// The marks at which the lock is refused. They may have appeared since the plan was checked.
+fn holds() -> String {
+    let barring = Hold::ALL.into_iter().filter(|hold| hold.bars_commands());
+    Vec::from_iter(barring.map(Hold::pattern)).join(" ")
 }
 
 /// This process, for whoever finds its lock.

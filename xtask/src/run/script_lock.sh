@@ -1,4 +1,4 @@
-# lock_hosts CLUSTER STATE HOST:SEEN…: takes the lock for a script, and releases it however that ends. Reads `lock_holder` and `lock_entry`.
+# lock_hosts CLUSTER STATE HOST:SEEN…: takes the lock for a script, and releases it however that ends. Reads `lock_holder`, `lock_entry` and `lock_holds`.
 lock_hosts() {
     lock_cluster=$1 lock_state=$2 locked='' lock_result=unused
     shift 2
@@ -7,7 +7,7 @@ lock_hosts() {
     for planned; do
         host=${planned%%:*}
         locked="$locked $host"
-        lock "$lock_state" "$host" "$lock_holder" "$lock_entry" "${planned#*:}" || {
+        lock "$lock_state" "$host" "$lock_holder" "$lock_entry" "${planned#*:}" "$lock_holds" || {
             echo "nothing was changed: $host cannot be locked; if a command that has ended holds the lock, run: cargo xtask rollout $lock_cluster --unlock" >&2
             exit 1
         }

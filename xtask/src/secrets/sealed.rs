@@ -37,7 +37,7 @@ pub(super) use self::index::INDEX;
 use self::key::Keyring;
 pub(crate) use self::lint::lint;
 pub(super) use self::recover::recover;
-pub(crate) use self::save::{must_be_shared, remind, save, save_first};
+pub(crate) use self::save::{remind, save, save_first, unshared};
 pub(crate) use self::team::{add_reader, remove_reader, seal};
 pub(crate) use self::winner::Conflicts;
 use crate::repo::sync::Lock;

@@ -4,11 +4,16 @@ use super::StepKind::{self, Change, Check, Migration, Prepare, Removal, Restart,
 use super::subject::{Outgoing, Subject, hosts, names, sorted_names};
 use super::{Does, Effect, Purpose, Reason};
 
-/// Defines [`Action`] from rows of the form `Variant(fields) => kind, (ID), (title);`. The last two are arguments of `format!`.
+/// The effects of an action that no running member notices, or that only changes what it has loaded.
+const NONE: Vec<Effect> = Vec::new();
+
+const RESTART: [Does; 3] = [Does::Drain, Does::Stop, Does::Start];
+
+/// Defines [`Action`] from rows of the form `Variant(fields) => kind, (ID), (title), effects;`. ID and title are arguments of `format!`.
 macro_rules! actions {
     ($(
         $(#[$doc:meta])*
-        $name:ident $(($($field:ident: $type:ty),+))? => $kind:expr, $id:tt, $title:tt;
+        $name:ident $(($($field:ident: $type:ty),+))? => $kind:expr, $id:tt, $title:tt, $effects:expr;
     )+) => {
         #[derive(Clone, Debug, PartialEq, Eq)]
         pub(crate) enum Action {
@@ -30,6 +35,11 @@ macro_rules! actions {
             pub(crate) fn title(&self) -> String {
                 match self { $(Self::$name $(($($field),+))? => format! $title,)+ }
             }
+
+            /// What it does to members, in order. The [checker](crate::check) replays these.
+            pub(crate) fn effects(&self) -> Vec<Effect> {
+                match self { $(Self::$name $(($($field),+))? => $effects,)+ }
+            }
         }
     };
 }
@@ -38,207 +48,215 @@ actions! {
     // Members.
     /// They are on one host. `orphans` are no longer described, and make room for them.
     Restart(members: Vec<Outgoing>, reason: Reason, orphans: Vec<Subject>) => Restart, ("restart/{}", names(members)),
-        ("{} on {}{}", names(members), hosts(members), reason.suffix());
-    Resume(member: Subject) => Change, ("resume/{member}"), ("{}, which an earlier run has started", member.instance);
-    Stop(member: Subject) => Restart, ("stop/{member}"), ("stop {member}");
-    Start(member: Subject) => Restart, ("start/{member}"), ("start {member}");
-    RollBack(member: Subject) => Restart, ("roll-back/{member}"), ("{} returns to its former version", member.instance);
-    RollBackAll(component: String) => Restart, ("roll-back/{component}"), ("{component} returns to its former version");
-    StepDown(primary: Subject) => Change, ("step-down/{primary}"), ("{primary} steps down");
-    FailBack(members: Vec<Subject>) => Change, ("fail-back/{}", names(members)), ("failback to {}", names(members));
-    Drain(members: Vec<Subject>) => Change, ("drain"), ("drain {}", sorted_names(members));
-    EndDrain(members: Vec<String>) => Change, ("end-drain"), ("end the drain of {}", members.join(", "));
+        ("{} on {}{}", names(members), hosts(members), reason.suffix()), [each(orphans, &[Does::Stop]), restarted(members)].concat();
+    Resume(member: Subject) => Change, ("resume/{member}"), ("{}, which an earlier run has started", member.instance),
+        member.gets([Does::Start]);
+    Stop(member: Subject) => Restart, ("stop/{member}"), ("stop {member}"), member.gets([Does::Drain, Does::Stop]);
+    Start(member: Subject) => Restart, ("start/{member}"), ("start {member}"), member.gets([Does::Start]);
+    RollBack(member: Subject) => Restart, ("roll-back/{member}"), ("{} returns to its former version", member.instance),
+        member.gets(RESTART);
+    RollBackAll(component: String, members: Vec<Subject>) => Restart, ("roll-back/{component}"), ("{component} returns to its former version"),
+        each(members, &RESTART);
+    StepDown(primary: Subject) => Change, ("step-down/{primary}"), ("{primary} steps down"), primary.gets([Does::SwitchOver]);
+    FailBack(members: Vec<Subject>) => Change, ("fail-back/{}", names(members)), ("failback to {}", names(members)), NONE;
+    Drain(members: Vec<Subject>) => Change, ("drain"), ("drain {}", sorted_names(members)), each(members, &[Does::Drain]);
+    EndDrain(members: Vec<String>) => Change, ("end-drain"), ("end the drain of {}", members.join(", ")), NONE;
     KeepOut(members: Vec<String>) => Change, ("keep-out"),
-        ("the other load balancers keep {} out until a rollout has caught up", members.join(", "));
+        ("the other load balancers keep {} out until a rollout has caught up", members.join(", ")), NONE;
 
     // Components.
-    Healthy(component: String) => Wait, ("healthy/{component}"), ("{component} is healthy");
-    HasNotCrashed(member: String) => Check, ("has-not-crashed/{member}"), ("{member} has not crashed");
-    Validate(member: String) => Prepare, ("validate/{member}"), ("{member} validates its new configuration");
-    Reload(component: String) => Change, ("reload/{component}"), ("{component} reloads its configuration");
-    Configure(component: String) => Change, ("configure/{component}"), ("{component} gets its new settings");
+    Healthy(component: String) => Wait, ("healthy/{component}"), ("{component} is healthy"), NONE;
+    HasNotCrashed(member: String) => Check, ("has-not-crashed/{member}"), ("{member} has not crashed"), NONE;
+    Validate(member: String) => Prepare, ("validate/{member}"), ("{member} validates its new configuration"), NONE;
+    Reload(component: String) => Change, ("reload/{component}"), ("{component} reloads its configuration"), NONE;
+    Configure(component: String) => Change, ("configure/{component}"), ("{component} gets its new settings"), NONE;
     HoldTimers(service: String) => Change, ("hold-timers/{service}"),
-        ("scheduled tasks wait for the migration of {service}");
-    Migrate(service: String) => Migration, ("migrate/{service}"), ("the migration of {service}");
-    FirstRun(task: String, condition: String) => Change, ("first-run/{task}"), ("{task} runs, if {condition}");
-    NoPlaintext(store: String) => Wait, ("no-plaintext/{store}"), ("no client connects to {store} in plaintext");
+        ("scheduled tasks wait for the migration of {service}"), NONE;
+    Migrate(service: String) => Migration, ("migrate/{service}"), ("the migration of {service}"), NONE;
+    FirstRun(task: String, condition: String) => Change, ("first-run/{task}"), ("{task} runs, if {condition}"), NONE;
+    NoPlaintext(store: String) => Wait, ("no-plaintext/{store}"), ("no client connects to {store} in plaintext"), NONE;
     PrepareEncryption(store: String, state: String) => Change, ("prepare-encryption/{store}/{state}"),
-        ("the members of {store} prepare for `{state}` together");
+        ("the members of {store} prepare for `{state}` together"), NONE;
 
     // Procedures.
     /// A step that a component declares. What it prints is for its operation.
-    Declared(id: String, kind: StepKind, title: String) => *kind, ("{id}"), ("{title}");
+    Declared(id: String, kind: StepKind, title: String) => *kind, ("{id}"), ("{title}"), NONE;
     /// The same for one that stops or starts members.
     DeclaredRestart(step: Box<Action>, stops: Vec<Subject>, starts: Vec<Subject>) => step.kind(), ("{}", step.id()),
-        ("{}", step.title());
-    RestartClient(restart: Box<Action>) => restart.kind(), ("{}", restart.id()), ("restart {}", restart.title());
+        ("{}", step.title()), [each(stops, &[Does::Stop]), each(starts, &[Does::Start])].concat();
+    RestartClient(restart: Box<Action>) => restart.kind(), ("{}", restart.id()), ("restart {}", restart.title()), restart.effects();
 
     // Membership.
-    Join(member: Subject) => Change, ("join/{member}"), ("{member} joins {}", member.group);
+    Join(member: Subject) => Change, ("join/{member}"), ("{member} joins {}", member.group),
+        member.gets([Does::Stop, Does::Start, Does::Join]);
     /// They start in a later step.
     Admit(members: Vec<Subject>, component: String) => Change, ("join/{}", names(members)),
-        ("{} joins {component}", names(members));
+        ("{} joins {component}", names(members)), NONE;
     /// `entry` is what the store's list calls it.
     Leave(member: Subject, entry: String) => Removal, ("leave/{member}/{}", member.instance.host),
-        ("{entry} leaves {}", member.group);
-    Forget(member: String, component: String) => Removal, ("leave/{member}"), ("{member} leaves {component}");
-    HandOver(member: Subject) => Change, ("hand-over/{member}"), ("{} hands over its data", member.instance);
-    SetAside(member: Subject) => Change, ("set-aside/{member}"), ("set the old volumes of {} aside", member.instance);
-    Release(member: Subject) => Change, ("release/{member}"), ("{} releases the name {member}", member.group);
+        ("{entry} leaves {}", member.group), member.gets([Does::Leave]);
+    Forget(member: Subject, component: String) => Removal, ("leave/{member}"), ("{member} leaves {component}"),
+        member.gets([Does::Forget]);
+    HandOver(member: Subject) => Change, ("hand-over/{member}"), ("{} hands over its data", member.instance), NONE;
+    SetAside(member: Subject) => Change, ("set-aside/{member}"), ("set the old volumes of {} aside", member.instance), NONE;
+    Release(member: Subject) => Change, ("release/{member}"), ("{} releases the name {member}", member.group), NONE;
     /// It has started in an earlier step.
-    Enlist(member: Subject) => Change, ("enlist/{member}"), ("{member} joins {}", member.group);
-    CaughtUp(member: Subject) => Wait, ("caught-up/{member}"), ("{member} has caught up");
-    ForgetFormerMembers(group: String) => Change, ("forget-members/{group}"), ("{group} forgets its former members");
-    Readdress(member: String) => Change, ("readdress/{member}"), ("{member} notes its new address");
+    Enlist(member: Subject) => Change, ("enlist/{member}"), ("{member} joins {}", member.group), NONE;
+    CaughtUp(member: Subject) => Wait, ("caught-up/{member}"), ("{member} has caught up"), NONE;
+    ForgetFormerMembers(group: String) => Change, ("forget-members/{group}"), ("{group} forgets its former members"), NONE;
+    Readdress(member: String) => Change, ("readdress/{member}"), ("{member} notes its new address"), NONE;
     SwitchFromLeaving(group: String) => Change, ("switch-from-leaving/{group}"),
-        ("switchover if a member that leaves {group} is the primary");
+        ("switchover if a member that leaves {group} is the primary"), NONE;
 
     // Moves.
-    RememberFormerHosts(host: String) => Prepare, ("remember-former/{host}"), ("{host} notes where members were");
-    RememberSuccessors(host: String) => Prepare, ("remember-successors/{host}"), ("{host} notes where its members go");
-    HasRoom(from: String, to: String) => Check, ("has-room/{from}/{to}"), ("{to} has room for the volumes of {from}");
-    GetRsync(host: String) => Prepare, ("get-rsync/{host}"), ("{host} installs rsync, if it lacks it");
+    RememberFormerHosts(host: String) => Prepare, ("remember-former/{host}"), ("{host} notes where members were"), NONE;
+    RememberSuccessors(host: String) => Prepare, ("remember-successors/{host}"), ("{host} notes where its members go"), NONE;
+    HasRoom(from: String, to: String) => Check, ("has-room/{from}/{to}"), ("{to} has room for the volumes of {from}"), NONE;
+    GetRsync(host: String) => Prepare, ("get-rsync/{host}"), ("{host} installs rsync, if it lacks it"), NONE;
     CopyLive(from: String, to: String) => Prepare, ("copy-live/{from}/{to}"),
-        ("copy the volumes of {from} to {to} through this machine, while their members run");
+        ("copy the volumes of {from} to {to} through this machine, while their members run"), NONE;
     SwitchOver(member: Subject) => Change, ("switch-over/{member}"),
-        ("switch over if {} is the primary", member.instance);
-    Vacate(host: String) => Change, ("vacate/{host}"), ("{host} stops its timers, and gives up any virtual IP");
+        ("switch over if {} is the primary", member.instance), member.gets([Does::SwitchOver]);
+    Vacate(host: String) => Change, ("vacate/{host}"), ("{host} stops its timers, and gives up any virtual IP"), NONE;
     Remove(members: Vec<Outgoing>) => Removal, ("remove/{}", sorted_names(members)),
-        ("stop {} on {}", sorted_names(members), hosts(members));
+        ("stop {} on {}", sorted_names(members), hosts(members)), removed(members);
     Carry(old: Outgoing, new: Subject) => Change, ("carry/{new}"),
-        ("stop {}, and copy its last changes to {}", old.member.instance, new.instance.host);
+        ("stop {}, and copy its last changes to {}", old.member.instance, new.instance.host), carried(old, new);
     HostLeaves(host: String, members: Vec<Outgoing>) => Removal, ("host-leaves/{host}"),
-        ("stop the members on {host}, and remove its files and secrets; its volumes and its firewall stay");
-    ForgetFormerHosts => Change, ("forget-former"), ("forget where members were");
+        ("stop the members on {host}, and remove its files and secrets; its volumes and its firewall stay"), removed(members);
+    ForgetFormerHosts => Change, ("forget-former"), ("forget where members were"), NONE;
 
     // The files and systems of hosts.
-    SendFiles(host: String) => Prepare, ("send-files/{host}"), ("{host} receives its new files");
-    InstallFiles(host: String) => Change, ("install-files/{host}"), ("{host} installs its files");
-    InstallAllFiles => Change, ("install-files"), ("the hosts install their new files");
-    OpenFirewall(host: String) => Change, ("open-firewall/{host}"), ("the firewall of {host} admits the new connections");
-    SetUp(host: String) => Change, ("set-up/{host}"), ("set up the system of {host}");
-    Finish(host: String, orphans: Vec<Subject>) => Change, ("finish/{host}"), ("{host} finishes the rollout");
-    NoteSettings(host: String) => Prepare, ("note-settings/{host}"), ("{host} notes the deployed settings");
-    NoteCaughtUp => Change, ("note-caught-up"), ("note that the hosts have caught up with the last rotation");
-    SeedCertificates(host: String) => Change, ("seed-certificates/{host}"), ("{host} gets the certificates in use");
+    SendFiles(host: String) => Prepare, ("send-files/{host}"), ("{host} receives its new files"), NONE;
+    InstallFiles(host: String) => Change, ("install-files/{host}"), ("{host} installs its files"), NONE;
+    InstallAllFiles => Change, ("install-files"), ("the hosts install their new files"), NONE;
+    OpenFirewall(host: String) => Change, ("open-firewall/{host}"), ("the firewall of {host} admits the new connections"), NONE;
+    SetUp(host: String) => Change, ("set-up/{host}"), ("set up the system of {host}"), NONE;
+    Finish(host: String, orphans: Vec<Subject>) => Change, ("finish/{host}"), ("{host} finishes the rollout"),
+        each(orphans, &[Does::Stop]);
+    NoteSettings(host: String) => Prepare, ("note-settings/{host}"), ("{host} notes the deployed settings"), NONE;
+    NoteCaughtUp => Change, ("note-caught-up"), ("note that the hosts have caught up with the last rotation"), NONE;
+    SeedCertificates(host: String) => Change, ("seed-certificates/{host}"), ("{host} gets the certificates in use"), NONE;
     OrderCertificates(member: String) => Prepare, ("order-certificates/{member}"),
-        ("{member} orders the certificates that it lacks");
-    ShareCertificates => Change, ("share-certificates"), ("edges without a certificate get that of a peer, if one has it");
+        ("{member} orders the certificates that it lacks"), NONE;
+    ShareCertificates => Change, ("share-certificates"), ("edges without a certificate get that of a peer, if one has it"), NONE;
 
     // Images.
-    LoadImages(host: String) => Prepare, ("load-images/{host}"), ("{host} gets the images that were saved");
-    PullImages(host: String) => Prepare, ("pull-images/{host}"), ("{host} gets the images that it lacks");
-    BuildImage(host: String, image: String) => Prepare, ("build/{host}/{image}"), ("{host} builds {image}");
-    EnsureImage(host: String, image: String) => Prepare, ("ensure/{host}/{image}"), ("{host} has {image}, or builds it");
+    LoadImages(host: String) => Prepare, ("load-images/{host}"), ("{host} gets the images that were saved"), NONE;
+    PullImages(host: String) => Prepare, ("pull-images/{host}"), ("{host} gets the images that it lacks"), NONE;
+    BuildImage(host: String, image: String) => Prepare, ("build/{host}/{image}"), ("{host} builds {image}"), NONE;
+    EnsureImage(host: String, image: String) => Prepare, ("ensure/{host}/{image}"), ("{host} has {image}, or builds it"), NONE;
     BuildImageHere(image: String, architecture: String) => Prepare, ("build-here/{architecture}/{image}"),
-        ("this machine builds {image} for {architecture}");
+        ("this machine builds {image} for {architecture}"), NONE;
     CopyImage(image: String, from: String, to: String) => Prepare, ("copy-image/{from}/{to}/{image}"),
-        ("{to} gets {image} from {from}");
-    PinImages(host: String) => Prepare, ("pin-images/{host}"), ("{host} protects its images from garbage collection");
-    CheckImages(host: String) => Prepare, ("check-images/{host}"), ("{host} compares its images with the description");
+        ("{to} gets {image} from {from}"), NONE;
+    PinImages(host: String) => Prepare, ("pin-images/{host}"), ("{host} protects its images from garbage collection"), NONE;
+    CheckImages(host: String) => Prepare, ("check-images/{host}"), ("{host} compares its images with the description"), NONE;
 
     // Maintenance.
-    AllHealthy => Wait, ("all-healthy"), ("all checks pass");
-    CatchUp => Wait, ("catch-up"), ("members catch up");
-    DownloadUpdates(host: String) => Change, ("download-updates/{host}"), ("{host} downloads its updates");
-    InstallUpdates(host: String) => Change, ("install-updates/{host}"), ("{host} installs its updates");
-    MarkForReboot(host: String) => Change, ("mark/{host}"), ("{host} is marked for a reboot");
-    TakeOut(host: String, purpose: Purpose) => Change, ("take-out/{host}"), ("{host} is taken out of service");
+    AllHealthy => Wait, ("all-healthy"), ("all checks pass"), NONE;
+    CatchUp => Wait, ("catch-up"), ("members catch up"), NONE;
+    DownloadUpdates(host: String) => Change, ("download-updates/{host}"), ("{host} downloads its updates"), NONE;
+    InstallUpdates(host: String) => Change, ("install-updates/{host}"), ("{host} installs its updates"), NONE;
+    MarkForReboot(host: String) => Change, ("mark/{host}"), ("{host} is marked for a reboot"), NONE;
+    TakeOut(host: String, purpose: Purpose) => Change, ("take-out/{host}"), ("{host} is taken out of service"), NONE;
     MovePrimaries(host: String, component: String, members: Vec<Subject>) => Change,
-        ("move-primaries/{host}/{component}"), ("move any primary of {component} away from {host}");
-    StopHost(host: String, members: Vec<Subject>) => Restart, ("stop-host/{host}"), ("the members on {host} stop");
-    Reboot(host: String) => Restart, ("reboot/{host}"), ("{host} reboots");
+        ("move-primaries/{host}/{component}"), ("move any primary of {component} away from {host}"),
+        each(members, &[Does::SwitchOver]);
+    StopHost(host: String, members: Vec<Subject>) => Restart, ("stop-host/{host}"), ("the members on {host} stop"),
+        each(members, &[Does::Stop]);
+    /// Its members have stopped before.
+    Reboot(host: String) => Restart, ("reboot/{host}"), ("{host} reboots"), NONE;
     /// At the end of a maintenance, it also abandons a reboot.
     PutBack(host: String, members: Vec<Subject>, ends: Purpose) => Restart, ("put-back/{host}"),
-        ("{host} is put back into service");
-    Unmark(host: String) => Change, ("unmark/{host}"), ("{host} is done");
+        ("{host} is put back into service"), each(members, &[Does::Start]);
+    Unmark(host: String) => Change, ("unmark/{host}"), ("{host} is done"), NONE;
 
     // Kubernetes.
-    NodeFirewall(host: String) => Change, ("node-firewall/{host}"), ("the firewall of {host}");
-    FetchToken => Change, ("fetch-token"), ("the token with which hosts join");
+    NodeFirewall(host: String) => Change, ("node-firewall/{host}"), ("the firewall of {host}"), NONE;
+    FetchToken => Change, ("fetch-token"), ("the token with which hosts join"), NONE;
     InstallK3s(host: String, release: String) => Change, ("install-k3s/{host}"),
-        ("{host} installs K3S {release} from get.k3s.io");
+        ("{host} installs K3S {release} from get.k3s.io"), NONE;
     /// `purpose` is what the host has said, after a space.
     RestartK3s(host: String, release: String, purpose: String) => Change, ("restart-k3s/{host}"),
-        ("K3S {release} restarts on {host}{purpose}; its pods keep running");
+        ("K3S {release} restarts on {host}{purpose}; its pods keep running"), NONE;
     ForgetNode(host: String) => Change, ("forget-node/{host}"),
-        ("{host} is a new machine: Kubernetes forgets the old one");
-    NodeLeaves(host: String) => Removal, ("node-leaves/{host}"), ("{host} leaves Kubernetes, and keeps its volumes");
-    SpreadDns => Change, ("spread-dns"), ("CoreDNS runs on every host");
-    MakeDirectories(host: String) => Change, ("directories/{host}"), ("{host} gets the directories of its volumes");
-    ApplyShared => Change, ("apply-shared"), ("namespaces, volumes, policies and secrets");
-    Apply(component: String) => Change, ("apply/{component}"), ("the manifests of {component}");
-    ApplyEdge => Change, ("apply-edge"), ("the edge");
+        ("{host} is a new machine: Kubernetes forgets the old one"), NONE;
+    /// It has no described member left.
+    NodeLeaves(host: String) => Removal, ("node-leaves/{host}"), ("{host} leaves Kubernetes, and keeps its volumes"), NONE;
+    SpreadDns => Change, ("spread-dns"), ("CoreDNS runs on every host"), NONE;
+    MakeDirectories(host: String) => Change, ("directories/{host}"), ("{host} gets the directories of its volumes"), NONE;
+    ApplyShared => Change, ("apply-shared"), ("namespaces, volumes, policies and secrets"), NONE;
+    Apply(component: String) => Change, ("apply/{component}"), ("the manifests of {component}"), NONE;
+    ApplyEdge => Change, ("apply-edge"), ("the edge"), NONE;
     /// Kubernetes replaces them one at a time, which interrupts only the `sole` members of their groups.
     AwaitPods(component: String, sole: Vec<Subject>) => Change, ("await-pods/{component}"),
-        ("wait for the pods of {component}");
-    AwaitTasks => Wait, ("await-tasks"), ("tasks have finished");
-    Prune => Removal, ("prune"), ("delete what is no longer described; volumes stay");
+        ("wait for the pods of {component}"), each(sole, &[Does::Stop, Does::Start]);
+    AwaitTasks => Wait, ("await-tasks"), ("tasks have finished"), NONE;
+    /// The checker follows only groups that are described.
+    Prune => Removal, ("prune"), ("delete what is no longer described; volumes stay"), NONE;
 
     // The local Docker.
-    CheckLocalImages => Prepare, ("check-images"), ("compare the images with the description");
-    StartForMigration(service: String) => Change, ("start-for/{service}"), ("what the migration of {service} needs");
-    KeepsRunning(member: String) => Wait, ("keeps-running/{member}"), ("{member} keeps running");
-    RunTask(task: String, cause: String) => Change, ("run-task/{task}"), ("{task}, because {cause}");
+    CheckLocalImages => Prepare, ("check-images"), ("compare the images with the description"), NONE;
+    StartForMigration(service: String) => Change, ("start-for/{service}"), ("what the migration of {service} needs"), NONE;
+    KeepsRunning(member: String) => Wait, ("keeps-running/{member}"), ("{member} keeps running"), NONE;
+    RunTask(task: String, cause: String) => Change, ("run-task/{task}"), ("{task}, because {cause}"), NONE;
 
     // Rotations.
-    NoteMissed(hosts: Vec<String>) => Change, ("note-missed"), ("note that {} misses this rotation", hosts.join(", "));
+    NoteMissed(hosts: Vec<String>) => Change, ("note-missed"), ("note that {} misses this rotation", hosts.join(", ")), NONE;
     /// Its last line reads the secrets of its phase, one in each line of its input.
     TellSecrets(member: String, secrets: String, purpose: &'static str) => Change, ("tell/{member}/{secrets}"),
-        ("{secrets} for {member}{purpose}");
-    TryCertificate(member: String) => Change, ("try-certificate/{member}"), ("{member} tries a new certificate first");
-    RestoreCertificate(member: String) => Change, ("restore-certificate/{member}"),
-        ("{member} gets its old certificate back");
-    SendCertificates(to: String) => Change, ("send-certificates/{to}"), ("{to} receives the new files");
-    ReloadCertificates(member: String) => Change, ("reload-certificates/{member}"), ("{member} reloads them");
-    AwaitReloads => Change, ("await-reloads"), ("wait for the reloads to take effect");
+        ("{secrets} for {member}{purpose}"), NONE;
+    TryCertificate(member: Subject, restarts: bool) => Change, ("try-certificate/{member}"), ("{member} tries a new certificate first"),
+        if *restarts { member.gets([Does::Stop, Does::Start]) } else { NONE };
+    RestoreCertificate(member: Subject, restarts: bool) => Change, ("restore-certificate/{member}"),
+        ("{member} gets its old certificate back"), if *restarts { member.gets([Does::Stop, Does::Start]) } else { NONE };
+    SendCertificates(to: String) => Change, ("send-certificates/{to}"), ("{to} receives the new files"), NONE;
+    ReloadCertificates(member: String) => Change, ("reload-certificates/{member}"), ("{member} reloads them"), NONE;
+    AwaitReloads => Change, ("await-reloads"), ("wait for the reloads to take effect"), NONE;
     VerifyCertificates(members: String) => Change, ("verify-certificates/{members}"),
-        ("verify the certificates served by {members}");
+        ("verify the certificates served by {members}"), NONE;
 }
 
 impl Action {
-    /// What it does to members, in order. The [checker](crate::check) replays these.
-    #[allow(clippy::wildcard_enum_match_arm)]
-    pub(crate) fn effects(&self) -> Vec<Effect> {
-        let each = |members: &[Subject], does: Does| {
-            Vec::from_iter(members.iter().flat_map(|one| one.gets([does.clone()])))
-        };
-        match self {
-            Self::Restart(members, _, orphans) => {
-                let mut effects = each(orphans, Does::Stop);
-                for one in members {
-                    if one.is_running {
-                        effects.extend(one.gets([Does::Drain, Does::Stop]));
-                    }
-                    effects.extend(one.member.gets([Does::Start]));
-                }
-                effects
-            }
-            Self::DeclaredRestart(_, stops, starts) => {
-                [each(stops, Does::Stop), each(starts, Does::Start)].concat()
-            }
-            Self::RestartClient(restart) => restart.effects(),
-            Self::Resume(member) | Self::Start(member) => member.gets([Does::Start]),
-            Self::Stop(member) => member.gets([Does::Drain, Does::Stop]),
-            Self::StepDown(member) | Self::SwitchOver(member) => member.gets([Does::SwitchOver]),
-            Self::MovePrimaries(_, _, members) => each(members, Does::SwitchOver),
-            Self::Drain(members) => each(members, Does::Drain),
-            Self::Join(member) => member.gets([Does::Stop, Does::Start, Does::Join]),
-            Self::Leave(member, _) => member.gets([Does::Leave]),
-            Self::Remove(members) | Self::HostLeaves(_, members) => members
-                .iter()
-                .flat_map(|one| one.gets([Does::Stop, Does::Abandon]))
-                .collect(),
-            Self::Carry(old, new) => [
-                old.gets([Does::Stop]),
-                new.gets([Does::CopyFrom(old.member.instance.clone())]),
-                old.member.gets([Does::Abandon]),
-            ]
-            .concat(),
-            Self::Finish(_, members) | Self::StopHost(_, members) => each(members, Does::Stop),
-            Self::AwaitPods(_, sole) => [each(sole, Does::Stop), each(sole, Does::Start)].concat(),
-            Self::PutBack(_, members, _) => each(members, Does::Start),
-            _ => Vec::new(),
+    /// The serving members that it restarts in their turn of a rolling restart, and why.
+    pub(crate) fn restarts(&self) -> Vec<(&Subject, Reason)> {
+        if let Self::Restart(members, reason, _) = self {
+            let running = members.iter().filter(|one| one.is_running);
+            running.map(|one| (&one.member, *reason)).collect()
+        } else if let Self::TryCertificate(member, true) = self {
+            vec![(member, Reason::Certificates)]
+        } else {
+            Vec::new()
         }
     }
+}
+
+fn each(members: &[Subject], does: &[Does]) -> Vec<Effect> {
+    Vec::from_iter(members.iter().flat_map(|one| one.gets(does.to_vec())))
+}
+
+fn restarted(members: &[Outgoing]) -> Vec<Effect> {
+    let effects = members.iter().flat_map(|one| match one.is_running {
+        true => one.gets(RESTART),
+        false => one.member.gets([Does::Start]),
+    });
+    effects.collect()
+}
+
+fn removed(members: &[Outgoing]) -> Vec<Effect> {
+    let effects = members
+        .iter()
+        .flat_map(|one| one.gets([Does::Stop, Does::Abandon]));
+    effects.collect()
+}
+
+fn carried(old: &Outgoing, new: &Subject) -> Vec<Effect> {
+    let copy = new.gets([Does::CopyFrom(old.member.instance.clone())]);
+    [
+        old.gets([Does::Stop]),
+        copy,
+        old.member.gets([Does::Abandon]),
+    ]
+    .concat()
 }

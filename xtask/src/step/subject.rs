@@ -25,6 +25,8 @@ pub(crate) enum Does {
     Join,
     /// Its store takes it off the member list.
     Leave,
+    /// Its store forgets the member of this name, on whichever host. It may run on, but serves nobody.
+    Forget,
     /// It gets the volumes of another one.
     CopyFrom(Instance),
     /// Its volumes are not used again.

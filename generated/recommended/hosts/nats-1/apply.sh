@@ -69,6 +69,14 @@ gates() {
     gate check nats-1 'nats to pass its check (each stream has a leader and current replicas)' "docker exec lurus-recommended-nats-1-1 sh -c 'if [ -e /etc/nats/check.sh ]; then sh /etc/nats/check.sh replicas; else wget -q -O /dev/null http://10.0.1.21:8222/healthz && echo ok; fi'" '1 ok'
 }
 
+holds() {
+    held procedure 'a procedure is unfinished' 'resume it'
+    held procedure-abandoned 'a restore was abandoned, and members that start may lose data' 'restore again'
+    held maintenance 'it is in maintenance, or its reboot is unfinished' 'put it back with `cargo xtask maintenance --end`'
+    held former-settings 'a move is unfinished' 'finish it with `cargo xtask rollout`'
+    held 'missed-rotation.*' 'a host has missed a rotation' 'only `cargo xtask rollout` catches it up'
+}
+
 fixed_values() {
     fixed 'the encryption of alertmanager' 'off '
     fixed 'the members of alertmanager' cf2e14063f2cab40
@@ -308,6 +316,14 @@ verify_change() {
     done
 }
 
+# held PATTERN WHAT ADVICE: fails if the host has such a mark.
+held() {
+    for mark in "$state"/$1; do
+        [ ! -e "$mark" ] || fail "nothing was changed on $host, because $2: $3." \
+            "If \`cargo xtask status $cluster --on hosts\` names nothing of the kind, $host was down when it ended: delete $mark"
+    done
+}
+
 verify() {
     [ "$PWD" != "$home" ] && [ "$PWD" != "$next" ] ||
         fail "the members read $home, so copy new files to another folder, and run its apply.sh"
@@ -319,12 +335,7 @@ verify() {
     for address in $addresses; do
         case " $(hostname -I) " in *" $address "*) ;; *) fail "these are the files of $host, and this machine lacks its address $address" ;; esac
     done
-    for mark in maintenance procedure; do
-        [ ! -e "$state/$mark" ] || fail "a $mark on $host is unfinished: see \`cargo xtask status $cluster --on hosts\`"
-    done
-    [ ! -s "$state/procedure-abandoned" ] ||
-        fail "a restore was abandoned, and members that start on $host may lose data: see \`cargo xtask status $cluster --on hosts\`." \
-            "If that names no restore, $host was down when it ended: delete $state/procedure-abandoned"
+    holds
     refusals=''
     look
     if [ -n "$containers" ] && [ ! -e "$base/apply.sh" ] && [ ! -e "$state/first" ]; then

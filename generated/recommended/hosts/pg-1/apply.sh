@@ -182,6 +182,14 @@ gates() {
     gate check pg-1 'pg to pass its check (a standby confirms commits)' "docker exec lurus-recommended-pg-1-1 sh -c 'json=\$(curl -fsS http://10.0.1.10:8008/cluster) && python3 -c \"\$0\" \"\$json\"' 'import json, sys; [print(m[\"name\"], m[\"role\"]) for m in json.loads(sys.argv[1])[\"members\"] if m[\"role\"] in (\"sync_standby\", \"quorum_standby\")]'" '1 .*_standby'
 }
 
+holds() {
+    held procedure 'a procedure is unfinished' 'resume it'
+    held procedure-abandoned 'a restore was abandoned, and members that start may lose data' 'restore again'
+    held maintenance 'it is in maintenance, or its reboot is unfinished' 'put it back with `cargo xtask maintenance --end`'
+    held former-settings 'a move is unfinished' 'finish it with `cargo xtask rollout`'
+    held 'missed-rotation.*' 'a host has missed a rotation' 'only `cargo xtask rollout` catches it up'
+}
+
 fixed_values() {
     fixed 'the encryption of alertmanager' 'off '
     fixed 'the members of alertmanager' cf2e14063f2cab40
@@ -421,6 +429,14 @@ verify_change() {
     done
 }
 
+# held PATTERN WHAT ADVICE: fails if the host has such a mark.
+held() {
+    for mark in "$state"/$1; do
+        [ ! -e "$mark" ] || fail "nothing was changed on $host, because $2: $3." \
+            "If \`cargo xtask status $cluster --on hosts\` names nothing of the kind, $host was down when it ended: delete $mark"
+    done
+}
+
 verify() {
     [ "$PWD" != "$home" ] && [ "$PWD" != "$next" ] ||
         fail "the members read $home, so copy new files to another folder, and run its apply.sh"
@@ -432,12 +448,7 @@ verify() {
     for address in $addresses; do
         case " $(hostname -I) " in *" $address "*) ;; *) fail "these are the files of $host, and this machine lacks its address $address" ;; esac
     done
-    for mark in maintenance procedure; do
-        [ ! -e "$state/$mark" ] || fail "a $mark on $host is unfinished: see \`cargo xtask status $cluster --on hosts\`"
-    done
-    [ ! -s "$state/procedure-abandoned" ] ||
-        fail "a restore was abandoned, and members that start on $host may lose data: see \`cargo xtask status $cluster --on hosts\`." \
-            "If that names no restore, $host was down when it ended: delete $state/procedure-abandoned"
+    holds
     refusals=''
     look
     if [ -n "$containers" ] && [ ! -e "$base/apply.sh" ] && [ ! -e "$state/first" ]; then

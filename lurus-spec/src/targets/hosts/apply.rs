@@ -12,6 +12,7 @@ use crate::literal::{HostName, Name};
 use crate::plan::expected::{expected_patterns, interchangeable_names};
 use crate::plan::ir::Plan;
 use crate::plan::{Act, Index, Member, Text, Workload};
+use crate::targets::hosts::holds::Hold;
 use crate::targets::hosts::machine::Machine;
 use crate::targets::hosts::{Hosts, probes, state};
 use crate::targets::{migration, shell};
@@ -61,13 +62,14 @@ impl<'p> Scripts<'p> {
 
     /// The script of a host with these files. Nothing that runs reads it.
     pub(super) fn of(&self, host: &HostName, machine: &Machine<'_>, files: &FileTree) -> File {
-        let parts: [&str; 12] = [
+        let parts: [&str; 13] = [
             &format!("#!/bin/sh\n# {}\n", header(&self.plan.cluster)),
             include_str!("apply/head.sh"),
             &self.variables(host),
             &function("members", &self.members(machine, files)),
             &function("migrations", &self.migrations(host)),
             &function("gates", self.gates.get(host).map_or(&[], Vec::as_slice)),
+            &function("holds", &Hold::ALL.map(held)),
             &function("fixed_values", &self.fixed),
             state::HASHES,
             "\n",
@@ -245,6 +247,12 @@ fn before_edges(plan: &Plan) -> BTreeSet<Name> {
         }
     }
     early
+}
+
+/// One host can end none of the holds, so each is a refusal.
+fn held(hold: Hold) -> String {
+    let [what, advice] = hold.explanation();
+    shell::line(["held", &hold.pattern(), what, advice])
 }
 
 fn function(name: &str, commands: &[String]) -> String {

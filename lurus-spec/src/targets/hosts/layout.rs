@@ -25,7 +25,8 @@ impl Hosts {
 
     /// The file that a host has while it is out of service. It says why: `reboot` or `maintenance`.
     pub fn maintenance_mark(plan: &Plan) -> String {
-        format!("{}/maintenance", Hosts::state_folder(plan))
+        let mark = super::holds::Hold::Maintenance.mark();
+        format!("{}/{mark}", Hosts::state_folder(plan))
     }
 
     /// The file with the boot ID that a host had when a reboot began, until all its hosts are done.

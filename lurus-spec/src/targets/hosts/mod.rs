@@ -9,6 +9,7 @@ mod baseline;
 mod check;
 pub(crate) mod differences;
 mod firewall;
+pub(crate) mod holds;
 mod images;
 mod inside;
 pub(crate) mod journal;

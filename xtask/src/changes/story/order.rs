@@ -1,5 +1,5 @@
-//! Finds the order in which to update the hosts of each cluster. Input: the plan and what changes on each host. Output: the steps,
-//! as a terminal shows them, with the commands that differ from the usual ones in the runbook.
+//! Finds the work that a change of the files has for the [phases](Phase) of a rollout, and prints it in their order, with the commands
+//! that differ from the usual ones in the runbook.
 //!
 //! Clients stay connected as far as possible: hosts let in what is new first, and shut out what is old last. This module must
 //! not depend on any product.
@@ -18,8 +18,8 @@ use lurus_spec::targets::local::Local;
 
 use self::host::Host;
 use super::filter;
+use crate::changes::phases::{Phase, SetUp, Turn, Update, Work};
 use crate::changes::relocated::{Relocation, obstacle, relocations};
-use crate::changes::rounds::Round;
 use crate::changes::{Compose, by_program};
 use crate::repo::description::Description;
 use crate::repo::sync::Comparison;
@@ -29,62 +29,13 @@ mod host;
 #[cfg(test)]
 mod tests;
 
-/// A step of the order.
-pub(crate) struct Turn<'p> {
-    /// The component that changes; `None` if the step is about whole hosts.
+/// A numbered entry of the printed order.
+struct Entry<'p> {
+    /// The component that changes; `None` if it is about whole hosts.
     component: Option<&'p Name>,
     says: String,
     /// What to type in place of the usual command.
     types: Vec<String>,
-    pub(crate) action: Action<'p>,
-}
-
-/// What is done in a step.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Action<'p> {
-    /// The firewalls of these hosts let in what is new, beside what is old.
-    OpenFirewall(Vec<String>),
-    /// The system files of these hosts are replaced, with or without the firewall.
-    System { hosts: Vec<String>, filter: bool },
-    /// Everything on a host is recreated, with other addresses.
-    Move(String),
-    /// Members are recreated; whether from images that are built again.
-    Start(&'p Name, Round, bool),
-    /// Commands in a running member that change settings of the whole component.
-    Configure(&'p Name, Vec<String>),
-    /// Running members read their new files by these commands.
-    Reload(&'p Name, Vec<String>),
-    /// New members take the place of those that are no longer described, host by host; whether from images that are built again.
-    Exchange(&'p Name, Round, bool),
-    /// The firewalls of these hosts lose the old rules.
-    CloseFirewall(Vec<String>),
-}
-
-impl<'p> Action<'p> {
-    /// The component that changes; `None` if it is about whole hosts.
-    pub(crate) fn component(&self) -> Option<&'p Name> {
-        match self {
-            Self::Start(component, ..)
-            | Self::Exchange(component, ..)
-            | Self::Configure(component, _)
-            | Self::Reload(component, _) => Some(component),
-            Self::OpenFirewall(_)
-            | Self::System { .. }
-            | Self::Move(_)
-            | Self::CloseFirewall(_) => None,
-        }
-    }
-}
-
-impl<'p> Turn<'p> {
-    fn of_hosts(says: String, types: Vec<String>, action: Action<'p>) -> Self {
-        Self {
-            component: None,
-            says,
-            types,
-            action,
-        }
-    }
 }
 
 /// Members that do not run as the files of their host say, by host.
@@ -139,7 +90,7 @@ pub(in crate::changes) fn orders(
             );
             continue;
         }
-        let steps = ordered(plan, &hosts, &changes);
+        let steps = entries(plan, &hosts, &work(plan, &hosts, &changes));
         if steps.is_empty() {
             continue;
         }
@@ -190,26 +141,12 @@ pub(in crate::changes) fn disturbance(
     comparison: &Comparison,
 ) -> Disturbance {
     let hosts = hosts(compiled, plan, compose, comparison);
-    let steps = ordered(plan, &hosts, &changes(compiled, comparison));
-    let mut restarted = BTreeSet::new();
-    for step in &steps {
-        match &step.action {
-            Action::Start(_, round, _) | Action::Exchange(_, round, _) => {
-                restarted.extend(round.hosts.iter().flat_map(|(_, members)| members.clone()));
-            }
-            Action::Move(host) => {
-                let here = plan
-                    .members()
-                    .filter(|(_, member)| member.host.as_str() == host);
-                restarted.extend(here.map(|(_, member)| member.name.to_string()));
-            }
-            Action::OpenFirewall(_)
-            | Action::System { .. }
-            | Action::Configure(..)
-            | Action::Reload(..)
-            | Action::CloseFirewall(_) => {}
-        }
-    }
+    let work = work(plan, &hosts, &changes(compiled, comparison));
+    let members = work.turns.iter().flat_map(Turn::members);
+    let mut restarted = BTreeSet::from_iter(members.map(|(_, member)| member.to_owned()));
+    let members = plan.members().map(|(_, member)| member);
+    let readdressed = members.filter(|one| work.readdressed.contains(&one.host.to_string()));
+    restarted.extend(readdressed.map(|member| member.name.to_string()));
     let settings = by_program(comparison, &format!("{}/{}", compiled.name, Hosts.name()));
     let renewed = settings
         .into_iter()
@@ -222,7 +159,7 @@ pub(in crate::changes) fn disturbance(
             restarted.remove(added);
         }
     }
-    let unreachable = waits(plan, &hosts, &steps)
+    let unreachable = waits(plan, &hosts, &entries(plan, &hosts, &work))
         .into_iter()
         .map(|(component, _)| component.to_string());
     Disturbance {
@@ -260,7 +197,7 @@ fn moves(plan: &Plan, before: &Record, relocated: &[Relocation<'_>]) -> String {
     )
 }
 
-/// The steps that bring the hosts of a cluster to its files. `stale` names members that are recreated although their files are as they were.
+/// The work that brings the hosts of a cluster to its files. `stale` names members that are recreated although their files are as they were.
 /// `is_absent` says whether a host lacks the container of one of those.
 pub(crate) fn order<'p>(
     compiled: &'p Compiled,
@@ -269,7 +206,7 @@ pub(crate) fn order<'p>(
     comparison: &Comparison,
     stale: &Stale,
     is_absent: impl Fn(&str, &str) -> bool,
-) -> Vec<Turn<'p>> {
+) -> Work<'p> {
     let mut hosts = hosts(compiled, plan, compose, comparison);
     for (host, members) in stale {
         let entry = hosts.entry(host).or_default();
@@ -281,7 +218,7 @@ pub(crate) fn order<'p>(
             .filter(|member| is_absent(host, member))
             .collect();
     }
-    ordered(plan, &hosts, &changes(compiled, comparison))
+    work(plan, &hosts, &changes(compiled, comparison))
 }
 
 /// The members whose restart has to be forced, because their Compose service stays the same.
@@ -319,23 +256,6 @@ fn hosts<'c>(
         }
     }
     hosts
-}
-
-fn ordered<'p>(
-    plan: &'p Plan,
-    hosts: &BTreeMap<&str, Host<'_>>,
-    changes: &[Change],
-) -> Vec<Turn<'p>> {
-    if !get_other_addresses(changes) {
-        return steps(plan, hosts);
-    }
-    // The files of a host name the other hosts, so members with new addresses do not find members with old ones.
-    let hosts = hosts.iter().filter(|(_, host)| host.project.is_some());
-    let steps = hosts.map(|(host, _)| {
-        let says = format!("{host}, with everything on it");
-        Turn::of_hosts(says, Vec::new(), Action::Move((*host).to_owned()))
-    });
-    steps.collect()
 }
 
 /// What applies a change on the local engine, if it recreates anything there.
@@ -386,62 +306,153 @@ fn get_other_addresses(changes: &[Change]) -> bool {
     })
 }
 
-fn steps<'p>(plan: &'p Plan, hosts: &BTreeMap<&str, Host<'_>>) -> Vec<Turn<'p>> {
-    let mut steps = Vec::new();
+fn work<'p>(plan: &'p Plan, hosts: &BTreeMap<&str, Host<'_>>, changes: &[Change]) -> Work<'p> {
+    let named = |is_meant: &dyn Fn(&Host<'_>) -> bool| -> Vec<String> {
+        let meant = hosts.iter().filter(|(_, host)| is_meant(host));
+        meant.map(|(name, _)| (*name).to_owned()).collect()
+    };
+    // The files of a host name the other hosts, so members with new addresses do not find members with old ones.
+    if get_other_addresses(changes) {
+        return Work {
+            readdressed: named(&|host| host.project.is_some()),
+            ..Work::default()
+        };
+    }
+    let mut turns = Vec::new();
     // The hosts that still run members whose places others take.
     let exchanging = hosts.iter().filter(|(_, host)| host.exchanges());
     let mut occupied: BTreeSet<&str> = exchanging.map(|(name, _)| *name).collect();
     for turn in &plan.order {
         // New members are refused by those that do not know them yet.
-        steps.extend(told(plan, hosts, &turn.component, false));
-        steps.extend(started(plan, hosts, &turn.component, &mut occupied));
+        turns.extend(told(plan, hosts, &turn.component, false));
+        turns.extend(started(plan, hosts, &turn.component, &mut occupied));
     }
     for turn in &plan.order {
-        steps.extend(told(plan, hosts, &turn.component, true));
+        turns.extend(told(plan, hosts, &turn.component, true));
     }
     // Whoever still uses an old port or address needs it until everybody has new files.
-    let late = hosts.iter().filter(|(_, host)| host.shuts_out());
-    let late: BTreeSet<&str> = match steps.is_empty() {
-        true => BTreeSet::new(),
-        false => late.map(|(name, _)| *name).collect(),
-    };
-    let named = |is_meant: &dyn Fn(&str, &Host<'_>) -> bool| -> Vec<String> {
-        let meant = hosts.iter().filter(|(name, host)| is_meant(name, host));
-        meant.map(|(name, _)| (*name).to_owned()).collect()
-    };
-    let early = named(&|name, host| host.has_system_files() && !late.contains(name));
-    let others = named(&|name, host| host.has_more_than_filter() && late.contains(name));
-    let opened = named(&|name, host| host.lets_in() && late.contains(name));
-    let mut first = Vec::new();
-    if !opened.is_empty() {
-        let says = format!(
-            "the firewalls of {} get the new rules in addition to the old ones, before you copy any files",
-            opened.join(", ")
-        );
-        let types = vec![Hosts::let_in(plan, "HOST")];
-        first.push(Turn::of_hosts(says, types, Action::OpenFirewall(opened)));
+    let is_late = |host: &Host<'_>| !turns.is_empty() && host.shuts_out();
+    let early = named(&|host| host.has_system_files() && !is_late(host));
+    let others = named(&|host| host.has_more_than_filter() && is_late(host));
+    let set_ups = [(early, true), (others, false)].into_iter();
+    let set_ups = set_ups.filter(|(hosts, _)| !hosts.is_empty());
+    Work {
+        opened: named(&|host| host.lets_in() && is_late(host)),
+        set_ups: Vec::from_iter(set_ups.map(|(hosts, has_firewall)| SetUp {
+            hosts,
+            has_firewall,
+        })),
+        closed: named(&is_late),
+        turns,
+        ..Work::default()
     }
-    for (hosts, filter, but) in [
-        (early, true, ""),
-        (others, false, ", without etc/nftables.conf"),
-    ] {
-        if !hosts.is_empty() {
-            let says = format!("the system files of {}{but}", hosts.join(", "));
-            let action = Action::System { hosts, filter };
-            first.push(Turn::of_hosts(says, Vec::new(), action));
-        }
-    }
-    steps.splice(..0, first);
-    if !late.is_empty() {
-        let late: Vec<String> = late.into_iter().map(str::to_owned).collect();
-        let says = format!("the firewalls of {} drop the old rules", late.join(", "));
-        let types = vec![Hosts::shut_out(plan, "HOST")];
-        steps.push(Turn::of_hosts(says, types, Action::CloseFirewall(late)));
-    }
-    steps
 }
 
-/// The steps in which members of a component restart, and in which new ones take the place of others on the `occupied` hosts.
+fn entries<'p>(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, work: &Work<'p>) -> Vec<Entry<'p>> {
+    let of_hosts = |says, types| Entry {
+        component: None,
+        says,
+        types,
+    };
+    let firewalls = |hosts: &[String], change: &str, line: String| {
+        let says = format!("the firewalls of {} {change}", hosts.join(", "));
+        (!hosts.is_empty()).then(|| of_hosts(says, vec![line]))
+    };
+    let readdressed = work.readdressed.iter();
+    let mut entries = Vec::from_iter(
+        readdressed.map(|host| of_hosts(format!("{host}, with everything on it"), Vec::new())),
+    );
+    for phase in Phase::ALL {
+        match phase {
+            Phase::OpenFirewalls => entries.extend(firewalls(
+                &work.opened,
+                "get the new rules in addition to the old ones, before you copy any files",
+                Hosts::let_in(plan, "HOST"),
+            )),
+            Phase::SetUpSystems => entries.extend(work.set_ups.iter().map(|set_up| {
+                let but = if set_up.has_firewall {
+                    ""
+                } else {
+                    ", without etc/nftables.conf"
+                };
+                let says = format!("the system files of {}{but}", set_up.hosts.join(", "));
+                of_hosts(says, Vec::new())
+            })),
+            Phase::UpdateComponents => {
+                entries.extend(work.turns.iter().map(|turn| entry(plan, hosts, turn)));
+            }
+            Phase::CloseFirewalls => entries.extend(firewalls(
+                &work.closed,
+                "drop the old rules",
+                Hosts::shut_out(plan, "HOST"),
+            )),
+            // These depend on what the hosts run, or need nothing of somebody who copies the files by hand.
+            Phase::NoteFormerHosts
+            | Phase::AwaitEncryptedClients
+            | Phase::TryCertificate
+            | Phase::KeepOut
+            | Phase::SendFiles
+            | Phase::FetchImages
+            | Phase::Validate
+            | Phase::FetchImagesOfNewHosts
+            | Phase::Vacate
+            | Phase::PrepareStores
+            | Phase::AnnounceAddresses
+            | Phase::FenceOldAddresses
+            | Phase::OrderCertificates
+            | Phase::Verify
+            | Phase::Finish
+            | Phase::Readdress
+            | Phase::ShareCertificates
+            | Phase::EndDrains
+            | Phase::NoteDeployment
+            | Phase::RemoveFormerHosts => {}
+        }
+    }
+    entries
+}
+
+fn entry<'p>(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, turn: &Turn<'p>) -> Entry<'p> {
+    let (component, places) = (turn.component, turn.hosts.iter());
+    let places = places.map(|(host, members)| format!("{host} ({})", members.join(" ")));
+    let members = format!("{component}: {}", Vec::from_iter(places).join(", "));
+    let (says, types) = match turn.update {
+        Update::Exchange => {
+            let words = if turn.builds {
+                "--build MEMBERS"
+            } else {
+                "MEMBERS"
+            };
+            (
+                format!("{members}, replacing members that are no longer described"),
+                vec![Hosts::exchange(plan, "HOST", words)],
+            )
+        }
+        Update::Restart => {
+            let build = turn.builds.then(|| Hosts::build(plan, "HOST", "MEMBERS"));
+            let is_forced = turn
+                .members()
+                .any(|(host, one)| hosts[host].needs_force(one));
+            let force = is_forced.then(|| Hosts::up(plan, "HOST", "--force-recreate MEMBERS"));
+            (members, Vec::from_iter(build.or(force)))
+        }
+        Update::Reload | Update::Configure => {
+            let does = match (turn.lines.is_empty(), turn.has_procedure) {
+                (true, _) => ": what `procedure` says above",
+                (false, false) => " reloads its configuration",
+                (false, true) => " reloads its configuration; then what `procedure` says above",
+            };
+            (format!("{component}{does}"), turn.lines.clone())
+        }
+    };
+    Entry {
+        component: Some(component),
+        says,
+        types,
+    }
+}
+
+/// The turns in which members of a component restart, and in which new ones take the place of others on the `occupied` hosts.
 fn started<'p>(
     plan: &Plan,
     hosts: &BTreeMap<&str, Host<'_>>,
@@ -458,56 +469,21 @@ fn started<'p>(
         };
         occupied.contains(name) && hosts[name].is_new(member) && starts()
     };
-    let is_built = |round: &Round| {
-        let mut all = round.hosts.iter();
-        all.any(|(name, members)| {
-            members
-                .iter()
-                .any(|member| hosts[name.as_str()].builds(member))
-        })
-    };
-    let exchanged = Round::of(plan, component, exchanges);
-    let restarted = Round::of(plan, component, |name, member| {
+    let exchanged = Turn::of(plan, component, Update::Exchange, exchanges);
+    let restarted = Turn::of(plan, component, Update::Restart, |name, member| {
         hosts.get(name).is_some_and(|host| host.recreates(member)) && !exchanges(name, member)
     });
-    let mut turns = Vec::new();
-    if let Some(round) = exchanged {
-        occupied.retain(|name| round.hosts.iter().all(|(host, _)| host != name));
-        let is_built = is_built(&round);
-        let members = if is_built {
-            "--build MEMBERS"
-        } else {
-            "MEMBERS"
-        };
-        turns.push(Turn {
-            component: Some(component),
-            says: format!(
-                "{}, replacing members that are no longer described",
-                round.line()
-            ),
-            types: vec![Hosts::exchange(plan, "HOST", members)],
-            action: Action::Exchange(component, round, is_built),
-        });
-    }
-    if let Some(round) = restarted {
-        let is_built = is_built(&round);
-        let build = is_built.then(|| Hosts::build(plan, "HOST", "MEMBERS"));
-        let is_forced = round.hosts.iter().any(|(name, members)| {
-            let host = &hosts[name.as_str()];
-            members.iter().any(|member| host.needs_force(member))
-        });
-        let force = is_forced.then(|| Hosts::up(plan, "HOST", "--force-recreate MEMBERS"));
-        turns.push(Turn {
-            component: Some(component),
-            says: round.line(),
-            types: build.or(force).into_iter().collect(),
-            action: Action::Start(component, round, is_built),
-        });
+    occupied.retain(|name| exchanged.hosts.iter().all(|(host, _)| host != name));
+    let mut turns = vec![exchanged, restarted];
+    turns.retain(|turn| !turn.hosts.is_empty());
+    for turn in &mut turns {
+        let builds = turn.members().any(|(host, one)| hosts[host].builds(one));
+        turn.builds = builds;
     }
     turns
 }
 
-/// The step in which running members of a component are told about their new files; `None` if none is. `exchanges` selects the
+/// The turn in which running members of a component are told about their new files; `None` if none is. `exchanges` selects the
 /// hosts on which members take the place of others, or the other hosts.
 fn told<'p>(
     plan: &Plan,
@@ -542,19 +518,9 @@ fn told<'p>(
             }
         }
     }
-    let says = match (types.is_empty(), has_steps) {
-        (true, false) => return None,
-        (false, false) => format!("{component} reloads its configuration"),
-        (true, true) => format!("{component}: what `procedure` says above"),
-        (false, true) => {
-            format!("{component} reloads its configuration; then what `procedure` says above")
-        }
-    };
-    Some(Turn {
-        component: Some(component),
-        says,
-        action: Action::Reload(component, types.clone()),
-        types,
+    (has_steps || !types.is_empty()).then(|| Turn {
+        has_procedure: has_steps,
+        ..Turn::running(component, Update::Reload, types)
     })
 }
 
@@ -572,7 +538,7 @@ fn grows(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, component: &Name) -> boo
 fn waits<'p>(
     plan: &'p Plan,
     hosts: &BTreeMap<&str, Host<'_>>,
-    steps: &[Turn<'_>],
+    steps: &[Entry<'_>],
 ) -> Vec<(&'p Name, String)> {
     let filters = hosts.values().filter_map(Host::filters);
     let moved = filters.flat_map(|(before, after)| filter::moved(before, after));

@@ -1,10 +1,11 @@
 mod own_component;
 
+use lurus_spec::plan::Member;
 use lurus_spec::prelude::{self, Citus, Etcd, Nats, Redis, Streaming};
 use released::inventory::minimal::{hosts, inventory, networks};
 
 use super::*;
-use crate::check::{check, checked_groups};
+use crate::check::{State, Waivers, check};
 use crate::fixture::minimal;
 use crate::step::{Action, Stage, Step, Subject};
 use crate::system::target::On;
@@ -20,22 +21,14 @@ fn empty_cluster() -> prelude::Cluster {
 
 /// The notes on members that stop together while others are down and others lead, or the refusal. Names are separated by spaces.
 fn stop(plan: &Plan, [names, down, leaders]: [&str; 3], anyway: bool) -> Result<String, String> {
-    let has = |list: &str, one: &Instance| list.split(' ').any(|name| name == one.member);
-    let mut cluster = Cluster::new();
-    for workload in checked_groups(plan) {
-        let mut group = Group::described(plan, workload);
-        let members = || workload.members.iter().map(Instance::of);
-        group.running = members().filter(|one| !has(down, one)).collect();
-        group.ready = group.running.clone();
-        group.primaries = members().filter(|one| has(leaders, one)).collect();
-        cluster.insert(workload.name.to_string(), group);
-    }
+    let runs = |_: &_, one: &Member| down.split(' ').all(|name| name != one.name.as_str());
+    let state = State::running(plan, runs, &leaders.split(' ').map(str::to_owned).collect());
     let steps = names.split(' ').map(|name| {
         let (group, member) = plan.member(&name.parse().unwrap()).expect(name);
         Step::new(Action::Stop(Subject::of(group, member)), Vec::new())
     });
     let stages = vec![Stage::of(steps.collect())];
-    match check(plan, On::Hosts, cluster, stages, anyway) {
+    match check(plan, On::Hosts, state, stages, Waivers::of(anyway)) {
         Ok(checked) => Ok(checked.stages()[0].notes.join("\n")),
         Err(why) => Err(format!("{why:?}")),
     }
@@ -145,7 +138,7 @@ fn no_condition_of_a_built_in_component_breaks_unnoticed() {
             let is_outage = |names: &[&str]| {
                 let names = &names.join(" ");
                 let notes = stop(plan, [names, "", names], true).unwrap();
-                notes.contains("outage: ")
+                notes.lines().any(|note| !note.contains("switchover"))
             };
             let spare = &names[*at_least..];
             assert!(spare.is_empty() || !is_outage(spare), "{names:?}");

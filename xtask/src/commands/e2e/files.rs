@@ -167,7 +167,7 @@ impl Files {
         let options = Options {
             on: On::Hosts,
             consent: Consent::GIVEN,
-            anyway: false,
+            waivers: Default::default(),
             checkout: Checkout::of(workspace, name),
             from: None,
             rolls_back: false,

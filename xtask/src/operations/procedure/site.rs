@@ -7,8 +7,9 @@ use lurus_spec::plan::automation::{Effect, Preflight, Values};
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::Run;
+use crate::check::{Exception, Waivers};
 use crate::observe::journal::Journals;
-use crate::operations::rollout::{Extent, Options, Pass, Rollout, must_be_committed, saved_images};
+use crate::operations::rollout::{Extent, Options, Pass, Rollout, saved_images, uncommitted_files};
 use crate::repo::commit::Checkout;
 use crate::repo::description::{self, Warnings};
 use crate::run::Consent;
@@ -191,11 +192,11 @@ fn with_rollout(
     );
     let description = description::compiled(workspace, Some(cluster), Warnings::Hidden)?;
     description.must_be_fresh(workspace)?;
-    must_be_committed(workspace, cluster)?;
+    Waivers::default().decide(uncommitted_files(workspace, cluster)?)?;
     let options = Options {
         on: run.cluster.on,
         consent,
-        anyway: false,
+        waivers: Exception::SiteRestore.into(),
         checkout: Checkout::of(workspace, cluster),
         from: None,
         rolls_back: false,

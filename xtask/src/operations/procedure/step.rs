@@ -9,7 +9,7 @@ use lurus_spec::plan::automation::{AutomatedStep, Effect, ParameterKind, Values}
 
 use super::{Run, restored, site};
 use crate::backend::shell::Shell;
-use crate::check::{CheckedPlan, Cluster};
+use crate::check::{CheckedPlan, State};
 use crate::observe::journal::Journals;
 use crate::observe::picks::Picker;
 use crate::observe::{Observer, Topic};
@@ -31,7 +31,7 @@ impl Operation for Checks<'_> {
     fn begin(&mut self, phase: usize) -> Result<Option<CheckedPlan>, Failure> {
         let check = &self.procedure.checks()[phase];
         match stages(self.run, self.procedure, check, self.values) {
-            Ok(stages) => self.procedure.check(Cluster::new(), stages).map(Some),
+            Ok(stages) => self.procedure.check(State::default(), stages).map(Some),
             Err(why) => refuse(vec![why]).map(|()| None),
         }
     }
@@ -66,7 +66,7 @@ pub(super) struct Steps<'a> {
     pub(super) listing: String,
     pub(super) values: Values,
     /// As the steps so far have left it.
-    pub(super) cluster: Cluster,
+    pub(super) cluster: State,
     /// What to type in place of a relative time.
     pub(super) same_time: Option<&'a str>,
     pub(super) resends_secrets: bool,

@@ -11,6 +11,7 @@ use super::{Options, Rollout};
 use crate::changes::danger::{
     Consents, Danger, Obstacle, Term, allow_written, dangers, of_settings,
 };
+use crate::check::{Refusal, Risk, Waivers};
 use crate::observe::facts::HostFacts;
 use crate::observe::hosts::Observed;
 use crate::plan::rollout::compare::compare;
@@ -130,14 +131,17 @@ impl Rollout<'_> {
         }
         let (generated, known_as) = (options.checkout.generated(), self.compiled.known_as());
         Consents::read(generated)?.apply(known_as, &self.compiled.record, &mut found);
-        refuse(refusals(&found, options.anyway))?;
-        if !options.anyway {
-            let files = uncommitted(&Consents::folder(generated).join(known_as))?;
-            refuse(Vec::from_iter(files.first().map(|file| {
-                format!("{file} is not committed: commit it, so that others see what was allowed")
-            })))?;
-        }
-        let mut text = String::new();
+        let mut notes = decide(&found, options.waivers)?;
+        let files = uncommitted(&Consents::folder(generated).join(known_as))?;
+        notes.extend(options.waivers.decide(files.first().map(|file| {
+            let advice = "commit it, so that others see what was allowed";
+            Refusal::new(
+                Risk::Uncommitted,
+                format!("{file} is not committed"),
+                advice,
+            )
+        }))?);
+        let mut text = String::from_iter(notes.iter().map(|note| format!("{note}\n")));
         for danger in found {
             text += &format!("{ERROR}allowed danger to data:{ERROR:#} {}\n", danger.text);
             let reason = danger.allowed.and_then(|allowed| allowed.reason);
@@ -156,19 +160,21 @@ fn subject(danger: &Danger) -> Option<&Subject> {
     }
 }
 
-fn refusals(dangers: &[Danger], anyway: bool) -> Vec<String> {
-    let (mut impossible, mut others) = (Vec::new(), Vec::new());
+/// Returns the notes on the manual steps that are waived.
+fn decide(dangers: &[Danger], waivers: Waivers) -> Result<Vec<String>, Failure> {
+    let (mut impossible, mut manual, mut others) = (Vec::new(), Vec::new(), Vec::new());
     for Danger { text, obstacle, .. } in dangers {
         match obstacle {
             Some(own @ Obstacle::Impossible(_)) => impossible.push(format!("{text}; {own}")),
-            Some(own @ Obstacle::Manual(_)) if !anyway => others.push(format!("{text}; {own}")),
-            Some(Obstacle::Manual(_)) | None => {}
+            Some(own @ Obstacle::Manual(_)) => {
+                manual.push(Refusal::new(Risk::ManualStep, text, own.to_string()));
+            }
+            None => {}
         }
     }
     // No consent would help, so none is suggested.
-    if !impossible.is_empty() {
-        return impossible;
-    }
+    refuse(impossible)?;
+    let notes = waivers.sort_out(manual, &mut others);
     let missing = Vec::from_iter(dangers.iter().filter(|danger| danger.allowed.is_none()));
     for danger in &missing {
         others.push(format!("a danger to data is not allowed: {}", danger.text));
@@ -178,5 +184,5 @@ fn refusals(dangers: &[Danger], anyway: bool) -> Vec<String> {
         others.push("revert the change; or run this, commit, and roll out again:".to_owned());
         others.push(format!("  {}", allow_written(&missing)));
     }
-    others
+    refuse(others).map(|()| notes)
 }

@@ -6,7 +6,7 @@ use lurus_spec::__private::member_list;
 use lurus_spec::literal::{Name, Size};
 
 use crate::backend::shell::Shell;
-use crate::check::CheckedPlan;
+use crate::check::{CheckedPlan, Exception};
 use crate::observe::facts::HostFacts;
 use crate::observe::former::{self, FormerHost};
 use crate::observe::hosts::Observed;
@@ -36,8 +36,10 @@ impl Rollout<'_> {
         options: &Options,
         secrets: &'p LocalSecrets,
     ) -> Planner<'p> {
+        // Whatever else has changed had a pass of its own.
+        let needs_no_person = self.pass.moves() && options.consent.script().is_none();
         Planner {
-            description: self.description,
+            compiled: self.compiled,
             plan: self.plan,
             images: self.images,
             without: self.without,
@@ -45,10 +47,11 @@ impl Rollout<'_> {
             skips_migrations: self.skips_migrations,
             pass: self.pass,
             secrets,
-            anyway: options.anyway,
+            waivers: options
+                .waivers
+                .and(needs_no_person.then_some(Exception::Encryption)),
             starts_empty: options.starts_empty,
-            // Whatever else has changed had a pass of its own.
-            needs_no_person: self.pass.moves() && options.consent.script().is_none(),
+            needs_no_person,
             extent: options.extent,
         }
     }
@@ -79,7 +82,7 @@ impl Rollout<'_> {
         let mut observed = observed.clone();
         Observer::new(self.plan, On::Hosts, self.shell).ask(&mut observed, &questions);
         refuse(removal::refusals(self.plan, &present, &observed))?;
-        let mut notes = self.survey(&Vec::from_iter(change.set_ups()), planner.is_lenient())?;
+        let mut notes = self.survey(&Vec::from_iter(change.set_ups()), planner.waivers)?;
         for (host, facts) in &mut observed.hosts {
             facts.set_up_notes = notes.remove(host).unwrap_or_default();
         }

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::{Options, Rollout};
 use crate::backend::answer::Answer;
-use crate::check::{CheckedPlan, check};
+use crate::check::{CheckedPlan, Refusal, Risk, Waivers, check};
 use crate::observe::drift;
 use crate::observe::facts::HostFacts;
 use crate::observe::hosts::Observed;
@@ -22,6 +22,7 @@ use crate::plan::kubernetes::images;
 use crate::plan::kubernetes::nodes;
 use crate::plan::kubernetes::nodes::{Nodes, SetUp};
 use crate::plan::kubernetes::pods::Pods;
+use crate::plan::rollout::problems;
 use crate::system::outcome::{Failure, refuse};
 use crate::system::remote::each;
 use crate::system::target::On;
@@ -76,7 +77,7 @@ impl Rollout<'_> {
         options: &Options,
         hosts: &BTreeMap<String, HostFacts>,
     ) -> Result<CheckedPlan, Failure> {
-        let shell = self.shell;
+        let (shell, waivers) = (self.shell, options.waivers);
         let ask = |line: &str| shell.ask(line);
         let described = K3s::nodes(self.plan);
         let runs = !nodes::installed_servers(&described, hosts).is_empty();
@@ -92,15 +93,11 @@ impl Rollout<'_> {
         let generated = &self.workspace.generated;
         let ask = runs.then_some(&ask as _);
         let mut survey = drift::survey(generated, self.compiled, self.plan, ask)?;
-        let set_up = self.surveyed(nodes.set_up(&survey), &described, options.anyway)?;
+        let set_up = self.surveyed(nodes.set_up(&survey), &described, waivers)?;
         let gone = self.gone(&cluster, hosts);
-        refuse(guards::of_nodes(
-            self.plan,
-            hosts,
-            &cluster,
-            &gone,
-            options.anyway,
-        ))?;
+        let mut found = guards::of_nodes(self.plan, hosts, &cluster, &gone);
+        let mut waived = waivers.sort_out(guards::of_strangers(hosts, &cluster, &gone), &mut found);
+        refuse(found)?;
         for host in nodes.replaced() {
             // This rollout is the fix for its members, and deletes the finished runs of their tasks.
             survey.broken.retain(|(own, _)| own != host);
@@ -121,15 +118,16 @@ impl Rollout<'_> {
         questions.extend(Question::roles(running.clone()));
         let mut answers = Observed::default();
         Observer::new(self.plan, On::K3s, shell).ask(&mut answers, &questions);
+        let is_tolerant = waivers.cover(Risk::UnknownPrimary);
         let pods = Pods {
             compiled: self.compiled,
             plan: self.plan,
             survey: &survey,
             pass: self.pass,
-            anyway: options.anyway,
+            waivers,
             skips_migrations: self.skips_migrations,
-            leaders: &answers.leaders(self.plan, On::K3s, options.anyway, running)?,
-            alerts: answers.alerts,
+            leaders: &answers.leaders(self.plan, On::K3s, is_tolerant, running)?,
+            alerts: answers.alerts.clone(),
         };
         let mut found = survey.refused.clone();
         if !self.pass.moves() {
@@ -144,15 +142,16 @@ impl Rollout<'_> {
                 folder = self.plan.folder
             ));
         }
-        if !options.anyway {
-            found.extend(survey.broken.iter().map(|(_, how)| {
-                format!("{how}; fix that first, or add `--anyway` if this rollout is the fix")
-            }));
-            let by_hand = pods.by_hand().into_iter().filter(|_| !self.pass.moves());
-            found.extend(by_hand.map(|step| {
-                format!("{step} is a manual step; add `--anyway` for all other steps")
-            }));
-        }
+        let broken = survey
+            .broken
+            .iter()
+            .map(|(_, how)| problems::unhealthy(how));
+        let by_hand = pods.by_hand().into_iter().filter(|_| !self.pass.moves());
+        let by_hand = by_hand.map(|step| {
+            let fact = format!("{step} is a manual step");
+            Refusal::new(Risk::ManualStep, fact, "add `--anyway` for all other steps")
+        });
+        waived.extend(waivers.sort_out(broken.chain(by_hand), &mut found));
         refuse(found)?;
         let mut stages = vec![self.pass.questions(&K3s, self.plan)];
         let (systems, mut filters) = (set_up.stages, set_up.firewalls);
@@ -169,17 +168,15 @@ impl Rollout<'_> {
         stages.extend(gone.iter().map(leaves));
         stages.extend(filters);
         for stage in &mut stages {
-            stage.steps.retain(|step| !step.lines.is_empty());
+            stage.steps.retain(|step| !step.is_empty());
         }
         stages.retain(|stage| !stage.steps.is_empty());
         options.extent.limit(&mut stages);
-        check(
-            self.plan,
-            options.on,
-            pods.cluster(),
-            stages,
-            options.anyway,
-        )
+        if let Some(first) = stages.first_mut() {
+            first.notes.extend(waived);
+        }
+        let state = pods.state().with_roles(&answers);
+        check(self.plan, options.on, state, stages, waivers)
     }
 
     /// The hosts on which K3S has to restart although no file has changed, each with the purpose.
@@ -202,9 +199,14 @@ impl Rollout<'_> {
     }
 
     /// The set-up with what the operator has to know about it. Fails if a host has a K3S or a firewall of somebody else.
-    fn surveyed(&self, mut set_up: SetUp, nodes: &[Node], anyway: bool) -> Result<SetUp, Failure> {
+    fn surveyed(
+        &self,
+        mut set_up: SetUp,
+        nodes: &[Node],
+        waivers: Waivers,
+    ) -> Result<SetUp, Failure> {
         let names: Vec<&str> = set_up.hosts.iter().map(String::as_str).collect();
-        let notes = self.survey_with(&names, anyway, |name| {
+        let notes = self.survey_with(&names, waivers, |name| {
             let own = nodes.iter().filter(|node| node.host == name);
             own.map(|node| K3s::survey(self.plan, node)).collect()
         })?;

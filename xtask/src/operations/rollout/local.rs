@@ -22,7 +22,7 @@ use crate::backend::docker::{LocalProject, containers, last_health, last_lines};
 use crate::backend::drain;
 use crate::backend::runtime::{OnLocal, Runtime as _};
 use crate::backend::shell::Shell;
-use crate::check::CheckedPlan;
+use crate::check::{CheckedPlan, Exception, Waivers, may_deploy};
 use crate::observe::hosts::Observed;
 use crate::observe::journal;
 use crate::observe::{Observer, Question, Topic};
@@ -101,7 +101,7 @@ pub(crate) fn up(
     };
     let mut shell = Shell::new(&workspace.root, plan);
     let marks = Observer::new(plan, On::Local, &shell.at(workspace.above_generated())).observe(&[]);
-    journal::Journals::of(plan, On::Local, &marks)?.must_be_finished()?;
+    Waivers::from(Exception::Up).decide(may_deploy(plan, On::Local, &marks))?;
     project.must_have_room()?;
     shell.prelude += &format!("time_limit={}\n", options.timeout);
     let target = Docker {

@@ -15,7 +15,7 @@ use crate::repo::description::Description;
 use crate::repo::workspace::Workspace;
 use crate::run::session::listing;
 use crate::run::{Operation, Phase, Runner, Stopped};
-use crate::step::Stage;
+use crate::step::{Action, Stage};
 use crate::system::outcome::Failure;
 use crate::system::target::On;
 use crate::system::terminal::{HEADING, WARNING, print};
@@ -204,10 +204,16 @@ impl Operation for Passes<'_> {
     fn failed(
         &mut self,
         _: usize,
-        _: &Stage,
+        stage: &Stage,
         _: &Stopped,
-        failure: Failure,
+        mut failure: Failure,
     ) -> Result<(), Failure> {
+        if self.on != On::Local && matches!(stage.steps[0].action, Action::Healthy(_)) {
+            failure = failure.then(
+                "if a store has failed its check before any of its members restarted, \
+                 and this rollout is the fix, add `--anyway`",
+            );
+        }
         Err(failure.then(&self.target.advice()))
     }
 

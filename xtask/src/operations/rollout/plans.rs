@@ -21,12 +21,13 @@ use super::*;
 use crate::Spec;
 use crate::backend::answer::Answer;
 use crate::backend::shell::FUNCTIONS;
+use crate::check::Waivers;
 use crate::fixture::template::{
     TEMPLATE, WITH_CACHE_BACKUPS, assert_commands, assert_plan, edited, placed, placed_cluster,
     shell,
 };
 use crate::observe::alerts::Alerts;
-use crate::plan::rollout::departures::group_of;
+use crate::observe::former::group_of;
 use crate::plan::rollout::{Differences, LocalSecrets};
 use crate::repo::sync::{Mode, sync};
 use crate::run::session::listing;
@@ -186,7 +187,7 @@ impl<'d> Commit<'d> {
         Options {
             on: On::Hosts,
             consent: Consent::new(true, false),
-            anyway: self.anyway,
+            waivers: Waivers::of(self.anyway),
             checkout: Checkout::of(&self.workspace, "shop"),
             from: None,
             rolls_back: false,

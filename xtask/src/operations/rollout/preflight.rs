@@ -5,32 +5,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use camino::Utf8Path;
 use lurus_spec::ir::Plan;
 
-use super::{Extent, Options, Rollout};
+use super::{Options, Rollout};
+use crate::check::{Refusal, Risk};
 use crate::observe::facts::HostFacts;
 use crate::observe::history::missing_commits;
 use crate::observe::hosts::Observed;
-use crate::observe::journal::Journals;
 use crate::plan::rollout::exposure;
 use crate::repo::commit::uncommitted;
 use crate::repo::workspace::Workspace;
 use crate::system::images::SavedImages;
 use crate::system::outcome::{Failure, refuse};
 use crate::system::target::On;
-use crate::system::terminal::{WARNING, eprint};
+use crate::system::terminal::{WARNING, eprint, print};
 
 impl Rollout<'_> {
-    /// Refuses to start the members that an unfinished restore has stopped.
-    pub(crate) fn check_procedures(
-        &self,
-        options: &Options,
-        observed: &Observed,
-    ) -> Result<(), Failure> {
-        if options.extent != Extent::Whole {
-            return Ok(());
-        }
-        Journals::of(self.plan, options.on, observed)?.must_be_finished()
-    }
-
     /// Refuses a checkout that would undo what the hosts run, unless the operator means to.
     pub(crate) fn check_commits(
         &self,
@@ -59,20 +47,21 @@ impl Rollout<'_> {
         }
     }
 
-    /// Refuses to begin while anything speaks against it.
+    /// Refuses to begin while anything speaks against it. Returns the notes on what is waived.
     pub(crate) fn check_hosts(
         &self,
         observed: &Observed,
         options: &Options,
-    ) -> Result<(), Failure> {
+    ) -> Result<Vec<String>, Failure> {
         let secrets = self.local_secrets(&observed.hosts)?;
         let planner = self.planner(options, &secrets);
         if options.on == On::K3s {
-            return refuse(planner.host_problems(observed));
+            planner.must_be_free(On::K3s, observed)?;
+            return planner.check_hosts(observed, Vec::new());
         }
-        planner.admit(observed)?;
+        let waived = planner.admit(observed)?;
         if options.rolls_back || observed.has_survivors() {
-            return Ok(());
+            return Ok(waived);
         }
         let former = observed.former.iter().flat_map(|host| &host.facts);
         let histories = former.map(|facts| &facts.history);
@@ -81,22 +70,35 @@ impl Rollout<'_> {
             &options.checkout,
             histories,
         ))
+        .map(|()| waived)
     }
 }
 
-/// Refuses files that nobody else can see: whoever rolls out next would take them back.
-pub(crate) fn must_be_committed(workspace: &Workspace, cluster: &str) -> Result<(), Failure> {
+/// Prints the waivers that no step of the plan has.
+pub(crate) fn name_waivers(notes: &[String]) -> Result<(), Failure> {
+    print(&String::from_iter(
+        notes.iter().map(|note| format!("{note}\n")),
+    ))
+}
+
+/// Files that nobody else can see: whoever rolls out next would take them back.
+pub(crate) fn uncommitted_files(
+    workspace: &Workspace,
+    cluster: &str,
+) -> Result<Option<Refusal>, Failure> {
     let changed = uncommitted(&workspace.generated.join(cluster))?;
-    match changed.first() {
-        None => Ok(()),
-        Some(first) => Err(Failure::Machine(format!(
-            "generated/{cluster} has {} not committed, such as {first}: commit them, so that others see what runs, or add `--anyway`",
-            match changed.len() {
-                1 => "1 file that is".to_owned(),
-                number => format!("{number} files that are"),
-            }
-        ))),
-    }
+    let files = match changed.len() {
+        1 => "1 file that is".to_owned(),
+        number => format!("{number} files that are"),
+    };
+    Ok(changed.first().map(|first| {
+        let fact = format!("generated/{cluster} has {files} not committed, such as {first}");
+        Refusal::new(
+            Risk::Uncommitted,
+            fact,
+            "commit them, so that others see what runs",
+        )
+    }))
 }
 
 /// The images in a folder, which has to have all of them.

@@ -67,9 +67,8 @@ impl Rollout<'_> {
         self.must_have_secrets(options.on)?;
         secrets::must_be_deployed(workspace, compiled)?;
         self.must_not_need_rotation(options.on)?;
-        if !options.anyway {
-            sealed::must_be_shared(workspace, compiled)?;
-        }
+        let unshared = sealed::unshared(workspace, compiled)?;
+        super::name_waivers(&options.waivers.decide(unshared)?)?;
         let missing = guard::to_generate(workspace, compiled)?;
         if !missing.is_empty() {
             print(&format!("the rollout generates {}\n", few(&missing)))?;

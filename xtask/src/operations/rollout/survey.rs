@@ -8,6 +8,7 @@ use lurus_spec::model::Host;
 use lurus_spec::targets::hosts::Hosts;
 
 use super::Rollout;
+use crate::check::{Refusal, Risk, Waivers};
 use crate::system::outcome::{Failure, refuse};
 use crate::system::remote::each;
 
@@ -18,8 +19,7 @@ struct Survey {
 }
 
 impl Survey {
-    /// Ports of other programs may be closed only `anyway`.
-    fn read(said: &str, host: &Host, anyway: bool) -> Self {
+    fn read(said: &str, host: &Host, waivers: Waivers) -> Self {
         let mut survey = Self::default();
         let (mut closed, mut named) = (Vec::new(), Vec::new());
         for (kind, text) in said.lines().filter_map(|line| line.split_once(' ')) {
@@ -42,14 +42,20 @@ impl Survey {
         }
         let (name, named) = (&host.name, named.join(", "));
         closed.dedup();
-        match (closed.is_empty(), anyway) {
-            (true, _) => {}
-            (false, true) => survey.notes.push(format!("the firewall closes {named}")),
-            (false, false) => survey.refusals.push(format!(
-                "the firewall would close ports on which other programs of {name} listen: {named}; keep them open with `open_ports = [{}]` under [hosts.{name}] in spec/, or close them with `--anyway`",
+        let refusal = Refusal::new(
+            Risk::ClosedPort,
+            format!(
+                "the firewall would close ports on which other programs of {name} listen: {named}"
+            ),
+            format!(
+                "keep them open with `open_ports = [{}]` under [hosts.{name}] in spec/, \
+                 or close them with `--anyway`",
                 closed.join(", ")
-            )),
-        }
+            ),
+        );
+        let refusal = (!closed.is_empty()).then_some(refusal);
+        let waived = waivers.sort_out(refusal, &mut survey.refusals);
+        survey.notes.extend(waived);
         survey
     }
 }
@@ -67,9 +73,9 @@ impl Rollout<'_> {
     pub(crate) fn survey(
         &self,
         names: &[&str],
-        anyway: bool,
+        waivers: Waivers,
     ) -> Result<BTreeMap<String, Vec<String>>, Failure> {
-        self.survey_with(names, anyway, |name| {
+        self.survey_with(names, waivers, |name| {
             Hosts::without_files(self.plan, name, name, "survey")
         })
     }
@@ -78,7 +84,7 @@ impl Rollout<'_> {
     pub(crate) fn survey_with(
         &self,
         names: &[&str],
-        anyway: bool,
+        waivers: Waivers,
         line: impl Fn(&str) -> String + Sync,
     ) -> Result<BTreeMap<String, Vec<String>>, Failure> {
         let hosts = self.plan.inventory.hosts().iter();
@@ -89,7 +95,7 @@ impl Rollout<'_> {
         for (host, answer) in hosts.into_iter().zip(answers) {
             match answer {
                 Ok(said) => {
-                    let survey = Survey::read(&said, host, anyway);
+                    let survey = Survey::read(&said, host, waivers);
                     notes.insert(host.name.to_string(), survey.notes);
                     refusals.extend(survey.refusals);
                 }
@@ -111,7 +117,7 @@ mod tests {
     fn read(said: &str, anyway: bool) -> Survey {
         let name = name!("node-1").as_str().parse().unwrap();
         let host = Host::new(name, 4, size!("8GiB"), size!("50GiB"));
-        Survey::read(said, &host, anyway)
+        Survey::read(said, &host, Waivers::of(anyway))
     }
 
     #[test]
@@ -121,15 +127,19 @@ mod tests {
         let [refusal] = &survey.refusals[..] else {
             panic!("{survey:?}");
         };
-        assert!(refusal.contains("listen: 8080/tcp (nginx), 51820/udp;"));
+        assert!(refusal.contains("listen: 8080/tcp (nginx), 51820/udp:"));
         assert!(refusal.contains(r#"`open_ports = ["8080/tcp", "51820/udp"]`"#));
     }
 
     #[test]
     fn anyway_closes_ports_and_overrules_nothing_else() {
         let survey = read(&format!("{SAID}refuse ufw is active\n"), true);
-        let closes = "the firewall closes 8080/tcp (nginx), 51820/udp";
-        assert_eq!(survey.notes[1], closes);
+        let note = &survey.notes[1];
+        assert!(
+            note.starts_with("`--anyway` waives closed-port: "),
+            "{note}"
+        );
+        assert!(note.ends_with("8080/tcp (nginx), 51820/udp"), "{note}");
         assert_eq!(survey.refusals, ["ufw is active"]);
     }
 }

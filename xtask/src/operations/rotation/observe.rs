@@ -30,7 +30,7 @@ impl Rotation<'_> {
         let members = Vec::from_iter(self.plan.members().map(|(_, member)| member));
         let topics = [Topic::Containers, Topic::Readiness, Topic::Digests];
         let observed = self.observer(&members).observe(&topics);
-        let seen = Situation::of(self.plan, &observed, self.outage.without);
+        let seen = Situation::of(self.plan, self.on, &observed, self.outage.without);
         (observed, seen)
     }
 

@@ -116,7 +116,9 @@ fn with_a_host_down_outages_are_shown_and_a_new_ca_needs_consent_unless_it_has_b
             .unwrap();
         let shown = anstream::adapter::strip_str(&shown).to_string();
         let notes = shown.lines().map(str::trim);
-        let notes = notes.filter(|line| line.starts_with("outage") || line.starts_with("warning"));
+        let notes = notes.filter(|line| {
+            line.starts_with("outage") || line.starts_with("warning") || line.contains(" waives ")
+        });
         assert_plan(
             "rotation-outages-with-dead-host",
             &Vec::from_iter(notes).join("\n"),

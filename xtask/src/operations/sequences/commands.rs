@@ -67,7 +67,7 @@ impl Terminal {
             options: Options {
                 on: On::Hosts,
                 consent: Consent::new(true, false),
-                anyway: false,
+                waivers: Default::default(),
                 checkout: Checkout::of(&workspace, "shop"),
                 from: None,
                 rolls_back: false,
@@ -252,7 +252,7 @@ fn compared(world: &World, commit: &Commit, observed: &Observed) -> String {
 
 fn in_place(commit: &Commit, observed: &Observed, words: &[&str]) -> Result<CheckedPlan, Failure> {
     let plan = commit.plan();
-    let cluster = InPlace::of(plan, On::Hosts, observed, false)?;
+    let cluster = InPlace::of(plan, On::Hosts, observed, Default::default())?;
     let host = |name: &str| cluster.named(&[name.to_owned()]);
     match words {
         ["restart", "shop", names @ ..] => {

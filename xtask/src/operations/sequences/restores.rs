@@ -114,7 +114,9 @@ impl Case<'_> {
                 journals.abandoned.extend(guard);
                 (journals.unfinished, state.unfinished) = (None, None);
             }
-            journals.must_be_finished()?;
+            if let Some(hold) = journals.unfinished.or(journals.abandoned.pop()) {
+                return Err(Stop::Refused(hold.summary()));
+            }
             state.world.replace(host);
             if advises("on empty hosts") {
                 *state = restore.first_state(self.deployed);

@@ -142,6 +142,7 @@ impl Run {
         let plan = self.commit.plan();
         let mut seen = Situation::of(
             plan,
+            On::Hosts,
             &self.state.world.observe(self.commit, without),
             without,
         );

@@ -7,8 +7,8 @@ use lurus_spec::targets::hosts::Hosts;
 
 use super::commit::Commit;
 use crate::check::{Cluster, Group, Harm, replay};
+use crate::observe::former::group_of;
 use crate::observe::member_lists;
-use crate::plan::rollout::departures::group_of;
 use crate::step::{Action, Does, Effect, Instance, Purpose, Reason, Stage, Step};
 
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -203,7 +203,9 @@ impl World {
 
     fn must_be_possible(&self, commit: &Commit, action: &Action) -> Result<(), String> {
         for Effect { to, does, .. } in action.effects() {
-            if self.dead.contains_key(&to.host) && !matches!(does, Does::Leave | Does::Drain) {
+            if self.dead.contains_key(&to.host)
+                && !matches!(does, Does::Leave | Does::Forget | Does::Drain)
+            {
                 return Err(format!("{} is dead", to.host));
             }
         }
@@ -260,7 +262,12 @@ impl World {
             }
             Does::CopyFrom(_) => self.fill_volumes(commit, to),
             Does::Drain => drop(self.drained.insert(to.member.clone())),
-            Does::Stop | Does::SwitchOver | Does::Join | Does::Leave | Does::Abandon => {}
+            Does::Stop
+            | Does::SwitchOver
+            | Does::Join
+            | Does::Leave
+            | Does::Forget
+            | Does::Abandon => {}
         }
         Ok(())
     }

@@ -13,6 +13,7 @@ use lurus_spec::targets::k3s::{K3s, Node};
 use super::cluster::Cluster;
 use crate::changes::Objects;
 use crate::changes::danger::{Danger, of_image, of_step};
+use crate::check::{Refusal, Risk};
 use crate::observe::drift::Survey;
 use crate::observe::facts::HostFacts;
 
@@ -22,7 +23,6 @@ pub(crate) fn of_nodes(
     hosts: &BTreeMap<String, HostFacts>,
     cluster: &Cluster,
     leaving: &[String],
-    anyway: bool,
 ) -> Vec<String> {
     let nodes = K3s::nodes(plan);
     let described = nodes.iter().filter_map(|node| {
@@ -40,13 +40,28 @@ pub(crate) fn of_nodes(
                     removal(host, true)
                 )
             }));
-        } else if !hosts.contains_key(host) && !joined.is_ready && !anyway {
-            found.push(format!(
-                "the node {host} is down and not described, and no server can join while one is missing: if it is gone for good, run `kubectl delete node {host}`; else start it, or add `--anyway`"
-            ));
         }
     }
     found
+}
+
+/// The nodes that are down, and neither described nor `leaving`.
+pub(crate) fn of_strangers(
+    hosts: &BTreeMap<String, HostFacts>,
+    cluster: &Cluster,
+    leaving: &[String],
+) -> Vec<Refusal> {
+    let down = cluster.nodes.iter().filter(|(host, joined)| {
+        !joined.is_ready && !hosts.contains_key(*host) && !leaving.contains(host)
+    });
+    let refusals = down.map(|(host, _)| {
+        Refusal::new(
+            Risk::HostDown,
+            format!("the node {host} is down and not described, and no server can join while one is missing"),
+            format!("if it is gone for good, run `kubectl delete node {host}`; else start it, or add `--anyway`"),
+        )
+    });
+    refusals.collect()
 }
 
 /// Why a host cannot go from its release of K3S to the described one.

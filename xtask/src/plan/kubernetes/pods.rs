@@ -16,10 +16,9 @@ use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::k3s::K3s;
 use serde_json::{Value, json};
 
-use crate::backend::checks::When;
-use crate::backend::runtime::{MemberState, OnK3s, restart_time, start_limit};
+use crate::backend::runtime::{OnK3s, restart_time, start_limit};
 use crate::changes::Objects;
-use crate::check::{Cluster, in_place};
+use crate::check::{State, Waivers, healthy};
 use crate::observe::alerts::Alerts;
 use crate::observe::drift::Survey;
 use crate::plan::encryption::Pass;
@@ -37,8 +36,7 @@ pub(crate) struct Pods<'p> {
     /// The primaries and leaders.
     pub(crate) leaders: &'p BTreeSet<String>,
     pub(crate) alerts: Option<Alerts>,
-    /// Whether the operator accepts an outage.
-    pub(crate) anyway: bool,
+    pub(crate) waivers: Waivers,
     /// Whether the operator leaves the migrations out.
     pub(crate) skips_migrations: bool,
 }
@@ -63,15 +61,25 @@ impl<'p> Pods<'p> {
     }
 
     /// The pods as the checker sees them. One that is not ready counts as down.
-    pub(crate) fn cluster(&self) -> Cluster {
-        let states = self.plan.members().map(|(group, member)| {
-            let state = MemberState {
-                is_running: self.is_ready(group, member),
-                ..MemberState::default()
-            };
-            (member.name.to_string(), state)
-        });
-        in_place(&OnK3s::new(self.plan), &states.collect(), self.leaders)
+    pub(crate) fn state(&self) -> State {
+        let is_ready = |group: &_, member: &_| self.is_ready(group, member);
+        let mut state = State::running(self.plan, is_ready, self.leaders);
+        state.alerts.clone_from(&self.alerts);
+        for group in self.concerned().filter(|group| self.takes_turns(group)) {
+            let mut pods = self.survey.of("Pod", group.name.as_str());
+            let image = group.image.to_string();
+            let is_older = pods.any(|pod| pod["spec"]["containers"][0]["image"] != image);
+            let is_forming = membership::becomes_a_cluster(self.plan, group, self.size(group));
+            for (set, is_in) in [
+                (&mut state.older, is_older),
+                (&mut state.restarted, self.is_held(group)),
+                (&mut state.unsettled, self.is_held(group)),
+                (&mut state.forming, is_forming),
+            ] {
+                set.extend(is_in.then(|| group.component.to_string()));
+            }
+        }
+        state
     }
 
     /// The steps that need a person.
@@ -134,12 +142,9 @@ impl<'p> Pods<'p> {
             }
             let due = migrations.before(&turn.component).into_iter();
             stages.extend(due.map(|group| self.migration(group, &concerned)));
-            stages.extend(self.component(&turn.component, &own, turn.watches));
+            stages.extend(self.component(&turn.component, &own));
             // Those that watch others can be healthy only at the end.
-            let healthy = self
-                .rolling(&OnK3s::new(self.plan), &turn.component)
-                .healthy();
-            if turn.watches { &mut last } else { &mut stages }.push(healthy);
+            if turn.watches { &mut last } else { &mut stages }.push(healthy(&turn.component));
         }
         let edge = self.apply("edge.yaml").into_iter().collect();
         stages.push(Stage::alone(Action::ApplyEdge, edge));
@@ -207,7 +212,7 @@ impl<'p> Pods<'p> {
     }
 
     /// The stages of one component, of which these groups are concerned.
-    fn component(&self, name: &Name, groups: &[&Workload], watches: bool) -> Vec<Stage> {
+    fn component(&self, name: &Name, groups: &[&Workload]) -> Vec<Stage> {
         let in_turn = |group: &&&Workload| self.takes_turns(group);
         let stores: Vec<&Workload> = groups.iter().filter(in_turn).copied().collect();
         let [first, last] = [0, 1].map(|at| {
@@ -216,15 +221,6 @@ impl<'p> Pods<'p> {
                 .flat_map(|own| self.inside(own, &self.settings(own)[at]));
             lines.collect::<Vec<_>>()
         });
-        let is_upgraded = stores.iter().any(|own| {
-            let mut pods = self.survey.of("Pod", own.name.as_str());
-            pods.any(|pod| pod["spec"]["containers"][0]["image"] != own.image.to_string())
-        });
-        let is_held = stores.iter().any(|own| self.is_held(own));
-        let when = When {
-            older_members: is_upgraded,
-            settings_pending: is_held || !(first.is_empty() && last.is_empty()),
-        };
         let mut stages = vec![Stage::alone(Action::Configure(name.to_string()), first)];
 
         // A new exporter may log in as a user that old members lack, and would report them as down.
@@ -254,10 +250,10 @@ impl<'p> Pods<'p> {
             });
             let members: Vec<Restart<'_>> = members.collect();
             let rolling = RollingRestart {
-                check: Some(when).filter(|_| !watches),
-                is_resumed: (is_held || members.iter().any(|one| !one.is_running))
-                    && !membership::becomes_a_cluster(self.plan, group, self.size(group)),
-                ..self.rolling(&runtime, name)
+                runtime: &runtime,
+                component: name,
+                leaders: self.leaders,
+                waivers: self.waivers,
             };
             stages.extend(rolling.stages(&members));
         }
@@ -307,19 +303,6 @@ impl<'p> Pods<'p> {
             };
             scrape.group == exporter.name && stores.iter().any(|store| store.name == *group)
         })
-    }
-
-    /// The safeguards for a component whose members have all their new settings.
-    fn rolling<'a>(&'a self, runtime: &'a OnK3s<'_>, component: &'a Name) -> RollingRestart<'a> {
-        RollingRestart {
-            runtime,
-            component,
-            leaders: self.leaders,
-            check: Some(When::SETTLED),
-            alerts: self.alerts.as_ref(),
-            is_resumed: false,
-            anyway: self.anyway,
-        }
     }
 
     /// The commands that change settings for all members of a group, before these get new pods and after.

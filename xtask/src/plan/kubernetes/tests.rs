@@ -87,10 +87,10 @@ fn stages_of(compiled: &Compiled, differs: impl Fn(&mut Survey)) -> Vec<Stage> {
         pass: &Pass::default(),
         leaders: &["pg-1".to_owned()].into(),
         alerts: None,
-        anyway: false,
+        waivers: Default::default(),
         skips_migrations: false,
     };
-    let checked = check(plan, On::K3s, pods.cluster(), pods.stages(), false);
+    let checked = check(plan, On::K3s, pods.state(), pods.stages(), pods.waivers);
     checked.unwrap().stages().to_vec()
 }
 
@@ -110,6 +110,7 @@ fn a_store_changes_before_its_clients_and_its_leader_last() {
     assert_commands("kubernetes", &stages);
     let expected = [
         "apply/pg",
+        "healthy/pg",
         "restart/pg-2",
         "healthy/pg",
         "restart/pg-3",

@@ -1,31 +1,44 @@
 use super::*;
 use crate::backend::runtime;
-use crate::check as safety;
+use crate::check::{Holds, State, check};
 use crate::fixture::template::assert_commands;
 use crate::observe::facts::HostFacts;
-use crate::observe::journal::{Journal, Journals};
+use crate::observe::hosts::Observed;
 use crate::observe::reply::Replies;
-use crate::plan::in_place::InPlace;
+use crate::system::outcome::Failure;
 
 fn plan(on: On) -> Plan {
     crate::fixture::minimal().plans[on.name()].clone()
 }
 
 /// A host with these marks, whose boot ID is `now`.
-fn host(plan: &Plan, name: &str, marks: &str) -> HostState {
+fn facts(plan: &Plan, name: &str, marks: &str) -> HostFacts {
     let replies = Replies::read(&format!("==> boot 0\nnow\n==> marks 0\n{marks}"));
-    HostState::of(name, &HostFacts::read(plan, name, replies).unwrap())
+    HostFacts::read(plan, name, replies).unwrap()
 }
 
 /// The stages that reboot three hosts which answer this, while `pg-1` is the primary.
 fn stages(on: On, answers: [&str; 3]) -> Vec<Stage> {
+    checked(on, answers, &[]).unwrap()
+}
+
+/// The same, while these instances are not ready.
+fn checked(on: On, answers: [&str; 3], unready: &[&str]) -> Result<Vec<Stage>, Failure> {
     let plan = plan(on);
-    let hosts = (1..).zip(answers).map(|(number, answer)| HostState {
+    let mut observed = Observed::default();
+    for (name, answer) in ["node-1", "node-2", "node-3"].into_iter().zip(answers) {
+        let facts = HostFacts {
+            docker_error: None,
+            ..facts(&plan, name, answer)
+        };
+        observed.hosts.insert(name.to_owned(), facts);
+    }
+    let hosts = observed.hosts.iter().map(|(name, facts)| HostState {
         containers: plan
             .members()
             .map(|(_, one)| one.name.to_string())
             .collect(),
-        ..host(&plan, &format!("node-{number}"), answer)
+        ..HostState::of(name, facts)
     });
     let hosts: Vec<HostState> = hosts.collect();
     let runtime = runtime::of(on, &plan);
@@ -33,11 +46,35 @@ fn stages(on: On, answers: [&str; 3]) -> Vec<Stage> {
         runtime: &*runtime,
         on,
         leaders: ["pg-1".to_owned()].into(),
-        alerts: None,
-        anyway: false,
+        waivers: Waivers::default(),
         updates: true,
     };
-    maintenance.reboots(&hosts.iter().collect::<Vec<_>>())
+    let running = runtime::MemberState {
+        is_running: true,
+        ..Default::default()
+    };
+    let states = plan
+        .members()
+        .map(|(_, one)| (one.name.to_string(), running.clone()));
+    let unready = unready.iter().map(ToString::to_string).collect();
+    let mut state = State::new(&plan, &states.collect(), &unready, &BTreeSet::new());
+    state.holds = Holds::of(&plan, on, &observed);
+    // Several hosts may not reboot while one stays in maintenance.
+    let mut chosen = Vec::from_iter(&hosts);
+    if let Some(out) = hosts
+        .iter()
+        .find(|host| host.out == Some(Purpose::Maintenance))
+    {
+        chosen = vec![out];
+    }
+    let checked = check(
+        &plan,
+        on,
+        state,
+        maintenance.reboots(&chosen),
+        Waivers::default(),
+    )?;
+    Ok(checked.stages().to_vec())
 }
 
 fn reboots(on: On, answers: [&str; 3]) -> Vec<Step> {
@@ -178,7 +215,7 @@ fn a_host_in_maintenance_stays_out_after_its_reboot() {
 #[test]
 fn containers_of_others_are_told_apart() {
     let answer = "\n==> neighbours 0\nown \nc lurus-minimal\nd other";
-    let host = host(&plan(On::Hosts), "node-1", answer);
+    let host = facts(&plan(On::Hosts), "node-1", answer);
     assert_eq!(host.foreign, ["own", "d"]);
 }
 
@@ -197,57 +234,11 @@ fn updates_are_downloaded_first_and_installed_while_a_host_is_out() {
 
 #[test]
 fn the_host_of_the_last_ready_instance_does_not_reboot() {
-    let plan = plan(On::Hosts);
-    let running = runtime::MemberState {
-        is_running: true,
-        ..Default::default()
-    };
-    let states = plan
-        .members()
-        .map(|(_, one)| (one.name.to_string(), running.clone()))
-        .collect();
-    let stages = Vec::from_iter(reboots(On::Hosts, [""; 3]).into_iter().map(Step::alone));
-    let check = |unready: &[&str]| {
-        let mut runtime = runtime::OnHosts::new(&plan, None);
-        runtime
-            .unready
-            .extend(unready.iter().map(ToString::to_string));
-        let observed = safety::in_place(&runtime, &states, &BTreeSet::new());
-        safety::check(&plan, On::Hosts, observed, stages.clone(), false).map(drop)
-    };
+    let check = |unready| checked(On::Hosts, [""; 3], unready).map(drop);
     check(&["billing-1"]).unwrap();
     let refusal = format!("{:?}", check(&["billing-1", "billing-3"]));
     assert!(
         refusal.contains("billing-2 on node-2 is the only member"),
         "{refusal}"
     );
-}
-
-#[test]
-fn no_host_starts_its_members_after_an_abandoned_restore() {
-    let plan = plan(On::Hosts);
-    let hosts = ["node-1", "node-2", "node-3"].map(|name| host(&plan, name, ""));
-    let mut cluster = InPlace {
-        plan: &plan,
-        on: On::Hosts,
-        runtime: runtime::of(On::Hosts, &plan),
-        hosts: hosts.into(),
-        silent: Vec::new(),
-        states: Ok(runtime::States::new()),
-        leaders: [].into(),
-        alerts: None,
-        journals: Journals::default(),
-        anyway: true,
-    };
-    let refusals = |cluster: &InPlace<'_>| {
-        let host = &cluster.hosts[0];
-        let plans = [
-            cluster.end_maintenance(host),
-            cluster.reboot(&[host], false),
-        ];
-        plans.map(|plan| format!("{:?}", plan.err()).contains("may lose data"))
-    };
-    assert_eq!(refusals(&cluster), [false, false]);
-    cluster.journals.abandoned.push(Journal::default());
-    assert_eq!(refusals(&cluster), [true, true]);
 }

@@ -11,6 +11,7 @@ use super::without::{acting, can_spare, is_follow_up};
 use crate::backend::checks::{When, health_check};
 use crate::backend::procedure::{Lines, Placed, literal};
 use crate::backend::runtime;
+use crate::check::Waivers;
 use crate::observe::drift::few;
 use crate::observe::missed::can_be_checked;
 use crate::observe::picks::primary_test;
@@ -214,15 +215,12 @@ impl<'a> Procedure<'a> {
                 runtime: &*runtime,
                 component: &turn.component,
                 leaders: &BTreeSet::new(),
-                // Instances may be unhealthy until they have restarted, and the outage has raised alerts.
-                check: None,
-                alerts: None,
-                is_resumed: false,
-                anyway: false,
+                waivers: Waivers::default(),
             };
             rolling.stages(&Vec::from_iter(own))
         });
         let mut stages = Vec::from_iter(stages);
+        // As such they get no checks: instances may be unhealthy until they have restarted, and the outage has raised alerts.
         for step in stages.iter_mut().flat_map(|stage| &mut stage.steps) {
             step.action = Action::RestartClient(Box::new(step.action.clone()));
         }

@@ -1,8 +1,11 @@
 use lurus_spec::ir::Compiled;
+use lurus_spec::plan::Member;
 
 use super::*;
 use crate::backend::runtime;
+use crate::check::{Exception, State, check};
 use crate::fixture::minimal;
+use crate::observe::alerts::Alerts;
 use crate::step::Reason;
 use crate::system::target::On;
 
@@ -14,14 +17,12 @@ struct Case<'a> {
     group: &'a str,
     leaders: &'a [&'a str],
     down: &'a [&'a str],
-    is_resumed: bool,
 }
 
 const PG: Case<'_> = Case {
     group: "pg",
     leaders: &["pg-1"],
     down: &[],
-    is_resumed: false,
 };
 
 impl Case<'_> {
@@ -38,12 +39,14 @@ impl Case<'_> {
             runtime: &*runtime::of(on, plan),
             component: &workload.component,
             leaders: &self.leaders.iter().map(ToString::to_string).collect(),
-            check: Some(When::SETTLED),
-            alerts: Some(&Alerts::new(&["ask"], "")),
-            is_resumed: self.is_resumed,
-            anyway: false,
+            waivers: Waivers::default(),
         };
-        rolling.stages(&members.collect::<Vec<_>>())
+        let runs = |_: &_, one: &Member| !self.down.contains(&one.name.as_str());
+        let mut state = State::running(plan, runs, rolling.leaders);
+        state.alerts = Some(Alerts::new(&["ask"], ""));
+        let stages = rolling.stages(&members.collect::<Vec<_>>());
+        let checked = check(plan, on, state, stages, Exception::Forecast.into());
+        checked.unwrap().stages().to_vec()
     }
 }
 
@@ -70,23 +73,22 @@ fn every_reason_has_the_same_safeguards_on_every_target() {
         let stages = PG.stages(compiled, on, reason);
         assert_eq!(
             order(&stages),
-            ["pg-2", "check", "pg-3", "check", "pg-1"],
+            ["check", "pg-2", "check", "pg-3", "check", "pg-1"],
             "{on:?} {reason:?}"
         );
         let lines = |at: usize| stages[at].steps[0].lines.join("\n");
         assert!(
-            lines(1).contains("patronictl") && lines(1).ends_with("no_new_alerts 'any_of ask'")
+            lines(2).contains("patronictl") && lines(2).ends_with("no_new_alerts 'any_of ask'")
         );
-        let switches = [0, 2, 4].map(|at| lines(at).contains("/switchover"));
+        let switches = [1, 3, 5].map(|at| lines(at).contains("/switchover"));
         assert_eq!(switches, [true; 3], "{on:?} {reason:?}");
     }
 }
 
 #[test]
-fn members_that_are_down_start_first_and_a_resumed_restart_begins_with_the_check() {
+fn members_that_are_down_start_first_and_catch_up_before_another_stops() {
     let case = Case {
         down: &["pg-2", "pg-3"],
-        is_resumed: true,
         ..PG
     };
     let stages = case.stages(minimal(), On::Hosts, Reason::Secrets);

@@ -2,15 +2,19 @@
 
 use std::collections::BTreeSet;
 
+use lurus_spec::__private::Hold;
+
 use super::compare::compose_file;
 use super::departures::Departures;
 use super::lists::{self, ListChange};
 use super::problems::{self, problems};
 use super::turnover::{Turnover, is_outnumbered};
 use super::{Extent, Planner, certificates, exposure, placement};
+use crate::check::{Refusal, may_deploy};
 use crate::observe::facts::HostFacts;
 use crate::observe::hosts::Observed;
 use crate::system::outcome::{Failure, refuse};
+use crate::system::target::On;
 
 /// Fails with the names of all hosts that are silent, and not left out.
 pub(crate) fn must_answer(observed: &Observed, without: &[String]) -> Result<(), Failure> {
@@ -46,13 +50,10 @@ pub(crate) fn must_answer(observed: &Observed, without: &[String]) -> Result<(),
 }
 
 impl Planner<'_> {
-    /// Refuses to begin while anything speaks against it.
-    pub(crate) fn admit(&self, observed: &Observed) -> Result<(), Failure> {
+    /// Refuses to begin while anything speaks against it. Returns the notes on what is waived.
+    pub(crate) fn admit(&self, observed: &Observed) -> Result<Vec<String>, Failure> {
         must_answer(observed, self.without)?;
-        // Its stopped members would pass for a lost quorum, whose recovery discards them.
-        if observed.hosts.values().any(|facts| facts.out().is_some()) {
-            refuse(self.host_problems(observed))?;
-        }
+        self.must_be_free(On::Hosts, observed)?;
         // Each pass of a move is admitted by itself.
         let has_passes =
             !self.pass.places_members() && !placement::passes(self.plan, observed).is_empty();
@@ -62,17 +63,18 @@ impl Planner<'_> {
         if !observed.has_survivors() {
             refuse(self.former_host_problems(observed))?;
         }
-        let mut found = Vec::new();
-        if !self.anyway {
-            found.extend(exposure::missing(self.plan, &observed.hosts));
-        }
-        found.extend(self.host_problems(observed));
-        refuse(found)
+        self.check_hosts(observed, exposure::missing(self.plan, &observed.hosts))
+    }
+
+    /// It comes first: members that a hold keeps stopped would pass for a lost quorum, whose recovery discards them.
+    pub(crate) fn must_be_free(&self, on: On, observed: &Observed) -> Result<(), Failure> {
+        let held = may_deploy(self.plan, on, observed);
+        self.waivers.decide(held).map(drop)
     }
 
     /// Refuses members that cannot join or move. `--anyway` would lose data.
     pub(crate) fn check_members(&self, observed: &Observed) -> Result<(), Failure> {
-        let now = &self.compiled().record;
+        let now = &self.compiled.record;
         let departures = Departures::of(self.plan, now, observed);
         refuse(self.lost_stores(observed, &departures))?;
         refuse(lists::refusals(
@@ -110,7 +112,7 @@ impl Planner<'_> {
                     Vec::from_iter(others).join(", ")
                 ));
             }
-            if facts.marks.contains("procedure") || facts.lock_holder().is_some() {
+            if facts.marks.contains(Hold::Restore.mark()) || facts.lock_holder().is_some() {
                 found.push(format!(
                     "another command on {name} is unfinished: revert the move, \
                      and see `cargo xtask status {cluster} --on hosts`"
@@ -120,14 +122,18 @@ impl Planner<'_> {
         found
     }
 
-    /// What speaks against a change of the described hosts, with Compose or K3S.
-    pub(crate) fn host_problems(&self, observed: &Observed) -> Vec<String> {
+    /// Refuses what speaks against a change of the described hosts, with Compose or K3S, together with the `waivable` refusals so far.
+    pub(crate) fn check_hosts(
+        &self,
+        observed: &Observed,
+        mut waivable: Vec<Refusal>,
+    ) -> Result<Vec<String>, Failure> {
         let (cluster, mut found) = (&self.plan.folder, Vec::new());
         for (host, facts) in &observed.hosts {
             let secrets = self.secrets.of(host);
             found.extend(problems(self.plan, host, facts, &secrets.conflicts(facts)));
-            if !self.anyway && !facts.has_missed_rotation && facts.broken().next().is_some() {
-                found.extend(self.broken_members(observed, host, facts));
+            if !facts.has_missed_rotation && facts.broken().next().is_some() {
+                waivable.extend(self.broken_members(observed, host, facts));
             }
             if !facts.has_missed_rotation && certificates::has_other_authority(secrets, facts) {
                 found.push(format!(
@@ -146,12 +152,13 @@ impl Planner<'_> {
                  `cargo xtask rollout {cluster} --unlock` removes the lock"
             )
         }));
-        found
+        let waived = self.waivers.sort_out(waivable, &mut found);
+        refuse(found).map(|()| waived)
     }
 
     /// Those that the rollout neither replaces, nor removes, nor lets join again.
-    fn broken_members(&self, observed: &Observed, host: &str, facts: &HostFacts) -> Vec<String> {
-        let new = compose_file(self.compiled(), host);
+    fn broken_members(&self, observed: &Observed, host: &str, facts: &HostFacts) -> Vec<Refusal> {
+        let new = compose_file(self.compiled, host);
         let renewed = self.secrets.renewed(self.plan, &observed.hosts);
         let lists = ListChange::all(self.plan, observed);
         let joining = lists.iter().flat_map(|list| &list.joining);

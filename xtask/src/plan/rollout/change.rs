@@ -18,18 +18,22 @@ use super::order::start_after_exchange;
 use super::outage;
 use super::steps::FactsByHost;
 use super::turnover::Turnover;
+use crate::changes::phases::{SetUp, Turn, Update, Work};
 use crate::changes::relocated::relocations;
-use crate::changes::{Action, Round, Stale, forced_restarts, order};
+use crate::changes::{Stale, forced_restarts, order};
+use crate::check::{Refusal, Risk};
 use crate::observe::former;
 use crate::observe::hosts::Observed;
 use crate::plan::rollout::certificates;
-use crate::system::outcome::{Failure, refuse};
+use crate::system::outcome::Failure;
 
 #[derive(Default)]
 pub(crate) struct Change<'p> {
-    pub(crate) actions: Vec<Action<'p>>,
+    pub(crate) work: Work<'p>,
     pub(crate) departures: Departures<'p>,
     pub(crate) lists: Vec<ListChange<'p>>,
+    /// The notes on the manual steps that the operator has waived.
+    pub(crate) waived: Vec<String>,
     /// The hosts that get files.
     pub(crate) concerned: BTreeSet<String>,
     /// The running members that restart.
@@ -53,13 +57,8 @@ pub(crate) struct Change<'p> {
 impl Change<'_> {
     /// The hosts whose systems are set up.
     pub(crate) fn set_ups(&self) -> BTreeSet<&str> {
-        let mut all = BTreeSet::new();
-        for action in &self.actions {
-            if let Action::System { hosts, .. } | Action::CloseFirewall(hosts) = action {
-                all.extend(hosts.iter().map(String::as_str));
-            }
-        }
-        all
+        let early = self.work.set_ups.iter().flat_map(|set_up| &set_up.hosts);
+        early.chain(&self.work.closed).map(String::as_str).collect()
     }
 
     /// All descriptions that the hosts may run with.
@@ -78,31 +77,29 @@ impl Planner<'_> {
         observed: &Observed,
         differences: &Differences,
     ) -> Result<Change<'_>, Failure> {
-        let (hosts, place, anyway) = (
-            &observed.by_name(),
-            place(self.compiled()),
-            self.is_lenient(),
-        );
+        let (hosts, place) = (&observed.by_name(), place(self.compiled));
         let Differences {
             comparison,
             compose,
             manual,
             ..
         } = differences;
-        if !manual.is_empty() && !anyway {
-            return Err(Failure::Machine(format!(
-                "nothing was changed, because some steps are manual:\n  {}\n\
-                 the runbook has them; add `--anyway` for all others",
-                Vec::from_iter(manual.iter().map(String::as_str)).join("\n  ")
-            )));
-        }
+        let manual = manual.iter().filter(|_| !self.needs_no_person).map(|step| {
+            let advice = "the runbook has it; add `--anyway` for all others";
+            Refusal::new(
+                Risk::ManualStep,
+                format!("this step is manual: {step}"),
+                advice,
+            )
+        });
         let mut change = Change {
-            departures: Departures::of(self.plan, &self.compiled().record, observed),
+            waived: self.waivers.decide(manual)?,
+            departures: Departures::of(self.plan, &self.compiled.record, observed),
             lists: ListChange::all(self.plan, observed),
             settings: differences.settings.clone(),
             before: differences.before.clone(),
             attempts: observed.attempted_settings(),
-            forced: forced_restarts(self.compiled(), self.plan, compose, comparison)
+            forced: forced_restarts(self.compiled, self.plan, compose, comparison)
                 .into_iter()
                 .map(str::to_owned)
                 .collect(),
@@ -118,27 +115,24 @@ impl Planner<'_> {
         change.forced.extend(turnover.tasks());
         let (stale, done) = self.stale(observed, differences, &mut change);
         let is_absent = |host: &str, member: &str| !hosts[host].has_container(member);
-        let turns = order(
-            self.compiled(),
+        change.work = order(
+            self.compiled,
             self.plan,
             compose,
             comparison,
             &stale,
             is_absent,
         );
-        change.actions = turns.into_iter().map(|turn| turn.action).collect();
+        if !change.work.readdressed.is_empty() {
+            return Err(Failure::Machine(format!(
+                "hosts get other addresses, which their members remember: follow \"Change host addresses\" in the runbook, generated/{}/README.md",
+                self.plan.folder
+            )));
+        }
         skip_finished_exchanges(&mut change, &done);
-        for action in &mut change.actions {
-            if let Action::Move(_) = action {
-                return Err(Failure::Machine(format!(
-                    "hosts get other addresses, which their members remember: follow \"Change host addresses\" in the runbook, generated/{}/README.md",
-                    self.plan.folder
-                )));
-            }
-            let Action::Start(_, round, _) = action else {
-                continue;
-            };
-            for (host, members) in &mut round.hosts {
+        let turns = change.work.turns.iter_mut();
+        for turn in turns.filter(|turn| turn.update == Update::Restart) {
+            for (host, members) in &mut turn.hosts {
                 change
                     .resumed
                     .extend(members.extract_if(.., |member| done.contains(member)));
@@ -150,16 +144,8 @@ impl Planner<'_> {
                         .cloned(),
                 );
             }
-            round.hosts.retain(|(_, members)| !members.is_empty());
+            turn.hosts.retain(|(_, members)| !members.is_empty());
         }
-        if !anyway {
-            refuse(outage::too_risky(
-                self.plan,
-                self.without,
-                &change.restarted.iter().map(String::as_str).collect(),
-            ))?;
-        }
-
         let changed = comparison
             .diffs
             .iter()
@@ -178,7 +164,7 @@ impl Planner<'_> {
             .retain(|host| hosts.contains_key(host.as_str()));
         change
             .resumed
-            .extend(self.started_before(hosts, &stale, &mut change.actions));
+            .extend(self.started_before(hosts, &stale, &mut change.work.turns));
         repair_systems(hosts, &mut change);
         Ok(change)
     }
@@ -304,7 +290,7 @@ impl Planner<'_> {
         &self,
         observed: &'o Observed,
     ) -> impl Iterator<Item = &'o str> + use<'o> {
-        let (plan, now) = (self.plan, &self.compiled().record);
+        let (plan, now) = (self.plan, &self.compiled.record);
         let mut outdated = observed.settings();
         outdated.retain(|settings| {
             let before = Record::parse(settings);
@@ -329,7 +315,7 @@ impl Planner<'_> {
         &'p self,
         hosts: &FactsByHost<'_>,
         stale: &Stale,
-        actions: &mut Vec<Action<'p>>,
+        turns: &mut Vec<Turn<'p>>,
     ) -> BTreeSet<String> {
         let left = self.plan.members().filter(|(workload, member)| {
             let (host, name) = (member.host.as_str(), member.name.as_str());
@@ -342,30 +328,18 @@ impl Planner<'_> {
         let (components, members): (BTreeSet<&Name>, _) = left
             .map(|(group, one)| (&group.component, one.name.to_string()))
             .unzip();
-        let turn = |component: &Name| {
+        let place = |component: &Name| {
             self.plan
                 .order
                 .iter()
                 .position(|turn| &turn.component == component)
         };
         for component in components {
-            if actions
-                .iter()
-                .any(|action| matches!(action, Action::Start(own, ..) if *own == component))
-            {
-                continue;
+            if !turns.iter().any(|turn| turn.is(Update::Restart, component)) {
+                let is_later = |turn: &Turn<'_>| place(turn.component) > place(component);
+                let at = turns.iter().position(is_later).unwrap_or(turns.len());
+                turns.insert(at, Turn::new(component, Update::Restart));
             }
-            let is_later = |action: &Action<'_>| {
-                action
-                    .component()
-                    .is_some_and(|other| turn(other) > turn(component))
-            };
-            let at = actions.iter().position(is_later).unwrap_or(actions.len());
-            let round = Round {
-                component: component.to_string(),
-                hosts: Vec::new(),
-            };
-            actions.insert(at, Action::Start(component, round, false));
         }
         members
     }
@@ -375,22 +349,21 @@ impl Planner<'_> {
 /// would need a healthy component, whose missing members only that start brings back.
 fn skip_finished_exchanges(change: &mut Change<'_>, done: &BTreeSet<String>) {
     let mut awaited = BTreeSet::new();
-    for action in &mut change.actions {
-        let Action::Exchange(component, round, _) = action else {
-            continue;
-        };
-        let finished = round.hosts.extract_if(.., |(_, members)| {
+    let turns = &mut change.work.turns;
+    for turn in turns
+        .iter_mut()
+        .filter(|turn| turn.update == Update::Exchange)
+    {
+        let finished = turn.hosts.extract_if(.., |(_, members)| {
             members.iter().all(|member| done.contains(member))
         });
         for (_, members) in finished {
             change.resumed.extend(members);
-            awaited.insert(*component);
+            awaited.insert(turn.component);
         }
     }
-    start_after_exchange(&mut change.actions, |name| awaited.contains(name));
-    change.actions.retain(
-        |action| !matches!(action, Action::Exchange(_, round, _) if round.hosts.is_empty()),
-    );
+    start_after_exchange(turns, |name| awaited.contains(name));
+    turns.retain(|turn| turn.update != Update::Exchange || !turn.hosts.is_empty());
 }
 
 /// Adds the set-up of hosts whose systems have drifted.
@@ -402,13 +375,11 @@ fn repair_systems(hosts: &FactsByHost<'_>, change: &mut Change<'_>) {
     let hosts = Vec::from_iter(drifted.map(|(host, _)| (*host).to_owned()));
     if !hosts.is_empty() {
         change.concerned.extend(hosts.iter().cloned());
-        change.actions.insert(
-            0,
-            Action::System {
-                hosts,
-                filter: true,
-            },
-        );
+        let set_up = SetUp {
+            hosts,
+            has_firewall: true,
+        };
+        change.work.set_ups.insert(0, set_up);
     }
 }
 

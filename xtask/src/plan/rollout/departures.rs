@@ -10,6 +10,7 @@ use lurus_spec::record::Record;
 use crate::changes::relocated::{is_rebuilt, obstacle, relocations, transport};
 use crate::check::is_served;
 use crate::observe::facts::HostFacts;
+use crate::observe::former::group_of;
 use crate::observe::former::with_aliases;
 use crate::observe::hosts::Observed;
 
@@ -207,16 +208,6 @@ impl<'p> Departures<'p> {
 fn few_are_ready(observed: &Observed, group: &Workload) -> bool {
     let ready = group.members.iter().filter(|one| observed.is_ready(one));
     ready.count() * 2 < group.members.len()
-}
-
-/// The group of a member that may no longer be described.
-pub(crate) fn group_of<'p>(plan: &'p Plan, member: &str, host: &str) -> Option<&'p Workload> {
-    plan.workloads.iter().find(|group| {
-        let rest = member.strip_prefix(group.name.as_str());
-        let suffix = rest.and_then(|rest| rest.strip_prefix('-'));
-        rest == Some("")
-            || suffix.is_some_and(|suffix| suffix == host || suffix.parse::<u32>().is_ok())
-    })
 }
 
 /// Whether a member without a successor has to run until its peers have their new files.

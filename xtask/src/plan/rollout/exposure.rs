@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use lurus_spec::__private::{is_public, public_addresses};
 use lurus_spec::ir::Plan;
 
+use crate::check::{Refusal, Risk};
 use crate::observe::facts::HostFacts;
 use crate::observe::outside::entrances;
 
 /// The addresses on which an edge would listen, and that its host lacks.
-pub(crate) fn missing(plan: &Plan, hosts: &BTreeMap<String, HostFacts>) -> Vec<String> {
+pub(crate) fn missing(plan: &Plan, hosts: &BTreeMap<String, HostFacts>) -> Vec<Refusal> {
     let mut found = Vec::new();
     for entrance in entrances(plan) {
         let host = &entrance.member.host;
@@ -34,7 +35,11 @@ pub(crate) fn missing(plan: &Plan, hosts: &BTreeMap<String, HostFacts>) -> Vec<S
                 ),
                 None => format!("configure it on the host, or remove `{key}`"),
             };
-            found.push(format!("{host} does not have the address {ip}, so its edge cannot listen there: {fix} under [hosts.{host}] in spec/"));
+            found.push(Refusal::new(
+                Risk::MissingAddress,
+                format!("{host} does not have the address {ip}, so its edge cannot listen there"),
+                format!("{fix} under [hosts.{host}] in spec/"),
+            ));
         }
     }
     found
@@ -101,9 +106,11 @@ mod tests {
             ..HostFacts::default()
         };
         let hosts = [("node-1".to_owned(), facts)].into();
-        [missing(&plan, &hosts), unserved(&plan, &hosts)]
-            .concat()
-            .join("\n")
+        let missing = missing(&plan, &hosts)
+            .iter()
+            .map(Refusal::to_string)
+            .collect();
+        [missing, unserved(&plan, &hosts)].concat().join("\n")
     }
 
     #[test]

@@ -17,7 +17,7 @@ impl Planner<'_> {
         observed: &Observed,
         departures: &Departures<'_>,
     ) -> Vec<String> {
-        let grown = outgrown(self.plan, &self.compiled().record, observed);
+        let grown = outgrown(self.plan, &self.compiled.record, observed);
         let mut found = BTreeSet::new();
         for group in &self.plan.workloads {
             if group.volumes.is_empty() || !self.would_start_empty(group, observed) {

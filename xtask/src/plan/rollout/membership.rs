@@ -13,7 +13,7 @@ use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::outage;
 use crate::plan::encryption::ordered_line;
-use crate::step::{Action, Stage, Step, leads};
+use crate::step::{Action, Instance, Stage, Step, Subject, leads};
 use crate::system::remote::Root;
 
 /// The lines that let a member without data into a group that runs, before its first ordinary start. They start over if they are
@@ -49,8 +49,9 @@ pub(crate) fn leaves(
         gone.rev().filter_map(move |number| {
             let name: Name = format!("{}-{number}", workload.name).parse().ok()?;
             let order = plan.contract(workload).removal_of(&name)?;
+            let member = Subject::new(workload, Instance::new(name.as_str(), ""));
             Some(Stage::of(vec![Step::new(
-                Action::Forget(name.to_string(), workload.component.to_string()),
+                Action::Forget(member, workload.component.to_string()),
                 vec![ordered_line(target, plan, &order)],
             )]))
         })

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lurus_spec::__private::Hold;
 use lurus_spec::ir::Plan;
 use lurus_spec::literal::{Name, Size};
 use lurus_spec::plan::{Member, Workload};
@@ -10,12 +11,13 @@ use lurus_spec::record::Record;
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
-use super::departures::{Departure, Departures, group_of};
+use super::departures::{Departure, Departures};
 use super::growth::outgrown;
 use super::turnover::Turnover;
 use crate::backend::drain;
 use crate::changes::relocated::is_rebuilt;
 use crate::check::is_served;
+use crate::observe::former::group_of;
 use crate::observe::hosts::Observed;
 use crate::step::{Action, Outgoing, Stage, Step, Subject, leads};
 use crate::system::remote::Root;
@@ -25,7 +27,7 @@ const LONGEST_COPY: u64 = 7 * 24 * 3600;
 /// How many members are copied together. sshd allows ten sessions on a connection.
 const AT_ONCE: usize = 6;
 /// The folder of `remember.sh`.
-const REMEMBERED: &str = "former-settings";
+const REMEMBERED: &str = Hold::Move.mark();
 
 pub(crate) struct Moving<'a, 'p> {
     pub(crate) plan: &'p Plan,

@@ -1,114 +1,152 @@
-//! Changes to the order of `diff` that depend on what runs.
+//! The order of the components' turns, where it depends on what runs.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem::take;
 
 use lurus_spec::ir::Plan;
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Member, Steps, Workload};
+use lurus_spec::plan::{Kind, Member, Steps, Workload};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::Hosts;
 
-use crate::changes::{Action, Round};
+use super::Planner;
+use super::change::Change;
+use crate::changes::phases::{Turn, Update};
+use crate::observe::hosts::Observed;
 
-/// Lets running members learn the new addresses before anything restarts: a switchover may choose a member that has moved. With
-/// `fences`, the firewalls shut the old addresses out then, in case a host that seems dead is only cut off.
+impl Planner<'_> {
+    /// Reorders the turns that `diff` would print, and adds those for certificates and settings.
+    pub(super) fn order<'p>(&'p self, observed: &Observed, change: &mut Change<'p>) {
+        let (plan, mut turns) = (self.plan, take(&mut change.work.turns));
+        if self.pass.is_falling() {
+            clients_first(&mut turns);
+        }
+        let shrinks =
+            !self.leaves(change).is_empty() || change.lists.iter().any(|list| !list.is_empty());
+        let mut servers = plan
+            .members()
+            .filter(|(group, _)| group.kind == Kind::Service);
+        if shrinks && servers.all(|(_, one)| observed.runs(one)) {
+            monitoring_first(plan, &mut turns);
+        }
+        // A certificate has the name of a new balancer before clients use that one.
+        let reloads = take(&mut change.reloads).into_iter();
+        let reloads = reloads.map(|(name, lines)| Turn::running(name, Update::Reload, lines));
+        turns.splice(..0, reloads);
+        let departures = &change.departures;
+        // An interrupted run may have stopped all members of a former host.
+        let has_gap =
+            departures.leave_a_gap() || !observed.former.is_empty() && departures.late.is_empty();
+        if has_gap {
+            let carried = departures.early.iter();
+            let carried = carried.filter(|one| one.is_carried && !one.is_on_former_host);
+            let carried = carried.map(|one| &one.workload.component);
+            reloads_first(
+                &mut turns,
+                &Vec::from_iter(carried.filter(|name| watches(plan, name))),
+            );
+        }
+        for store in plan.workloads.iter().filter(|group| group.leads.is_some()) {
+            let described = self.compiled.record.members_of(store);
+            let mut earlier = change.earlier();
+            if earlier.any(|record| (1..described).contains(&record.members_of(store))) {
+                proxies_first(plan, store, &mut turns);
+            }
+        }
+        add_settings(
+            &mut turns,
+            settings(plan, &change.settings, |one| observed.runs(one)),
+        );
+        if has_gap && !departures.orphaned.is_empty() {
+            let last_reload = turns.iter().rposition(|turn| turn.update == Update::Reload);
+            let end = last_reload.map_or(0, |at| at + 1);
+            change.work.announcements.extend(turns.drain(..end));
+            change.work.fenced = take(&mut change.work.closed);
+        }
+        change.work.turns = turns;
+    }
+}
+
+/// Lets running members learn the new addresses before anything restarts: a switchover may choose a member that has moved.
 ///
 /// The `carried` components start next. Replicas that are cloned while the backup repository is down lack the WAL that the primary
 /// still has to archive, and a switchover to one of them would leave a gap.
-pub(crate) fn reloads_first(actions: &mut [Action<'_>], fences: bool, carried: &[&Name]) {
-    actions.sort_by_key(|action| match action {
-        Action::OpenFirewall(_) | Action::System { .. } | Action::Move(_) => 0,
-        Action::Reload(..) => 1,
-        Action::CloseFirewall(_) if fences => 2,
-        Action::Start(component, ..) if carried.contains(component) => 3,
-        Action::Start(..)
-        | Action::Exchange(..)
-        | Action::Configure(..)
-        | Action::CloseFirewall(_) => 4,
+fn reloads_first(turns: &mut [Turn<'_>], carried: &[&Name]) {
+    turns.sort_by_key(|turn| match turn.update {
+        Update::Reload => 0,
+        Update::Restart if carried.contains(&turn.component) => 1,
+        Update::Restart | Update::Exchange | Update::Configure => 2,
     });
 }
 
 /// Lets the proxies of a growing store learn its new members before these start: a switchover or a failover may choose one.
 /// The monitoring keeps its place, because it would report them as down.
-pub(crate) fn proxies_first(plan: &Plan, store: &Workload, actions: &mut [Action<'_>]) {
+fn proxies_first(plan: &Plan, store: &Workload, turns: &mut [Turn<'_>]) {
     let flows = plan.flows.iter().filter(|flow| flow.to == store.name);
     let clients = flows.filter_map(|flow| plan.workload(&flow.from));
     let mut proxies = BTreeSet::from_iter(clients.map(|client| &client.component));
     proxies.retain(|name| **name != store.component && !watches(plan, name));
-    let start = actions.iter().position(|action| {
-        matches!(action, Action::Start(name, ..) | Action::Exchange(name, ..) if **name == store.component)
-    });
-    if let Some(start) = start {
-        actions[start..].sort_by_key(
-            |action| !matches!(action, Action::Reload(name, _) if proxies.contains(name)),
-        );
+    let starts = |turn: &Turn<'_>| turn.starts_members() && *turn.component == store.component;
+    if let Some(start) = turns.iter().position(starts) {
+        turns[start..]
+            .sort_by_key(|turn| turn.update != Update::Reload || !proxies.contains(turn.component));
     }
 }
 
-fn watches(plan: &Plan, component: &Name) -> bool {
-    plan.order
-        .iter()
-        .any(|turn| turn.watches && turn.component == *component)
+/// Whether the check of a component is about the others.
+pub(super) fn watches(plan: &Plan, component: &Name) -> bool {
+    let mut order = plan.order.iter();
+    order.any(|turn| turn.watches && turn.component == *component)
 }
 
-/// Adds the commands that change settings of a whole component: before its first action, and after its last one.
-pub(crate) fn with_settings<'p>(
-    mut actions: Vec<Action<'p>>,
+/// Adds the commands that change settings of a whole component: before its first turn, and after its last one.
+fn add_settings<'p>(
+    turns: &mut Vec<Turn<'p>>,
     settings: BTreeMap<&'p Name, [BTreeSet<String>; 2]>,
-) -> Vec<Action<'p>> {
+) {
     for (component, [first, last]) in settings {
-        let is_own = |action: &Action<'_>| action.component() == Some(component);
-        let end = actions.iter().rposition(is_own).map(|at| at + 1);
-        for (at, lines) in [(end, last), (actions.iter().position(is_own), first)] {
+        let is_own = |turn: &Turn<'_>| turn.component == component;
+        let end = turns.iter().rposition(is_own).map(|at| at + 1);
+        for (at, lines) in [(end, last), (turns.iter().position(is_own), first)] {
             if let Some(at) = at.filter(|_| !lines.is_empty()) {
-                actions.insert(
+                turns.insert(
                     at,
-                    Action::Configure(component, lines.into_iter().collect()),
+                    Turn::running(component, Update::Configure, Vec::from_iter(lines)),
                 );
             }
         }
     }
-    actions
 }
 
-/// Gives a component with new members a start, in which they join, even if all of them take the places of others.
-pub(crate) fn start_after_exchange(actions: &mut Vec<Action<'_>>, has_new: impl Fn(&Name) -> bool) {
-    for at in (0..actions.len()).rev() {
-        if let Action::Exchange(component, ..) = actions[at]
+/// Gives a component with new members a restart, in which they join, even if all of them take the places of others.
+pub(super) fn start_after_exchange(turns: &mut Vec<Turn<'_>>, has_new: impl Fn(&Name) -> bool) {
+    for at in (0..turns.len()).rev() {
+        let component = turns[at].component;
+        if turns[at].update == Update::Exchange
             && has_new(component)
-            && !actions
-                .iter()
-                .any(|one| matches!(one, Action::Start(own, ..) if *own == component))
+            && !turns.iter().any(|turn| turn.is(Update::Restart, component))
         {
-            let round = Round {
-                component: component.to_string(),
-                hosts: Vec::new(),
-            };
-            actions.insert(at + 1, Action::Start(component, round, false));
+            turns.insert(at + 1, Turn::new(component, Update::Restart));
         }
     }
 }
 
-/// Turns the order of the components around. What is done to whole hosts keeps its place before and after them.
-pub(crate) fn clients_first(actions: &mut [Action<'_>]) {
-    for run in actions.split_mut(|action| action.component().is_none()) {
-        run.reverse();
-        for own in run.chunk_by_mut(|one, next| one.component() == next.component()) {
-            own.reverse();
-        }
+/// Turns the order of the components around.
+fn clients_first(turns: &mut [Turn<'_>]) {
+    turns.reverse();
+    for own in turns.chunk_by_mut(|one, next| one.component == next.component) {
+        own.reverse();
     }
 }
 
 /// Lets the monitoring forget the members that have left before their alerts can stop the rollout.
-pub(crate) fn monitoring_first(plan: &Plan, actions: &mut [Action<'_>]) {
-    for run in actions.split_mut(|action| action.component().is_none()) {
-        run.sort_by_key(|action| !matches!(action, Action::Reload(name, _) if watches(plan, name)));
-    }
+fn monitoring_first(plan: &Plan, turns: &mut [Turn<'_>]) {
+    turns.sort_by_key(|turn| turn.update != Update::Reload || !watches(plan, turn.component));
 }
 
 /// For each component, the commands that change settings for all of its members, before these restart and after. One running member
 /// gets them.
-pub(crate) fn settings<'p>(
+fn settings<'p>(
     plan: &'p Plan,
     steps: &BTreeMap<String, BTreeSet<Steps>>,
     runs: impl Fn(&Member) -> bool,
@@ -134,56 +172,38 @@ pub(crate) fn settings<'p>(
 mod tests {
     use super::*;
 
+    fn tell<'p>(component: &'p Name, line: &str) -> Turn<'p> {
+        Turn::running(component, Update::Reload, vec![line.to_owned()])
+    }
+
     #[test]
     fn on_the_way_down_clients_change_before_their_servers() {
         let [pg, pool]: [Name; 2] = ["pg", "pool"].map(|name| name.parse().unwrap());
-        let tell = |component, line: &str| Action::Reload(component, vec![line.to_owned()]);
-        let filters = || {
-            [
-                Action::OpenFirewall(Vec::new()),
-                Action::CloseFirewall(Vec::new()),
-            ]
-        };
-        let [open, close] = filters();
-        let mut actions = [
-            open,
-            tell(&pg, "a"),
-            tell(&pg, "b"),
-            tell(&pool, "c"),
-            close,
-        ];
-        clients_first(&mut actions);
-        let [open, close] = filters();
-        assert_eq!(
-            actions,
-            [
-                open,
-                tell(&pool, "c"),
-                tell(&pg, "a"),
-                tell(&pg, "b"),
-                close
-            ]
-        );
+        let mut turns = [tell(&pg, "a"), tell(&pg, "b"), tell(&pool, "c")];
+        clients_first(&mut turns);
+        assert_eq!(turns, [tell(&pool, "c"), tell(&pg, "a"), tell(&pg, "b")]);
     }
 
     #[test]
     fn the_monitoring_forgets_members_before_the_others_change() {
         let compiled = crate::fixture::minimal();
         let [pg, prometheus]: [Name; 2] = ["pg", "prometheus"].map(|name| name.parse().unwrap());
-        let reload = |component| Action::Reload(component, Vec::new());
-        let mut actions = [&pg, &prometheus].map(reload);
-        monitoring_first(&compiled.plans["hosts"], &mut actions);
-        assert_eq!(actions, [&prometheus, &pg].map(reload));
+        let mut turns = [tell(&pg, ""), tell(&prometheus, "")];
+        monitoring_first(&compiled.plans["hosts"], &mut turns);
+        assert_eq!(turns, [tell(&prometheus, ""), tell(&pg, "")]);
     }
 
     #[test]
     fn the_last_command_of_a_setting_comes_after_all_restarts() {
         let pg: Name = "pg".parse().unwrap();
-        let tell = |line: &str| Action::Reload(&pg, vec![line.to_owned()]);
-        let set = |line: &str| Action::Configure(&pg, vec![line.to_owned()]);
+        let set = |line: &str| Turn::running(&pg, Update::Configure, vec![line.to_owned()]);
         let lines = ["first", "last"].map(|line| [line.to_owned()].into());
-        let actions = with_settings(vec![tell("a"), tell("b")], [(&pg, lines)].into());
-        assert_eq!(actions, [set("first"), tell("a"), tell("b"), set("last")]);
+        let mut turns = vec![tell(&pg, "a"), tell(&pg, "b")];
+        add_settings(&mut turns, [(&pg, lines)].into());
+        assert_eq!(
+            turns,
+            [set("first"), tell(&pg, "a"), tell(&pg, "b"), set("last")]
+        );
     }
 
     #[test]

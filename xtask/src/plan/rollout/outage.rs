@@ -1,43 +1,9 @@
-//! A rollout while a host is down, and after it has been replaced.
-//!
-//! In: the plan, and the hosts as they answered. Out: the restarts that the cluster cannot afford, and the members that lost their data.
+//! The members that have lost their data, because their host was replaced.
 
-use std::collections::BTreeSet;
-
-use lurus_spec::ir::Plan;
-use lurus_spec::plan::{Kind, Member, Workload};
+use lurus_spec::plan::{Member, Workload};
 
 use super::change::runs;
 use super::steps::FactsByHost;
-use crate::observe::missed::missing;
-
-/// Why these running members must not restart while hosts are left out. A store's own check cannot pass without all of its members, so
-/// nothing could tell when the next one may go.
-pub(crate) fn too_risky(
-    plan: &Plan,
-    without: &[String],
-    restarted: &BTreeSet<&str>,
-) -> Vec<String> {
-    let groups = plan.workloads.iter();
-    let risky = groups.filter_map(|workload| {
-        let missing = missing(workload, without);
-        let mut members = workload.members.iter();
-        let restarts = members.any(|member| restarted.contains(member.name.as_str()));
-        let spare = plan.declared.get(&workload.name)?.spare;
-        let why = match workload.volumes.is_empty() {
-            _ if missing == 0 || !restarts || workload.kind != Kind::Service => return None,
-            false => "could lose its quorum or its last copy of the data",
-            true if spare <= missing && spare > 0 => "would have too few members left",
-            true => return None,
-        };
-        Some(format!(
-            "this change restarts {}, which {why} while {} is down: bring the host back first, take that part out of the commit, or add `--anyway` to accept an outage",
-            workload.name,
-            without.join(", ")
-        ))
-    });
-    risky.collect()
-}
 
 /// Whether a member has neither a container nor data, while most of its group runs: its host has been replaced. So has one whose
 /// joining was interrupted.
@@ -69,29 +35,14 @@ pub(crate) fn joining(member: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use lurus_spec::ir::Plan;
     use lurus_spec::targets::compose::{ComposeFile, ObservedContainer};
 
     use super::*;
     use crate::observe::facts::HostFacts;
-    use crate::observe::missed::can_be_checked;
 
     fn plan() -> Plan {
         crate::fixture::minimal().plans["hosts"].clone()
-    }
-
-    #[test]
-    fn with_a_host_down_services_restart_and_stores_do_not() {
-        let (plan, down) = (plan(), ["node-2".to_owned()]);
-        let risky = |without: &[String], member| too_risky(&plan, without, &[member].into());
-        assert!(risky(&down, "billing-1").is_empty());
-        assert!(risky(&down, "etcd-1")[0].contains("restarts etcd, which could lose its quorum"));
-        assert!(risky(&[], "etcd-1").is_empty());
-        // Its only member is on another host.
-        assert!(risky(&down, "clickhouse-1").is_empty());
-        let two = ["node-2", "node-3"].map(str::to_owned);
-        assert!(risky(&two, "billing-1")[0].contains("too few members"));
-        let is_checked = |name: &str| can_be_checked(&plan, &down, &name.parse().unwrap());
-        assert!(is_checked("clickhouse") && !is_checked("pg") && !is_checked("prometheus"));
     }
 
     #[test]

@@ -8,6 +8,7 @@ use lurus_spec::model::Host;
 use lurus_spec::targets::compose::ComposeFile;
 use lurus_spec::targets::hosts::Hosts;
 
+use crate::check::{Refusal, Risk};
 use crate::observe::facts::HostFacts;
 use crate::system::images::SavedImages;
 
@@ -23,12 +24,6 @@ pub(crate) fn problems(plan: &Plan, host: &str, facts: &HostFacts, others: &[&st
         return vec![format!(
             "{host} does not let this user be root without a password: {}; as root there, install sudo and write `USER ALL=(ALL) NOPASSWD: ALL` into /etc/sudoers.d/USER, or set `ssh_user = \"root\"` under [hosts.{host}] in spec/; `ssh {host} sudo -n true` tests it",
             facts.sudo
-        )];
-    }
-    if facts.marks.contains("maintenance") {
-        let folder = &plan.folder;
-        return vec![format!(
-            "{host} is in maintenance, or its reboot is unfinished: `cargo xtask maintenance {folder} {host} --end` puts it back; on hosts, `--without {host}` leaves it out"
         )];
     }
     let mut problems = Vec::new();
@@ -138,21 +133,31 @@ pub(crate) fn broken(
     facts: &HostFacts,
     new: &ComposeFile,
     gets_secret: impl Fn(&str) -> bool,
-) -> Vec<(String, String)> {
+) -> Vec<(String, Refusal)> {
     let broken = facts.broken().filter_map(|(made, how)| {
         let name = &made.container.service;
         let mut members = plan.members();
         let is_application =
             members.any(|(group, one)| one.name.as_str() == name && group.connections.is_some());
-        let is_replaced = gets_secret(name) || new.services.get(name).is_some_and(|service| {
-            let digest = facts.digests.get(name).map(String::as_str);
-            facts.described.services.get(name) != Some(service) || made.differs(service, digest).is_some()
-        });
+        let is_replaced = gets_secret(name)
+            || new.services.get(name).is_some_and(|service| {
+                let digest = facts.digests.get(name).map(String::as_str);
+                facts.described.services.get(name) != Some(service)
+                    || made.differs(service, digest).is_some()
+            });
         (!is_application || !is_replaced).then(|| {
-            (name.clone(), format!("{name} on {host} is {how}: fix that first, or add `--anyway` if this rollout is the fix"))
+            (
+                name.clone(),
+                unhealthy(&format!("{name} on {host} is {how}")),
+            )
         })
     });
     broken.collect()
+}
+
+pub(crate) fn unhealthy(fact: &str) -> Refusal {
+    let advice = "fix that first, or add `--anyway` if this rollout is the fix";
+    Refusal::new(Risk::Unhealthy, fact, advice)
 }
 
 #[cfg(test)]
@@ -280,7 +285,7 @@ mod tests {
                 |_| false,
             )
             .into_iter()
-            .map(|(_, text)| text)
+            .map(|(_, refusal)| refusal.to_string())
             .collect::<String>()
         };
         assert_eq!(found("shop-1", "good"), "");

@@ -6,8 +6,8 @@ use lurus_spec::__private::{RemovalGuard, removal_guard};
 use lurus_spec::ir::Plan;
 use lurus_spec::plan::Workload;
 
-use super::departures::group_of;
 use crate::observe::Question;
+use crate::observe::former::group_of;
 use crate::observe::hosts::Observed;
 
 const QUESTION: &str = "removal";

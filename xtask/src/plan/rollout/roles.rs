@@ -7,6 +7,7 @@ use lurus_spec::plan::{Kind, Member, Workload};
 
 use super::change::Change;
 use super::{Planner, certificates};
+use crate::check::Risk;
 use crate::observe::alerts::Alerts;
 use crate::observe::hosts::Observed;
 use crate::step::Stage;
@@ -26,7 +27,8 @@ pub(crate) struct Roles {
 impl Planner<'_> {
     pub(super) fn roles(&self, observed: &Observed, change: &Change<'_>) -> Result<Roles, Failure> {
         let members = self.possible_primaries(observed, change);
-        let leaders = observed.leaders(self.plan, On::Hosts, self.is_lenient(), members)?;
+        let is_tolerant = self.waivers.cover(Risk::UnknownPrimary);
+        let leaders = observed.leaders(self.plan, On::Hosts, is_tolerant, members)?;
         let is_leader = |one: &Member| leaders.contains(one.name.as_str());
         let leaderless =
             replicas_that_move(change).filter(|(group, ..)| !group.members.iter().any(is_leader));

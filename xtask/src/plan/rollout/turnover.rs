@@ -121,7 +121,7 @@ impl<'p> Turnover<'_, 'p> {
         let mut stages = Vec::new();
         for removal in removals {
             if let Action::Forget(member, _) = &removal.steps[0].action {
-                stages.extend(self.hand_overs_of(|one| one.name() == member));
+                stages.extend(self.hand_overs_of(|one| one.name() == member.instance.member));
             }
             stages.push(removal);
         }

@@ -13,7 +13,7 @@ use lurus_spec::targets::Holder;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 use lurus_spec::targets::k3s::K3s;
 
-use super::{Planner, Situation, command, see_status};
+use super::{Planner, Situation, all_pass, command, see_status};
 use crate::backend::served;
 use crate::check::CheckedPlan;
 use crate::plan::canary::Canary;
@@ -188,13 +188,11 @@ impl<'p> Certificates<'p> {
     /// Broken certificates are an outage already, which only the restarts can end.
     pub(crate) fn planner(&self, seen: Situation, anyway: bool) -> Planner<'p> {
         let has_begun = self.stored.progress.is_some();
-        Planner::new(
-            self.plan,
-            self.on,
-            seen,
-            has_begun,
-            anyway || self.is_broken,
-        )
+        let planner = Planner::new(self.plan, self.on, seen, has_begun, anyway);
+        match self.is_broken {
+            true => planner.confirmed(),
+            false => planner,
+        }
     }
 
     pub(crate) fn members(&self, seen: &Situation) -> Vec<&'p Member> {
@@ -363,7 +361,7 @@ impl<'p> Certificates<'p> {
                 let with_tls =
                     BTreeSet::from_iter(self.holders.iter().map(|one| &one.workload.component));
                 let all = self.plan.order.iter().map(|turn| &turn.component);
-                vec![planner.healthy(all.filter(|name| with_tls.contains(name)))]
+                vec![all_pass(all.filter(|name| with_tls.contains(name)))]
             }
             Work::Verify(_) => vec![self.verification(&planner.seen)],
         };

@@ -10,7 +10,7 @@ use lurus_spec::plan::{Kind, Member, Workload};
 
 use super::order::{SharedTask, turns};
 use super::steps::{Recreation, Task};
-use super::{Change, Planner, Situation, command, see_status};
+use super::{Change, Planner, Situation, all_pass, command, see_status};
 use crate::check::CheckedPlan;
 use crate::step::{Action, Reason, Stage};
 use crate::system::outcome::{Failure, refuse};
@@ -224,7 +224,7 @@ impl<'p> Passwords<'p> {
                 stages.extend(planner.restart(&others, Reason::Secrets, login));
                 stages
             }
-            Work::Check => vec![planner.healthy(planner.restarted.iter())],
+            Work::Check => vec![all_pass(planner.restarted.iter())],
         };
         planner.checked(stages)
     }

@@ -7,10 +7,12 @@ use lurus_spec::plan::Member;
 use lurus_spec::targets::hosts::Hosts;
 
 use crate::backend::runtime::States;
+use crate::check::{Holds, Waivers};
 use crate::observe::alerts::Alerts;
 use crate::observe::hosts::{LOCAL, Observed};
 use crate::observe::missed;
 use crate::system::outcome::{Failure, refuse};
+use crate::system::target::On;
 
 /// How many seconds the clocks of members may be behind this one.
 pub(crate) const BEHIND: i64 = 300;
@@ -22,6 +24,7 @@ pub(crate) struct Situation {
     pub(crate) unready: BTreeSet<String>,
     pub(crate) leaders: BTreeSet<String>,
     pub(crate) alerts: Option<Alerts>,
+    pub(super) holds: Holds,
     /// The hosts that are left out.
     pub(crate) without: Vec<String>,
     /// A sentence for each other host that does not answer.
@@ -39,10 +42,11 @@ pub(crate) struct Situation {
 }
 
 impl Situation {
-    pub(crate) fn of(plan: &Plan, observed: &Observed, without: &[String]) -> Self {
+    pub(crate) fn of(plan: &Plan, on: On, observed: &Observed, without: &[String]) -> Self {
         let mut seen = Self {
             states: observed.states(plan),
             unready: observed.unready(),
+            holds: Holds::of(plan, on, observed),
             without: without.to_vec(),
             ..Self::default()
         };
@@ -100,8 +104,9 @@ impl Situation {
         self.states.get(member.name.as_str())?.problem.as_ref()
     }
 
-    /// Refuses silent hosts of these members, and files that a rollout has to move first.
+    /// Refuses an unfinished procedure, silent hosts of these members, and files that a rollout has to move first.
     pub(super) fn must_reach(&self, plan: &Plan, members: &[&Member]) -> Result<(), Failure> {
+        Waivers::default().decide(self.holds.unfinished())?;
         refuse(of_hosts(&self.silent, members))?;
         if self.elsewhere.is_empty() {
             return Ok(());
@@ -179,7 +184,7 @@ mod tests {
                 silent: [("node-3".into(), "timed out".into())].into(),
                 ..Observed::default()
             };
-            let mut seen = Situation::of(plan, &observed, &[]);
+            let mut seen = Situation::of(plan, On::Hosts, &observed, &[]);
             seen.leave_out_empty_hosts(plan);
             seen.without
         };

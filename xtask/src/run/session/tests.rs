@@ -1,7 +1,6 @@
 use super::*;
-use crate::backend::runtime::{MemberState, OnHosts};
 use crate::backend::shell::Shell;
-use crate::check::{check, in_place};
+use crate::check::{State, Waivers, check};
 use crate::fixture::minimal;
 use crate::step::{Action, Subject};
 use crate::system::target::On;
@@ -10,7 +9,13 @@ impl Shell<'_> {
     /// Gives stages to a runner that has nothing to ask or to lock.
     pub(in crate::run) fn all(&self, stages: &[Stage]) -> Result<(), Failure> {
         let plan = &minimal().plans["hosts"];
-        let checked = check(plan, On::Hosts, [].into(), stages.to_vec(), false)?;
+        let checked = check(
+            plan,
+            On::Hosts,
+            State::default(),
+            stages.to_vec(),
+            Waivers::default(),
+        )?;
         let phase = Phase {
             needs_lock: false,
             ..Phase::of(checked)
@@ -25,16 +30,9 @@ impl Shell<'_> {
 /// The plan of one step for a healthy cluster.
 fn plan_of(action: Action) -> CheckedPlan {
     let plan = &minimal().plans["hosts"];
-    let healthy = MemberState {
-        is_running: true,
-        ..MemberState::default()
-    };
-    let states = plan
-        .members()
-        .map(|(_, one)| (one.name.to_string(), healthy.clone()));
-    let cluster = in_place(&OnHosts::new(plan, None), &states.collect(), &[].into());
+    let state = State::running(plan, |_, _| true, &[].into());
     let stages = vec![Stage::alone(action, Vec::new())];
-    check(plan, On::Hosts, cluster, stages, false).unwrap()
+    check(plan, On::Hosts, state, stages, Waivers::default()).unwrap()
 }
 
 fn stop(name: &str) -> CheckedPlan {

@@ -13,6 +13,7 @@ use super::item::is_secret;
 use super::label::{Label, id};
 use super::merge::must_not_readmit;
 use super::{key, working};
+use crate::check::{Refusal, Risk};
 use crate::repo::sync::Lock;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
@@ -126,26 +127,32 @@ pub(crate) fn save_first(
     Ok(true)
 }
 
-/// Refuses secrets that only this clone has: nobody else could operate a cluster that runs with them.
-pub(crate) fn must_be_shared(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
+/// What only this clone has: nobody else could operate a cluster that runs with those secrets.
+pub(crate) fn unshared(
+    workspace: &Workspace,
+    compiled: &Compiled,
+) -> Result<Option<Refusal>, Failure> {
     let folder = Folder::of(workspace, compiled);
     if !folder.exists() {
-        return Ok(());
+        return Ok(None);
     }
     let (index, items) = (Index::read(&folder)?, working::read(&folder)?);
     let mut edited = items.iter().filter(|(name, now)| !index.has(name, now));
     let (cluster, shown) = (&compiled.name, folder.shown());
     if let Some((name, _)) = edited.next() {
-        return Err(Failure::Machine(format!(
-            "{name} was changed in this clone, and is not sealed: run `cargo xtask secrets seal {cluster}`, and commit {shown}"
+        return Ok(Some(Refusal::new(
+            Risk::Uncommitted,
+            format!("{name} was changed in this clone, and is not sealed"),
+            format!("run `cargo xtask secrets seal {cluster}`, and commit {shown}"),
         )));
     }
-    match folder.uncommitted()? {
-        0 => Ok(()),
-        _ => Err(Failure::Machine(format!(
-            "{shown} has changes that are not committed: commit and push them, so that others have the secrets that run, or add `--anyway`"
-        ))),
-    }
+    Ok((folder.uncommitted()? > 0).then(|| {
+        Refusal::new(
+            Risk::Uncommitted,
+            format!("{shown} has changes that are not committed"),
+            "commit and push them, so that others have the secrets that run",
+        )
+    }))
 }
 
 /// Says so if sealed files wait for a commit.

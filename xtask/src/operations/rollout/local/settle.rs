@@ -58,7 +58,13 @@ impl Settle<'_> {
 
     /// No member stops in these stages.
     fn checked(&self, stages: Vec<Stage>) -> Result<CheckedPlan, Failure> {
-        check(self.plan, On::Local, Default::default(), stages, false)
+        check(
+            self.plan,
+            On::Local,
+            Default::default(),
+            stages,
+            Default::default(),
+        )
     }
 
     fn status(&self) -> Result<Vec<Finding>, Failure> {

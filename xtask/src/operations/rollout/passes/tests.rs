@@ -43,7 +43,7 @@ impl Deploy for Target {
             On::Hosts,
             Default::default(),
             Vec::from_iter(stages),
-            false,
+            Default::default(),
         )
     }
 

@@ -540,13 +540,13 @@ fn a_rotation_on_hosts_holds_their_lock_and_checks_between_two_members() {
     let runs = words
         .chunk_by(PartialEq::eq)
         .map(|same| (same[0], same.len()));
-    // Before the second and the third server, and at the end.
+    // Before each server, and at the end.
     let gates = place.compiled.plans["hosts"]
         .gates(&"nats".parse().unwrap())
         .len();
     assert_eq!(
         runs.collect::<Vec<_>>(),
-        [("lock", 3), ("check", 3 * gates), ("unlock", 3)]
+        [("lock", 3), ("check", 4 * gates), ("unlock", 3)]
     );
 }
 

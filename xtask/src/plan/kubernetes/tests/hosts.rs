@@ -203,7 +203,10 @@ fn what_nodes_would_not_survive_is_refused() {
     let found = |change: &dyn Fn(&mut Site), leaving: &[String]| {
         let mut site = Site::started();
         change(&mut site);
-        guards::of_nodes(site.plan(), &site.hosts, &site.cluster, leaving, false).join("\n")
+        let mut found = guards::of_nodes(site.plan(), &site.hosts, &site.cluster, leaving);
+        let strangers = guards::of_strangers(&site.hosts, &site.cluster, leaving);
+        found.extend(strangers.iter().map(ToString::to_string));
+        found.join("\n")
     };
     let check = |change: &dyn Fn(&mut Site), expected: &str| {
         let found = found(change, &[]);

@@ -6,15 +6,15 @@ use lurus_spec::literal::Name;
 use lurus_spec::plan::StartStep;
 
 use super::Builder;
-use crate::changes::Action;
-use crate::step::{self, Stage, Step};
+use crate::changes::phases::Turn;
+use crate::step::{Action, Stage, Step};
 
 /// How many components start together. sshd allows ten sessions on a connection.
 const AT_ONCE: usize = 6;
 
-impl Builder<'_, '_> {
+impl Builder<'_> {
     /// Whether no member exists anywhere, so that no client can notice a start.
-    pub(super) fn is_first_start(&self) -> bool {
+    pub(in crate::plan::rollout) fn is_first_start(&self) -> bool {
         self.plan.members().all(|(_, member)| {
             let facts = self.hosts.get(member.host.as_str());
             facts.is_some_and(|facts| facts.containers.is_empty())
@@ -22,10 +22,10 @@ impl Builder<'_, '_> {
     }
 
     /// Does these starts, each after those of the components that it needs.
-    pub(super) fn start_together(&mut self, starts: &[Action<'_>]) {
+    pub(super) fn start_together(&mut self, starts: &[Turn<'_>]) {
         let install = self.hosts.keys().filter_map(|host| {
             Some(Step::new(
-                step::Action::InstallFiles(host.to_string()),
+                Action::InstallFiles(host.to_string()),
                 vec![self.runtime.install(host)?],
             ))
         });
@@ -33,7 +33,7 @@ impl Builder<'_, '_> {
         self.stages.push(install);
         let mut waves = waves(&self.plan.order);
         for wave in &mut waves {
-            wave.retain(|name| starts.iter().any(|start| start.component() == Some(*name)));
+            wave.retain(|name| starts.iter().any(|start| start.component == *name));
         }
         for wave in waves.iter().flat_map(|wave| wave.chunks(AT_ONCE)) {
             for component in wave {
@@ -42,11 +42,8 @@ impl Builder<'_, '_> {
             }
             let (before, mut merged) = (self.stages.len(), Vec::<Stage>::new());
             for component in wave {
-                for start in starts
-                    .iter()
-                    .filter(|start| start.component() == Some(*component))
-                {
-                    self.action(start);
+                for start in starts.iter().filter(|start| start.component == *component) {
+                    self.turn(start);
                 }
                 let own = self
                     .stages

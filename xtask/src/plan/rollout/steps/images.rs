@@ -6,9 +6,8 @@ use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::Builder;
 use crate::backend::image_check;
-use crate::changes::Action;
 use crate::observe::facts::HostFacts;
-use crate::step::{self, Stage, Step};
+use crate::step::{Action, Stage, Step};
 
 /// An image with a Dockerfile.
 #[derive(Default)]
@@ -19,22 +18,19 @@ struct Built<'d> {
     members: Vec<(&'d str, &'d str)>,
 }
 
-impl Builder<'_, '_> {
+impl Builder<'_> {
     /// Brings the images of members that restart to the hosts that lack them: those that had Docker before, or the others. What
     /// has a Dockerfile is built on one host of each architecture, and the others get it from there:
     /// the same Dockerfile gives something else an hour later.
-    pub(super) fn images(&mut self, actions: &[Action<'_>], had_engine: bool) {
+    pub(in crate::plan::rollout) fn images(&mut self, had_engine: bool) {
         // By host and image, one member that has it.
         let mut pulled: BTreeMap<&str, BTreeMap<String, &str>> = BTreeMap::new();
         let mut loaded: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
         let mut built: BTreeMap<(String, &str), Built<'_>> = BTreeMap::new();
         let mut starting: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-        for action in actions {
-            let (Action::Start(_, round, rebuilds) | Action::Exchange(_, round, rebuilds)) = action
-            else {
-                continue;
-            };
-            for (host, members) in &round.hosts {
+        for turn in self.turns() {
+            let rebuilds = turn.builds;
+            for (host, members) in &turn.hosts {
                 let facts = self.hosts.get(host.as_str()).copied();
                 if facts.is_some_and(|facts| facts.has_engine) != had_engine {
                     continue;
@@ -49,7 +45,7 @@ impl Builder<'_, '_> {
                     if !rebuilds && facts.is_some_and(|facts| facts.has(&image)) {
                         continue;
                     }
-                    if let Some(saved) = self.known.images.get(&image, architecture) {
+                    if let Some(saved) = self.planner.images.get(&image, architecture) {
                         let line = quoted(&[
                             "loaded",
                             &image,
@@ -71,13 +67,13 @@ impl Builder<'_, '_> {
         }
         let loaded = loaded.into_iter().map(|(host, lines)| {
             Step::new(
-                step::Action::LoadImages(host.to_string()),
+                Action::LoadImages(host.to_string()),
                 lines.into_iter().collect(),
             )
         });
         let pulled = pulled.into_iter().map(|(host, members)| {
             Step::new(
-                step::Action::PullImages(host.to_string()),
+                Action::PullImages(host.to_string()),
                 vec![Hosts::images(
                     self.plan,
                     host,
@@ -97,11 +93,11 @@ impl Builder<'_, '_> {
                 (None, Some((host, member))) => {
                     let (action, line) = match is_new {
                         true => (
-                            step::Action::BuildImage(host.to_string(), image.clone()),
+                            Action::BuildImage(host.to_string(), image.clone()),
                             Hosts::rebuild(self.plan, host, member),
                         ),
                         false => (
-                            step::Action::EnsureImage(host.to_string(), image.clone()),
+                            Action::EnsureImage(host.to_string(), image.clone()),
                             Hosts::images(self.plan, host, &[member]),
                         ),
                     };
@@ -114,7 +110,7 @@ impl Builder<'_, '_> {
             let others = others.into_iter().filter(|host| *host != source);
             copies.extend(others.map(|host| {
                 Step::new(
-                    step::Action::CopyImage(image.clone(), source.to_string(), host.to_string()),
+                    Action::CopyImage(image.clone(), source.to_string(), host.to_string()),
                     vec![quoted(&[
                         "copied",
                         &image,

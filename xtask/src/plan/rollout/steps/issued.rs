@@ -7,11 +7,11 @@ use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::{Builder, FactsByHost};
-use crate::changes::Action;
-use crate::step::{self, Stage, Step};
+use crate::changes::phases::{Turn, Update};
+use crate::step::{Action, Stage, Step};
 use crate::system::remote::Root;
 
-impl Builder<'_, '_> {
+impl Builder<'_> {
     /// Gives each host that begins to order certificates one to serve meanwhile: its own, or else that of another host.
     pub(super) fn seed_certificates(&mut self, component: &Name) {
         let plan = self.plan;
@@ -33,11 +33,16 @@ impl Builder<'_, '_> {
             let peers = workload.members.iter().filter(|peer| {
                 let facts = self.hosts.get(peer.host.as_str());
                 facts.is_none_or(|own| !own.containers.is_empty())
-                    && !self.known.without.contains(&peer.host.to_string())
+                    && !self.planner.without.contains(&peer.host.to_string())
             });
             let mut sources = Vec::from_iter(peers.map(|peer| peer.host.as_str()));
             sources.sort_by_key(|host| *host != member.host.as_str());
-            sources.extend(self.known.former.iter().map(String::as_str));
+            let former = self
+                .observed
+                .former
+                .iter()
+                .filter(|host| host.facts.is_ok());
+            sources.extend(former.map(|host| host.name()));
             if sources.is_empty() {
                 continue;
             }
@@ -46,7 +51,7 @@ impl Builder<'_, '_> {
                 .iter()
                 .map(|name| copy(plan, name, &sources, member.host.as_str(), "write"));
             stage.steps.push(Step::new(
-                step::Action::SeedCertificates(member.host.to_string()),
+                Action::SeedCertificates(member.host.to_string()),
                 self.runtime
                     .install(member.host.as_str())
                     .into_iter()
@@ -57,17 +62,18 @@ impl Builder<'_, '_> {
         self.stages.push(stage);
     }
 
-    /// Orders the certificates of these components. A CA that refuses causes a warning, because the hosts keep trying.
-    pub(super) fn order_certificates(&mut self, is_changed: impl Fn(&Name) -> bool) {
+    /// Orders the certificates of the components that restart. A CA that refuses causes a warning, because the hosts keep trying.
+    pub(in crate::plan::rollout) fn order_certificates(&mut self) {
+        let restarted = self.updated(Update::Restart);
         let steps = self.plan.members().filter_map(|(workload, member)| {
             let issuer = self.plan.details_of(workload).issuer.as_ref()?;
-            let is_due =
-                is_changed(&workload.component) && self.hosts.contains_key(member.host.as_str());
+            let is_due = restarted.contains(&workload.component)
+                && self.hosts.contains_key(member.host.as_str());
             let line = Hosts
                 .asks(self.plan, member, &issuer.order)
                 .filter(|_| is_due)?;
             Some(Step::new(
-                step::Action::OrderCertificates(member.name.to_string()),
+                Action::OrderCertificates(member.name.to_string()),
                 vec![line],
             ))
         });
@@ -80,13 +86,13 @@ impl Builder<'_, '_> {
 pub(crate) fn share_certificates(
     plan: &Plan,
     hosts: &FactsByHost<'_>,
-    actions: &[Action<'_>],
+    turns: &[Turn<'_>],
 ) -> Stage {
     let mut lines = Vec::new();
     for workload in &plan.workloads {
-        let has_ordered = actions
+        let has_ordered = turns
             .iter()
-            .any(|action| matches!(action, Action::Start(own, ..) if **own == workload.component));
+            .any(|turn| turn.is(Update::Restart, &workload.component));
         let edges = workload.members.iter().map(|member| member.host.as_str());
         let edges = edges.filter(|host| hosts.contains_key(host));
         for name in plan
@@ -108,7 +114,7 @@ pub(crate) fn share_certificates(
             }
         }
     }
-    Stage::alone(step::Action::ShareCertificates, lines)
+    Stage::alone(Action::ShareCertificates, lines)
 }
 
 /// The line that passes the first valid certificate of `sources` to a word of `issued.sh` on a host.

@@ -1,35 +1,89 @@
-use lurus_spec::ir::Compiled;
+use lurus_spec::ir::{Compiled, Plan};
 use lurus_spec::plan::Platform as _;
+use lurus_spec::record::Record;
 use lurus_spec::targets::compose::ObservedContainer;
 
 use super::*;
-use crate::changes::Round;
+use crate::check::Waivers;
 use crate::fixture::minimal;
+use crate::observe::hosts::Observed;
+use crate::plan::encryption::Pass;
+use crate::plan::rollout::change::Change;
+use crate::plan::rollout::roles::Roles;
+use crate::plan::rollout::{Extent, LocalSecrets, Planner};
+use crate::system::images::SavedImages;
 
-fn known<'t>(leaders: &[&str], images: &'t SavedImages) -> Known<'t> {
-    Known {
-        arrivals: BTreeMap::new(),
-        leaders: leaders.iter().map(|&name| name.to_owned()).collect(),
-        forced: BTreeSet::new(),
-        images,
-        alerts: None,
-        anyway: false,
-        skips_migrations: false,
-        unready: BTreeSet::new(),
-        former: Vec::new(),
-        vacate: Vec::new(),
-        copies: Vec::new(),
-        lists: &[],
-        first: Vec::new(),
-        switchovers: BTreeMap::new(),
-        before: Record::default(),
-        resumed: BTreeSet::new(),
-        blank: BTreeSet::new(),
-        without: &[],
-        notes: BTreeMap::new(),
-        patience: Some(7),
-        verifications: BTreeMap::new(),
+/// What a test says of a rollout, beside its hosts and turns.
+#[derive(Default)]
+struct Case<'a> {
+    leader: &'a str,
+    resumed: &'a [&'a str],
+    blank: &'a [&'a str],
+    before: &'a str,
+    without: &'a [String],
+    images: SavedImages,
+    secrets: LocalSecrets,
+}
+
+impl Case<'_> {
+    fn stages(
+        &self,
+        compiled: &Compiled,
+        hosts: &[(&str, &HostFacts)],
+        turns: Vec<Turn<'_>>,
+    ) -> Vec<Stage> {
+        let names = |names: &[&str]| names.iter().map(ToString::to_string).collect();
+        let planner = Planner {
+            compiled,
+            plan: &compiled.plans[Hosts.name()],
+            images: &self.images,
+            without: self.without,
+            patience: Some(7),
+            skips_migrations: false,
+            pass: &Pass::default(),
+            secrets: &self.secrets,
+            // The hosts of these tests have only the members that matter to them.
+            waivers: Waivers::of(true),
+            starts_empty: false,
+            needs_no_person: false,
+            extent: Extent::Rest,
+        };
+        let hosts = hosts
+            .iter()
+            .map(|(name, facts)| (name.to_string(), (*facts).clone()));
+        let observed = Observed {
+            hosts: hosts.collect(),
+            ..Observed::default()
+        };
+        let mut change = Change {
+            concerned: observed.hosts.keys().cloned().collect(),
+            resumed: names(self.resumed),
+            blank: names(self.blank),
+            before: Record::parse(self.before),
+            ..Change::default()
+        };
+        change.work.turns = turns;
+        let roles = Roles {
+            leaders: names(&[self.leader]),
+            alerts: None,
+            notes: BTreeMap::new(),
+            canary: None,
+        };
+        planner
+            .checked(&observed, change, &roles)
+            .unwrap()
+            .stages()
+            .to_vec()
     }
+}
+
+/// The turn in which these members of one component restart.
+fn turn<'p>(compiled: &'p Compiled, members: &[&str]) -> Turn<'p> {
+    let plan = &compiled.plans[Hosts.name()];
+    let (group, _) = plan.member(&members[0].parse().unwrap()).unwrap();
+    Turn::of(plan, &group.component, Update::Restart, |_, name| {
+        members.contains(&name)
+    })
 }
 
 /// A host on which these members run, from this image.
@@ -50,7 +104,10 @@ fn started(component: &str, running: &[&str], leader: &str) -> Vec<Vec<String>> 
     let stages = staged(
         component,
         running,
-        &known(&[leader], &SavedImages::default()),
+        &Case {
+            leader,
+            ..Case::default()
+        },
     );
     let id = stages.into_iter().map(|stage| {
         let steps = stage.steps.into_iter();
@@ -60,33 +117,19 @@ fn started(component: &str, running: &[&str], leader: &str) -> Vec<Vec<String>> 
 }
 
 /// The same as stages. Members that are resumed have had their turn.
-fn staged(component: &str, running: &[&str], known: &Known<'_>) -> Vec<Stage> {
-    let compiled = minimal();
-    let plan = &compiled.plans[Hosts.name()];
-    let component: Name = component.parse().unwrap();
-    let placed = plan.placed(&component).into_iter().map(|(host, members)| {
-        let members = members.iter().map(|member| member.name.to_string());
-        (host.to_string(), members.collect())
-    });
-    let mut round = Round {
-        component: component.to_string(),
-        hosts: placed.collect(),
-    };
-    let facts = facts(running, "i");
-    let hosts = round.hosts.clone();
-    let places: FactsByHost<'_> = hosts
-        .iter()
-        .map(|(host, _)| (host.as_str(), &facts))
-        .collect();
-    round
-        .hosts
-        .retain(|(_, members)| !known.resumed.contains(&members[0]));
-    stages(
-        plan,
-        &places,
-        &[Action::Start(&component, round, false)],
-        known,
-    )
+fn staged(component: &str, running: &[&str], case: &Case<'_>) -> Vec<Stage> {
+    let (plan, component) = (&minimal().plans[Hosts.name()], component.parse().unwrap());
+    let mut turn = Turn::of(plan, &component, Update::Restart, |_, _| true);
+    let hosts = Vec::from_iter(turn.hosts.iter().map(|(host, members)| {
+        let own = running
+            .iter()
+            .filter(|name| members.contains(&name.to_string()));
+        (host.clone(), facts(&Vec::from_iter(own.copied()), "i"))
+    }));
+    let hosts = Vec::from_iter(hosts.iter().map(|(host, facts)| (host.as_str(), facts)));
+    turn.hosts
+        .retain(|(_, members)| !case.resumed.contains(&members[0].as_str()));
+    case.stages(minimal(), &hosts, vec![turn])
 }
 
 /// Fails unless the lines of these stages have these texts in this order.
@@ -105,30 +148,26 @@ fn in_order(stages: &[Stage], texts: &[&str]) {
 
 #[test]
 fn an_instance_passes_its_readiness_check_before_the_next_is_replaced() {
-    let (images, running) = (
-        SavedImages::default(),
-        ["billing-1", "billing-2", "billing-3"],
-    );
+    let running = ["billing-1", "billing-2", "billing-3"];
     let asked = "serves 7 lurus-minimal node-1 billing-1 'answer GET /readyz'";
-    let mut known = known(&[], &images);
-    let stages = staged("billing", &running, &known);
+    let mut case = Case::default();
+    let stages = staged("billing", &running, &case);
     in_order(
         &stages,
         &["--no-deps billing-1", asked, "--no-deps billing-2"],
     );
     // Whoever repeats a rollout that has stopped at the first instance does not get past it.
-    known.resumed.insert("billing-1".to_owned());
-    let stages = staged("billing", &running, &known);
+    case.resumed = &["billing-1"];
+    let stages = staged("billing", &running, &case);
     in_order(&stages, &[asked, "--no-deps billing-2"]);
 }
 
 #[test]
 fn a_member_that_has_lost_its_disk_joins_again_through_another() {
-    let images = SavedImages::default();
-    let known = Known {
-        blank: ["etcd-1".to_owned()].into(),
-        before: Record::parse(r#"component etcd on = "node-1, node-2, node-3""#),
-        ..known(&[], &images)
+    let case = Case {
+        blank: &["etcd-1"],
+        before: r#"component etcd on = "node-1, node-2, node-3""#,
+        ..Case::default()
     };
     let order = [
         "touch /opt/lurus/minimal.state/joining.etcd-1",
@@ -140,7 +179,7 @@ fn a_member_that_has_lost_its_disk_joins_again_through_another() {
         "rm /opt/lurus/minimal.state/joining.etcd-1",
         "up -d --no-deps etcd-1",
     ];
-    in_order(&staged("etcd", &[], &known), &order);
+    in_order(&staged("etcd", &[], &case), &order);
 }
 
 /// The stages in which members start.
@@ -163,23 +202,14 @@ fn new_members_start_together_because_they_wait_for_one_another() {
 
 #[test]
 fn members_join_a_group_that_runs_one_after_the_other() {
-    let compiled = minimal();
-    let plan = &compiled.plans[Hosts.name()];
-    let etcd = "etcd".parse().unwrap();
-    let hosts = [2, 3].map(|at| (format!("node-{at}"), vec![format!("etcd-{at}")]));
-    let round = Round {
-        component: "etcd".to_owned(),
-        hosts: hosts.to_vec(),
-    };
     // The second has joined before an interruption.
     let (joined, fresh) = (facts(&["etcd-2"], "i"), facts(&[], "i"));
-    let places = [("node-2", &joined), ("node-3", &fresh)].into();
-    let images = SavedImages::default();
-    let known = Known {
-        before: Record::parse(r#"component etcd on = "node-1""#),
-        ..known(&[], &images)
+    let case = Case {
+        before: r#"component etcd on = "node-1""#,
+        ..Case::default()
     };
-    let stages = stages(plan, &places, &[Action::Start(&etcd, round, false)], &known);
+    let turns = vec![turn(minimal(), &["etcd-2", "etcd-3"])];
+    let stages = case.stages(minimal(), &[("node-2", &joined), ("node-3", &fresh)], turns);
     let steps = stages.iter().flat_map(|stage| &stage.steps);
     let joins: Vec<&Step> = steps
         .filter(|step| step.action.id().starts_with("join/"))
@@ -224,22 +254,20 @@ fn a_component_is_whole_before_its_next_member_changes() {
 }
 
 /// The lines that bring images to three hosts for a member of `pg` on each, where the first has the image already.
-fn images(is_new: bool, had_engine: bool, kept: &SavedImages) -> Vec<String> {
-    let compiled = minimal();
-    let plan = &compiled.plans[Hosts.name()];
-    let (component, image) = ("pg".parse().unwrap(), image(plan));
-    let hosts = [1, 2, 3].map(|at| (format!("node-{at}"), vec![format!("pg-{at}")]));
+fn images(is_new: bool, had_engine: bool, images: SavedImages) -> Vec<String> {
+    let image = image(&minimal().plans[Hosts.name()]);
     let [first, other] = [facts(&["pg-1"], &image), facts(&[], "")].map(|facts| HostFacts {
         has_engine: had_engine,
         ..facts
     });
-    let places = [("node-1", &first), ("node-2", &other), ("node-3", &other)];
-    let round = Round {
-        component: "pg".to_owned(),
-        hosts: hosts.to_vec(),
-    };
-    let actions = [Action::Start(&component, round, is_new)];
-    let stages = stages(plan, &places.into(), &actions, &known(&[], kept));
+    let hosts = [("node-1", &first), ("node-2", &other), ("node-3", &other)];
+    let mut turn = turn(minimal(), &["pg-1", "pg-2", "pg-3"]);
+    turn.builds = is_new;
+    let stages = Case {
+        images,
+        ..Case::default()
+    }
+    .stages(minimal(), &hosts, vec![turn]);
     let lines = stages.into_iter().flat_map(|stage| stage.steps);
     let lines = lines.flat_map(|step| step.lines);
     let words = ["copied", "loaded", "rollout.sh build", "rollout.sh images"];
@@ -265,8 +293,8 @@ fn image(plan: &Plan) -> String {
 fn an_image_with_a_recipe_is_built_once() {
     for had_engine in [true, false] {
         let copies = noted("copied IMAGE node-1");
-        assert_eq!(images(false, had_engine, &SavedImages::default()), copies);
-        let lines = images(true, had_engine, &SavedImages::default());
+        assert_eq!(images(false, had_engine, SavedImages::default()), copies);
+        let lines = images(true, had_engine, SavedImages::default());
         assert!(lines[0].ends_with("rollout.sh build pg-1"), "{lines:?}");
         assert_eq!(lines[1..], copies);
     }
@@ -274,19 +302,11 @@ fn an_image_with_a_recipe_is_built_once() {
 
 #[test]
 fn a_member_whose_image_was_replaced_is_recreated_by_force() {
-    let (compiled, saved) = (minimal(), SavedImages::default());
-    let component: Name = "pg".parse().unwrap();
-    let round = Round {
-        component: component.to_string(),
-        hosts: vec![("node-1".to_owned(), vec!["pg-1".to_owned()])],
-    };
-    let facts = facts(&["pg-1"], "sha256:a2b973892cf2");
-    let stages = stages(
-        &compiled.plans[Hosts.name()],
-        &[("node-1", &facts)].into(),
-        &[Action::Start(&component, round, false)],
-        &known(&[], &saved),
+    let (facts, turn) = (
+        facts(&["pg-1"], "sha256:a2b973892cf2"),
+        turn(minimal(), &["pg-1"]),
     );
+    let stages = Case::default().stages(minimal(), &[("node-1", &facts)], vec![turn]);
     in_order(&stages, &["--force-recreate pg-1"]);
 }
 
@@ -298,14 +318,14 @@ fn a_saved_image_comes_from_its_file() {
         ["arm64", "amd64"].map(|name| crate::system::images::file_name(&image, "1f", name));
     let expected = noted(&format!("loaded IMAGE 1f {x86}"));
     let kept = SavedImages::of([arm.into(), x86.into()]);
-    assert_eq!(images(false, true, &kept), expected);
+    assert_eq!(images(false, true, kept), expected);
 }
 
 #[test]
 fn a_host_is_done_only_after_its_renewed_certificates_are_verified() {
     let compiled = crate::fixture::minimal_with_tls();
     let plan = &compiled.plans[Hosts.name()];
-    let mut secrets = crate::plan::rollout::LocalSecrets::default();
+    let mut secrets = LocalSecrets::default();
     let here = secrets.0.entry("node-1".to_owned()).or_default();
     let mut facts = facts(&["pg-1", "etcd-1"], "i");
     for (member, text) in [("pg-1", "new"), ("etcd-1", "old")] {
@@ -313,13 +333,11 @@ fn a_host_is_done_only_after_its_renewed_certificates_are_verified() {
         here.certificates.insert(path.clone(), text.to_owned());
         facts.certificates.insert(path, "old".to_owned());
     }
-    let (places, images): (FactsByHost<'_>, _) =
-        ([("node-1", &facts)].into(), SavedImages::default());
-    let known = Known {
-        verifications: crate::plan::rollout::certificates::verifications(plan, &places, &secrets),
-        ..known(&[], &images)
-    };
-    let stages = stages(plan, &places, &[], &known);
+    let stages = Case {
+        secrets,
+        ..Case::default()
+    }
+    .stages(compiled, &[("node-1", &facts)], Vec::new());
     let [_take, rest, sql, done] = &stages.last().unwrap().steps[0].lines[..] else {
         panic!("{stages:#?}");
     };
@@ -353,24 +371,24 @@ fn with_services() -> Compiled {
 
 /// The IDs of the stages that restart these members of a cluster whose `web` has a migration.
 fn released_with_migration(members: &[&str], without: &[String]) -> Vec<String> {
-    let compiled = with_services();
-    let plan = &compiled.plans[Hosts.name()];
-    let actions = members.iter().map(|name| {
-        let (workload, member) = plan.member(&name.parse().unwrap()).unwrap();
-        let round = Round {
-            component: workload.component.to_string(),
-            hosts: vec![(member.host.to_string(), vec![(*name).to_owned()])],
-        };
-        Action::Start(&workload.component, round, false)
+    let (compiled, facts) = (with_services(), facts(members, "i"));
+    let turns = members
+        .iter()
+        .map(|name| turn(&compiled, &[name]))
+        .collect();
+    let [first, second] = ["node-1", "node-2"].map(|host| {
+        let number = host.trim_start_matches("node");
+        let mut own = facts.clone();
+        own.containers
+            .retain(|made| made.container.service.ends_with(number));
+        own
     });
-    let facts = facts(members, "i");
-    let hosts = [("node-1", &facts), ("node-2", &facts)].into();
-    let images = SavedImages::default();
-    let known = Known {
+    let hosts = [("node-1", &first), ("node-2", &second)];
+    let stages = Case {
         without,
-        ..known(&[], &images)
-    };
-    let stages = stages(plan, &hosts, &actions.collect::<Vec<_>>(), &known);
+        ..Case::default()
+    }
+    .stages(&compiled, &hosts, turns);
     let steps = stages.into_iter().flat_map(|stage| stage.steps);
     let steps = steps.map(|step| match step.lines.last() {
         Some(line) if line.contains("migrate-web.sh") => line[..10].to_owned(),
@@ -401,21 +419,13 @@ fn a_migration_runs_before_the_first_instance_of_a_release() {
 
 #[test]
 fn each_instance_is_set_up_also_if_an_interrupted_rollout_has_started_it() {
-    let compiled = with_services();
-    let plan = &compiled.plans[Hosts.name()];
-    let web: Name = "web".parse().unwrap();
-    let round = Round {
-        component: web.to_string(),
-        hosts: vec![("node-2".to_owned(), vec!["web-2".to_owned()])],
+    let (compiled, facts) = (with_services(), facts(&["web-1"], "i"));
+    let case = Case {
+        resumed: &["web-1"],
+        ..Case::default()
     };
-    let facts = facts(&["web-1"], "i");
-    let hosts = [("node-1", &facts), ("node-2", &facts)].into();
-    let images = SavedImages::default();
-    let known = Known {
-        resumed: ["web-1".to_owned()].into(),
-        ..known(&[], &images)
-    };
-    let stages = stages(plan, &hosts, &[Action::Start(&web, round, false)], &known);
+    let hosts = [("node-1", &facts), ("node-2", &facts)];
+    let stages = case.stages(&compiled, &hosts, vec![turn(&compiled, &["web-2"])]);
     let steps = stages.into_iter().flat_map(|stage| stage.steps);
     let sets_up = |step: &Step| step.lines.concat().contains("create-owner");
     let ids = Vec::from_iter(steps.filter(sets_up).map(|step| step.action.id()));
@@ -424,24 +434,20 @@ fn each_instance_is_set_up_also_if_an_interrupted_rollout_has_started_it() {
 
 #[test]
 fn a_resumed_rollout_waits_for_no_scheduled_task() {
-    let compiled = with_services();
-    let plan = &compiled.plans[Hosts.name()];
-    let (facts, images) = (facts(&[], "i"), SavedImages::default());
-    let hosts = [("node-1", &facts), ("node-2", &facts)].into();
+    let (compiled, facts) = (with_services(), facts(&[], "i"));
+    let hosts = [("node-1", &facts), ("node-2", &facts)];
     let awaited = |service: &str| {
-        let mut members = plan.members();
+        let mut members = compiled.plans[Hosts.name()].members();
         let first = members.find(|(workload, _)| workload.component.as_str() == service);
         let (workload, member) = first.unwrap();
-        let round = Round {
-            component: workload.component.to_string(),
-            hosts: Vec::new(),
+        let case = Case {
+            resumed: &[member.name.as_str()],
+            ..Case::default()
         };
-        let mut known = known(&[], &images);
-        known.resumed.insert(member.name.to_string());
-        let actions = [Action::Start(&workload.component, round, false)];
-        let stages = stages(plan, &hosts, &actions, &known);
+        let turn = Turn::new(&workload.component, Update::Restart);
+        let stages = case.stages(&compiled, &hosts, vec![turn]);
         let mut steps = stages.iter().flat_map(|stage| &stage.steps);
-        steps.any(|step| matches!(step.action, step::Action::Resume(_)))
+        steps.any(|step| matches!(step.action, Action::Resume(_)))
     };
     assert!(awaited("web"));
     assert!(!awaited("cron"));
@@ -449,18 +455,10 @@ fn a_resumed_rollout_waits_for_no_scheduled_task() {
 
 #[test]
 fn only_the_migration_of_a_moving_database_asks_its_members_first() {
-    let compiled = crate::fixture::moving_in();
-    let plan = &compiled.plans[Hosts.name()];
-    let (facts, images) = (facts(&[], "i"), SavedImages::default());
-    let hosts = [("node-1", &facts)].into();
+    let (compiled, facts) = (crate::fixture::moving_in(), facts(&[], "i"));
     for (service, asked) in [("shop", 3), ("blog", 0)] {
-        let round = Round {
-            component: service.to_owned(),
-            hosts: vec![("node-1".to_owned(), vec![format!("{service}-1")])],
-        };
-        let name = service.parse().unwrap();
-        let actions = [Action::Start(&name, round, false)];
-        let stages = stages(plan, &hosts, &actions, &known(&[], &images));
+        let turn = turn(&compiled, &[&format!("{service}-1")]);
+        let stages = Case::default().stages(&compiled, &[("node-1", &facts)], vec![turn]);
         let steps = stages.iter().flat_map(|stage| &stage.steps);
         let lines: String = steps.map(|step| step.lines.concat()).collect();
         let (before, _) = lines.rsplit_once(&format!("migrate-{service}.sh")).unwrap();
@@ -478,10 +476,11 @@ fn an_image_is_copied_only_between_hosts_of_one_architecture() {
         machine: "aarch64".to_owned(),
         ..facts(&[], "")
     };
-    let hosts = [("node-1", &x86), ("node-2", &arm), ("node-3", &arm)].into();
+    let hosts = [("node-1", &x86), ("node-2", &arm), ("node-3", &arm)];
     for (rebuilds, build) in [(false, "images pg-2"), (true, "build pg-2")] {
-        let start = Action::Start(&pg, Round::of(plan, &pg, |_, _| true).unwrap(), rebuilds);
-        let stages = stages(plan, &hosts, &[start], &known(&[], &SavedImages::default()));
+        let mut turn = Turn::of(plan, &pg, Update::Restart, |_, _| true);
+        turn.builds = rebuilds;
+        let stages = Case::default().stages(compiled, &hosts, vec![turn]);
         in_order(&stages, &[build, &format!("copied {image} node-2 node-3")]);
         let mut steps = stages.iter().flat_map(|stage| &stage.steps);
         assert!(!steps.any(|step| step.action.id().starts_with("copy-image/node-1/")));
@@ -490,11 +489,7 @@ fn an_image_is_copied_only_between_hosts_of_one_architecture() {
 
 #[test]
 fn the_architecture_of_an_application_is_checked_before_files_are_installed() {
-    let stages = staged(
-        "billing",
-        &["billing-1"],
-        &known(&[], &SavedImages::default()),
-    );
+    let stages = staged("billing", &["billing-1"], &Case::default());
     in_order(
         &stages,
         &[
@@ -506,10 +501,12 @@ fn the_architecture_of_an_application_is_checked_before_files_are_installed() {
 
 #[test]
 fn a_resumed_rollout_starts_a_lost_replica_before_it_waits_for_all() {
-    let images = SavedImages::default();
-    let mut known = known(&["pg-1"], &images);
-    known.resumed.insert("pg-3".to_owned());
-    let stages = staged("pg", &["pg-1", "pg-3"], &known);
+    let case = Case {
+        leader: "pg-1",
+        resumed: &["pg-3"],
+        ..Case::default()
+    };
+    let stages = staged("pg", &["pg-1", "pg-3"], &case);
     let ids = stages.iter().map(|stage| stage.steps[0].action.id());
     assert_eq!(
         Vec::from_iter(ids.filter(|id| id.contains("/pg"))),

@@ -1,0 +1,240 @@
+//! Why a plan is refused, and who may override that. Each override has a name, and the plan lists it.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use lurus_spec::__private::Hold;
+
+use crate::system::outcome::{Failure, refuse};
+
+/// What a refusal guards against.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Risk {
+    DataLoss,
+    /// The member's own host does not answer.
+    Unreachable,
+    Held(Hold),
+    /// A group loses its quorum, its primary or its last ready member, although it has enough members to avoid that.
+    Outage,
+    /// The host of a peer is down, left out or out of service.
+    HostDown,
+    Unhealthy,
+    /// A member stops without the check of its component.
+    SkippedCheck,
+    FailedSwitchover,
+    UnknownPrimary,
+    RunningTask,
+    ManualStep,
+    ClosedPort,
+    MissingAddress,
+    Uncommitted,
+}
+
+impl Risk {
+    /// What the plan calls it.
+    fn name(self) -> &'static str {
+        match self {
+            Self::DataLoss => "data-loss",
+            Self::Unreachable => "unreachable",
+            Self::Held(Hold::Restore) => "unfinished-restore",
+            Self::Held(Hold::AbandonedRestore) => "abandoned-restore",
+            Self::Held(Hold::Maintenance) => "maintenance",
+            Self::Held(Hold::Move) => "unfinished-move",
+            Self::Held(Hold::Rotation) => "missed-rotation",
+            Self::Outage => "outage",
+            Self::HostDown => "host-down",
+            Self::Unhealthy => "unhealthy-member",
+            Self::SkippedCheck => "health-check",
+            Self::FailedSwitchover => "failed-switchover",
+            Self::UnknownPrimary => "unknown-primary",
+            Self::RunningTask => "running-task",
+            Self::ManualStep => "manual-step",
+            Self::ClosedPort => "closed-port",
+            Self::MissingAddress => "missing-address",
+            Self::Uncommitted => "uncommitted-files",
+        }
+    }
+
+    fn yields_to_anyway(self) -> bool {
+        match self {
+            Self::DataLoss | Self::Unreachable | Self::Held(_) => false,
+            Self::Outage
+            | Self::HostDown
+            | Self::Unhealthy
+            | Self::SkippedCheck
+            | Self::FailedSwitchover
+            | Self::UnknownPrimary
+            | Self::RunningTask
+            | Self::ManualStep
+            | Self::ClosedPort
+            | Self::MissingAddress
+            | Self::Uncommitted => true,
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Refusal {
+    pub(crate) risk: Risk,
+    pub(crate) fact: String,
+    /// What to type. A plan that overrides the refusal leaves it out.
+    advice: String,
+}
+
+impl Refusal {
+    pub(crate) fn new(risk: Risk, fact: impl Into<String>, advice: impl Into<String>) -> Self {
+        Self {
+            risk,
+            fact: fact.into(),
+            advice: advice.into(),
+        }
+    }
+}
+
+impl fmt::Display for Refusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.fact, self.advice)
+    }
+}
+
+/// An operation that takes certain risks by its nature, without any flag.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Exception {
+    /// The operator asks for the outage.
+    Stop,
+    /// Nothing may keep it from repairing a local cluster.
+    Up,
+    /// The member that restarts is the one that is stuck.
+    Repair,
+    /// A refusal would leave that host out of service.
+    HostIsOut,
+    /// Its steps stop members on purpose.
+    Procedure,
+    /// It is also the way out of an abandoned one.
+    Restore,
+    /// The rollouts that are steps of that restore.
+    SiteRestore,
+    /// Members in adjacent states may be unable to ask each other.
+    Encryption,
+    /// A leaked secret cannot wait for a host.
+    Rotation,
+    /// Until it ends, no rollout can replace a host that is down.
+    BegunRotation,
+    /// It is only shown, and is planned again before it runs.
+    Forecast,
+}
+
+impl Exception {
+    fn risks(self) -> (&'static str, &'static [Risk]) {
+        use Risk::{
+            ClosedPort, FailedSwitchover, Held, HostDown, Outage, SkippedCheck, Unhealthy,
+            UnknownPrimary,
+        };
+        match self {
+            Self::Stop => ("`stop`", &[Outage]),
+            Self::Up => ("`up`", &[Outage, Unhealthy]),
+            Self::Repair => ("the repair", &[SkippedCheck, FailedSwitchover]),
+            Self::HostIsOut => ("a host that is out", &[Outage]),
+            Self::Procedure => ("the procedure", &[Outage]),
+            Self::Restore => ("the restore", &[Outage, Held(Hold::AbandonedRestore)]),
+            Self::SiteRestore => (
+                "the restore",
+                &[Held(Hold::Restore), Held(Hold::AbandonedRestore)],
+            ),
+            Self::Encryption => (
+                "the change of encryption",
+                &[FailedSwitchover, UnknownPrimary, ClosedPort],
+            ),
+            Self::Rotation => ("the rotation", &[HostDown]),
+            Self::BegunRotation => ("the rotation", &[Outage, HostDown, Unhealthy]),
+            Self::Forecast => ("the forecast", &[Outage]),
+        }
+    }
+}
+
+/// The risks that one command may take. By default there are none.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Waivers {
+    anyway: bool,
+    exception: Option<Exception>,
+}
+
+impl From<Exception> for Waivers {
+    fn from(exception: Exception) -> Self {
+        Self::default().and(exception)
+    }
+}
+
+impl Waivers {
+    /// Those of a command line, with or without `--anyway`.
+    pub(crate) fn of(anyway: bool) -> Self {
+        Self {
+            anyway,
+            exception: None,
+        }
+    }
+
+    pub(crate) fn and(self, exception: impl Into<Option<Exception>>) -> Self {
+        Self {
+            exception: exception.into().or(self.exception),
+            ..self
+        }
+    }
+
+    pub(crate) fn cover(self, risk: Risk) -> bool {
+        self.granted_by(risk).is_some()
+    }
+
+    /// The line of the plan that names an override; `None` if the risk is not waived.
+    pub(crate) fn note(self, risk: Risk, fact: &str) -> Option<String> {
+        let (by, name) = (self.granted_by(risk)?, risk.name());
+        Some(match risk == Risk::Outage && by != FLAG {
+            // It reads like any other outage that the plan announces.
+            true => format!("{name}: {fact}"),
+            false => format!("{by}{WAIVES}{name}: {fact}"),
+        })
+    }
+
+    /// Fails with the refusals that are not waived. Returns the notes on the others.
+    pub(crate) fn decide(
+        self,
+        refusals: impl IntoIterator<Item = Refusal>,
+    ) -> Result<Vec<String>, Failure> {
+        let mut left = Vec::new();
+        let notes = self.sort_out(refusals, &mut left);
+        refuse(left).map(|()| notes)
+    }
+
+    /// Returns the notes on the refusals that are waived, and adds the others to `left`.
+    pub(crate) fn sort_out(
+        self,
+        refusals: impl IntoIterator<Item = Refusal>,
+        left: &mut Vec<String>,
+    ) -> Vec<String> {
+        let mut notes = Vec::new();
+        for refusal in refusals {
+            match self.note(refusal.risk, &refusal.fact) {
+                Some(note) => notes.push(note),
+                // A plan may stop a member several times.
+                None if left.contains(&refusal.to_string()) => {}
+                None => left.push(refusal.to_string()),
+            }
+        }
+        notes
+    }
+
+    fn granted_by(self, risk: Risk) -> Option<&'static str> {
+        let own = self.exception.map(Exception::risks);
+        let own = own.filter(|(_, risks)| risks.contains(&risk));
+        let flag = (self.anyway && risk.yields_to_anyway()).then_some(FLAG);
+        own.map(|(by, _)| by).or(flag)
+    }
+}
+
+const FLAG: &str = "`--anyway`";
+const WAIVES: &str = " waives ";
+
+/// Drops the waivers that are among those `named` already.
+pub(super) fn name_once(notes: &mut Vec<String>, named: &mut BTreeSet<String>) {
+    notes.retain(|note| !note.contains(WAIVES) || named.insert(note.clone()));
+}
