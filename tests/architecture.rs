@@ -245,6 +245,57 @@ fn only_the_runner_locks_and_runs_stages() {
     }
 }
 
+#[test]
+fn only_the_checker_builds_groups_and_gates() {
+    let mut found = Vec::new();
+    for (module, code) in modules_of_commands() {
+        let built = [
+            "Group::described(",
+            "Action::AllHealthy,",
+            "Action::Healthy(component",
+        ];
+        let built = built.into_iter().filter(|call| code.contains(call));
+        let is_allowed = module.starts_with("check") || module == "step/action";
+        found.extend(
+            built
+                .filter(|_| !is_allowed)
+                .map(|call| format!("{module} has `{call}`")),
+        );
+    }
+    none("a safeguard outside `check`", &found);
+}
+
+/// Scripts that write a mark, or only delete it, may name it.
+#[test]
+fn programs_know_the_holds_only_from_their_list() {
+    let marks = lurus_spec::__private::Hold::ALL.map(|hold| hold.mark());
+    let mut found = Vec::new();
+    for (module, code) in modules_of_commands() {
+        let asked = marks.map(|mark| [format!("contains(\"{mark}"), format!("note(\"{mark}\"")]);
+        let asked = asked
+            .into_iter()
+            .flatten()
+            .filter(|call| code.contains(call));
+        found.extend(asked.map(|call| format!("{module} has `{call}`")));
+    }
+    for script in [
+        "xtask/src/backend/lock.sh",
+        "xtask/src/observe/marks.sh",
+        "lurus-spec/src/targets/hosts/apply",
+    ] {
+        found.extend(search(script, |line| {
+            let words = line
+                .split(['"', ' ', '/', ';'])
+                .filter(|_| !line.trim_start().starts_with(['#', '/']));
+            words
+                .filter(|word| marks.contains(word))
+                .map(str::to_owned)
+                .collect()
+        }));
+    }
+    none("a hold is named outside `holds.rs`", &found);
+}
+
 /// A module may not use its parent either, which uses all of them.
 #[test]
 fn the_modules_of_secrets_import_in_one_direction() {

@@ -8,6 +8,7 @@ mod laptop;
 mod local_secrets;
 mod place;
 mod procedures;
+mod safeguards;
 mod sealed;
 mod secrets;
 mod set_image;

@@ -5,7 +5,7 @@ mod ledger;
 
 use std::process::ExitCode;
 
-use lurus_spec::model::{Mirrors, Setting};
+use lurus_spec::model::{Inventory, Mirrors, Setting};
 use lurus_spec::prelude::*;
 use lurus_spec::report::Origin;
 use released::inventory::minimal::{hosts, inventory, networks};
@@ -21,6 +21,12 @@ fn clusters() -> Vec<Cluster> {
         Err(_) if std::env::var("KEYS").is_ok() => vec![keys()],
         Err(_) if std::env::var("LEDGER").is_ok() => {
             vec![bank("bank"), bank("bank-staging").development()]
+        }
+        Err(_) if std::env::var("SAFEGUARDS").is_ok() => {
+            vec![
+                shop("shop"),
+                shop("shop-staging").without_target("local").development(),
+            ]
         }
         Err(_) if has("small") => vec![stores(), cache()],
         Err(_) => vec![stores()],
@@ -164,6 +170,35 @@ fn stores() -> Cluster {
                 .memory("2GiB"),
         );
     }
+    cluster
+}
+
+/// PostgreSQL with everything that commands can do to it, and a service.
+fn shop(name: &str) -> Cluster {
+    let mut cluster = empty(name).book(Language::English);
+    let old = &cluster.inventory;
+    let mut images = old.images().to_vec();
+    for pin in images
+        .iter_mut()
+        .filter(|pin| pin.name.as_str() == "patroni")
+    {
+        pin.image = format!("{}-backrest2.60.1", pin.image)
+            .parse()
+            .expect("an image");
+    }
+    let mut new = Inventory::new(old.networks().to_vec(), old.hosts().to_vec(), images);
+    for network in old.networks() {
+        if let Some(range) = old.local_range(&network.name) {
+            new = new.with_local_range(network.name.clone(), range.clone());
+        }
+    }
+    cluster.inventory = new;
+    let etcd = cluster.add(Etcd::new("etcd").on(NODES));
+    let database = SqlDatabase::new("app").source("postgresql://mover@old.example.com/app");
+    let pg = cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd).database(database));
+    let backups = Backups::new("backups").on([hosts::NODE_1]).of(&pg);
+    cluster.add(backups.passphrase_stored("the safe"));
+    cluster.add(Service::new("web", released::inventory::images::GATEWAY).on(NODES));
     cluster
 }
 

@@ -1,0 +1,308 @@
+//! What every command that changes a cluster does, and `apply.sh`, when something is wrong with PostgreSQL or with node-3.
+//!
+//! The commands only plan, on mock hosts. `xtask/src/run/faults.rs` shows that a check which fails holds its plan up.
+
+use std::collections::BTreeSet;
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt as _;
+use std::process::Command;
+
+use self::Cell::{Anyway, NoHosts, Refuses, Spares, Waits, Waives};
+use crate::place::Place;
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Trouble {
+    UnfinishedRestore,
+    AbandonedRestore,
+    Maintenance,
+    SilentPeer,
+    StoppedPeer,
+    /// pg-3 runs, and Docker calls it healthy, but it does not replicate.
+    FailingPeer,
+}
+
+const TROUBLES: [Trouble; 6] = [
+    Trouble::UnfinishedRestore,
+    Trouble::AbandonedRestore,
+    Trouble::Maintenance,
+    Trouble::SilentPeer,
+    Trouble::StoppedPeer,
+    Trouble::FailingPeer,
+];
+
+#[derive(Clone, Copy, Debug)]
+enum Cell {
+    /// With these words, and also with `--anyway`.
+    Refuses(&'static str),
+    /// It refuses, and with `--anyway` its plan names this waiver.
+    Anyway(&'static str),
+    /// Its plan has these words without any flag.
+    Waives(&'static str),
+    /// The check of PostgreSQL comes before the first stop of one of its members.
+    Waits,
+    /// It stops no member of PostgreSQL.
+    Spares,
+    /// `local` cannot be in this state.
+    NoHosts,
+}
+
+const UNFINISHED: Cell = Refuses("is unfinished");
+const ABANDONED: Cell = Refuses("may lose data");
+const OUT: Cell = Refuses("node-3 is in maintenance");
+const SILENT: Cell = Refuses("node-3 does not answer");
+const DOWN: Cell = Anyway("host-down");
+const SICK: Cell = Anyway("unhealthy-member");
+
+/// The cells are in the order of [`TROUBLES`].
+#[rustfmt::skip]
+const TABLE: &[(&str, [Cell; 6])] = &[
+    ("rollout shop",                              [UNFINISHED, ABANDONED, OUT, SILENT, Waits, Waits]),
+    ("up shop",                                   [UNFINISHED, ABANDONED, NoHosts, NoHosts, Waives("`up` waives unhealthy-member"), Waives("its check does not pass now")]),
+    ("restart shop pg-2",                         [UNFINISHED, ABANDONED, DOWN, DOWN, SICK, Waits]),
+    ("reboot shop node-2",                        [UNFINISHED, ABANDONED, DOWN, DOWN, SICK, Waits]),
+    ("maintenance shop node-2",                   [UNFINISHED, SICK, DOWN, DOWN, SICK, Waits]),
+    ("maintenance shop node-3 --end",             [UNFINISHED, ABANDONED, Spares, SILENT, Spares, Spares]),
+    ("secrets rotate shop PG_SUPERUSER_PASSWORD --on hosts", [UNFINISHED, Refuses("must be healthy"), Refuses("must be healthy"), SILENT, Refuses("must be healthy"), Waits]),
+    ("switchover shop pg",                        [UNFINISHED, ABANDONED, Spares, Spares, Spares, Spares]),
+    ("stop shop web",                             [UNFINISHED, Spares, OUT, Refuses("node-3, which does not answer"), Spares, Spares]),
+    ("start shop web",                            [UNFINISHED, Spares, OUT, Refuses("node-3, which does not answer"), Spares, Spares]),
+    ("restore shop pg --to now",                  [UNFINISHED, Waives("the restore waives abandoned-restore"), OUT, SILENT, Waives("outage: pg is down"), Waives("outage: pg is down")]),
+    ("backup shop pg",                            [UNFINISHED, Spares, Spares, Spares, Spares, Spares]),
+    ("run shop quorum-recovery etcd-1",           [UNFINISHED, ABANDONED, Spares, Spares, Spares, Spares]),
+    ("copy shop-staging shop --no-scrub --overwrite-production", [UNFINISHED, Spares, Spares, Spares, Spares, Spares]),
+    ("move shop start",                           [UNFINISHED, Spares, Spares, Spares, Spares, Spares]),
+    (APPLY,                                       [UNFINISHED, ABANDONED, Waits, Waits, Waits, Waits]),
+];
+
+const APPLY: &str = "apply.sh";
+
+/// The commands that change no running cluster. `down` and `e2e` end a whole local one, and `exec` and `psql` do what they are told.
+const OTHERS: &str = "gen diff check verify explain options graph pins history images set-image \
+                      status logs queries tunnel down e2e exec psql";
+
+const JOURNAL: &str = r#"{"began":"2027-01-01 10:00:00","id":"restore pg","title":"the restore of pg","command":"cargo xtask restore shop pg","values":{},"steps":["stop","overwrite"],"done":1}"#;
+const HOSTS: [&str; 3] = ["node-1", "node-2", "node-3"];
+
+/// `shop`, deployed on mock hosts. pg-1 is the primary.
+struct Rig(Place);
+
+impl Rig {
+    fn new() -> Self {
+        let rig = Self(Place::empty());
+        fs::create_dir(rig.0.dir()).unwrap();
+        for tool in "df docker getent hostname ip nft ssh sshd sudo systemctl".split(' ') {
+            let path = format!("../tools/{tool}");
+            rig.0.write(&path, include_str!("safeguards.sh"));
+            fs::set_permissions(rig.0.path(&path), Permissions::from_mode(0o755)).unwrap();
+        }
+        for store in ["shop/.env", "shop/local/secrets/.env"] {
+            rig.0.write(store, "PG_SOURCE_APP_PASSWORD=of-the-source\n");
+        }
+        for typed in ["gen", "secrets shop"] {
+            let (is_done, said) = rig.run(rig.0.command(typed));
+            assert!(is_done, "{said}");
+        }
+        // What `docker compose config` makes of the files of `local`.
+        let mut services = serde_json::Map::new();
+        for file in fs::read_dir(rig.0.path("shop/local")).unwrap() {
+            let name = file.unwrap().file_name().into_string().unwrap();
+            if name.starts_with("docker-compose") {
+                let text = rig.0.read(&format!("shop/local/{name}"));
+                let compose: serde_json::Value = serde_yaml::from_str(&text).unwrap();
+                services.extend(compose["services"].as_object().cloned().unwrap_or_default());
+            }
+        }
+        let compose = serde_json::json!({"name": "lurus-shop", "services": services});
+        rig.0.write("../compose.json", &compose.to_string());
+        let deploy = r#"for host; do
+            mkdir -p "$host/shop.state" && cp -R "generated/shop/hosts/$host" "$host/shop"
+            cp generated/shop/settings.txt "$host/shop" && cp -R "$host/shop" "$host/shop.state/applied"
+        done"#;
+        let mut shell = Command::new("sh");
+        shell.args(["-ec", deploy, "deploy"]).args(HOSTS);
+        assert!(rig.run(shell).0);
+        rig
+    }
+
+    /// Whether it has succeeded, and what it has printed.
+    fn run(&self, mut command: Command) -> (bool, String) {
+        let (root, path) = (self.0.root.path(), std::env::var("PATH").unwrap());
+        command
+            .current_dir(root)
+            .env("PATH", format!("{}/tools:{path}", root.display()))
+            .env("RIG", root)
+            .env("SAFEGUARDS", "1")
+            .env_remove("HOST")
+            .env_remove("CI");
+        let output = command.output().unwrap();
+        let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        (output.status.success(), said)
+    }
+
+    /// Does some work while the rig has these files.
+    fn with<T>(&self, files: &[(String, String)], work: impl FnOnce() -> T) -> T {
+        for (path, text) in files {
+            self.0.write(&format!("../{path}"), text);
+        }
+        let result = work();
+        for (path, _) in files {
+            fs::remove_file(self.0.root.path().join(path)).unwrap();
+        }
+        result
+    }
+
+    /// Runs the steps of `apply.sh` that restart stores, on node-1. Its lock and the installation of files are left out.
+    fn apply(&self) -> (bool, String) {
+        let main = r#"home=$RIG/node-1/shop state=$RIG/node-1/shop.state
+            stage() { verify; next=$PWD; }; install_files() { :; }; changed() { :; }; sleep() { :; }
+            main stores primaries"#;
+        let script = self.0.read("shop/hosts/node-1/apply.sh");
+        let mut shell = Command::new("env");
+        shell.args(["HOST=node-1", "TIME_LIMIT=0", "sh", "-c"]);
+        shell.arg(script.replace("main \"$@\"", main));
+        shell.arg(self.0.path("shop/hosts/node-1/apply.sh"));
+        self.run(shell)
+    }
+
+    /// What Docker was told to stop or start since the last call.
+    fn changes(&self) -> String {
+        let path = self.0.root.path().join("changes");
+        let changes = fs::read_to_string(&path).unwrap_or_default();
+        fs::write(path, "").unwrap();
+        changes
+    }
+
+    /// What is wrong with a cell, if anything.
+    fn fault(&self, typed: &str, cell: Cell) -> Option<String> {
+        let plan = |flag: &str| match typed {
+            APPLY => self.apply(),
+            _ if typed.starts_with("up ") => {
+                self.run(self.0.command("rollout shop --on local --plan"))
+            }
+            _ => self.run(self.0.command(&format!("{typed} --plan {flag}"))),
+        };
+        let has_flag = [
+            "rollout",
+            "restart",
+            "reboot",
+            "maintenance shop node-2",
+            "secrets",
+        ];
+        let has_flag = has_flag.iter().any(|start| typed.starts_with(start));
+        let (is_planned, mut said) = plan("");
+        let is_right = match cell {
+            Refuses(words) => {
+                let refuses =
+                    |(is_planned, said): (bool, String)| !is_planned && said.contains(words);
+                refuses((is_planned, said.clone())) && (!has_flag || refuses(plan("--anyway")))
+            }
+            Anyway(name) => {
+                let advises = !is_planned && said.contains("`--anyway`");
+                let (is_planned, waived) = plan("--anyway");
+                said += &waived;
+                advises && is_planned && waived.contains(&format!("`--anyway` waives {name}: "))
+            }
+            Waives(words) => is_planned && said.contains(words),
+            Waits if typed == APPLY => !is_planned && said.contains("in vain for pg"),
+            Waits => {
+                let is_check = |line: &str| {
+                    line.ends_with("until pg is healthy") || line.ends_with("all checks pass")
+                };
+                let check = said.lines().position(is_check);
+                is_planned && check.is_some() && check < said.lines().position(stops_pg)
+            }
+            Spares => is_planned && !said.lines().any(stops_pg),
+            NoHosts => unreachable!("it is skipped"),
+        };
+        let changes = self.changes();
+        (!is_right || !changes.is_empty()).then(|| format!("{said}{changes}"))
+    }
+}
+
+/// Whether a line of a plan stops a member of PostgreSQL that runs in all columns.
+fn stops_pg(line: &str) -> bool {
+    let title = line
+        .trim_start_matches([' ', '-', '/'])
+        .trim_start_matches(|c: char| c.is_ascii_digit() || c == '/');
+    let restarts = ["pg-1 on ", "pg-2 on "]
+        .iter()
+        .any(|start| title.trim_start().starts_with(start));
+    restarts || line.contains("the members on ") || line.contains("outage: pg ")
+}
+
+fn flags(prefix: &str, members: &str) -> Vec<(String, String)> {
+    let paths = members
+        .split(' ')
+        .map(|member| format!("{prefix}.{member}"));
+    paths.map(|path| (path, String::new())).collect()
+}
+
+impl Trouble {
+    fn files(self) -> Vec<(String, String)> {
+        let marks = |name: &str, text: &str| {
+            let folders = HOSTS.map(|host| format!("{host}/shop.state")).into_iter();
+            let folders = folders.chain(["target/lurus/procedures/shop".to_owned()]);
+            let marks = folders.map(|folder| (format!("{folder}/{name}"), format!("{text}\n")));
+            marks.chain(flags("stopped", "pg-1 pg-2 pg-3")).collect()
+        };
+        let mut files = match self {
+            Self::UnfinishedRestore => marks("procedure", &format!("it is unfinished\n{JOURNAL}")),
+            Self::AbandonedRestore => marks("procedure-abandoned", JOURNAL),
+            Self::Maintenance => {
+                let mut files = flags("stopped", "etcd-3 pg-3 web-3");
+                files.push((
+                    "node-3/shop.state/maintenance".into(),
+                    "maintenance\n".into(),
+                ));
+                files
+            }
+            Self::SilentPeer => flags("down", "node-3"),
+            Self::StoppedPeer => flags("stopped", "pg-3"),
+            Self::FailingPeer => Vec::new(),
+        };
+        files.push(("degraded".to_owned(), String::new()));
+        files
+    }
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
+fn each_command_refuses_waits_or_names_its_waiver() {
+    let (rig, mut faults) = (Rig::new(), Vec::new());
+    for (typed, cells) in TABLE {
+        // These restart only what has changed.
+        let outdated = match typed.split(' ').next() {
+            Some("rollout" | "up" | APPLY) => flags("outdated", "pg-1 pg-2"),
+            _ => Vec::new(),
+        };
+        for (trouble, cell) in TROUBLES.into_iter().zip(*cells) {
+            if !matches!(cell, NoHosts) {
+                let files = [trouble.files(), outdated.clone()].concat();
+                let fault = rig.with(&files, || rig.fault(typed, cell));
+                faults.extend(
+                    fault.map(|said| format!("`{typed}`, {trouble:?}: not {cell:?}\n{said}")),
+                );
+            }
+        }
+    }
+    assert!(faults.is_empty(), "{}", faults.join("\n"));
+
+    // The mocks are not why it waits.
+    let (is_done, said) = rig.with(&flags("outdated", "pg-1"), || rig.apply());
+    assert!(
+        is_done && rig.changes().contains("--force-recreate pg-1"),
+        "{said}"
+    );
+}
+
+#[test]
+fn every_command_has_a_row_or_changes_no_cluster() {
+    let help = Place::empty().run("--help", 0).out;
+    let listed = help.lines().take_while(|line| *line != "Options:");
+    let commands = listed.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
+    let rows = TABLE
+        .iter()
+        .filter_map(|(typed, _)| typed.split(' ').next());
+    let known = rows.filter(|name| *name != APPLY).chain(OTHERS.split(' '));
+    assert_eq!(BTreeSet::from_iter(commands), BTreeSet::from_iter(known));
+}

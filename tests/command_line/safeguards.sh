@@ -1,0 +1,67 @@
+#!/bin/sh
+# The programs of three hosts, for safeguards.rs. Each host's /opt/lurus is a folder in $RIG, where files also say what is wrong.
+# For another login shell, such as zsh, commands would arrive encoded, and their paths would stay those of this machine.
+export SHELL=/bin/sh
+
+# Lines of `MEMBER STATE IMAGE FILES`. Without a host, they are those of `local`.
+containers() {
+    if [ -n "${HOST:-}" ]; then set -- "$RIG/$HOST/shop/docker-compose.yml"; else set -- "$RIG"/generated/shop/local/docker-compose*.yml; fi
+    awk '/^[a-z]/ { section = $1 } section != "services:" { next }
+        { gsub(/"/, "") }
+        /^  [a-z]/ { name = substr($1, 1, length($1) - 1) }
+        $1 == "image:" { image[name] = $2 }
+        $1 == "lurus.config:" { files[name] = $2 }
+        $1 == "profiles:" { scheduled[name] = 1 }
+        END { for (name in image) if (!scheduled[name]) print name, image[name], files[name] }' "$@" | sort |
+        while read -r name image files; do
+            state=running
+            [ ! -e "$RIG/stopped.$name" ] || state=exited
+            [ ! -e "$RIG/outdated.$name" ] || files=older
+            echo "$name $state $image $files"
+        done
+}
+
+# What the checks of PostgreSQL ask for.
+gates() {
+    printf '%s\n' 'restarts: [] paused: False' 'pg-2 sync_standby' 'pg-1 Leader running lag 0' 'pg-2 Replica streaming lag 0'
+    [ -e "$RIG/degraded" ] || echo 'pg-3 Replica streaming lag 0'
+}
+
+docker() {
+    case " $* " in
+        *' exec '*/leader* | *' exec '*/primary*) case "$*" in *' pg-1 '* | *-pg-1-1*) ;; *) return 1 ;; esac ;;
+        *' exec '*'etcdctl version'*) ;;
+        *' exec '*etcdctl*) return 1 ;;
+        *' exec '*'list -f json'* | *' exec '*/cluster*) gates ;;
+        *' exec '* | *' run '*) ;;
+        *' up '* | *' stop '* | *' start '* | *' restart '*) echo "$*" >>"$RIG/changes" ;;
+        *' version '*) echo 28.0.0 ;;
+        *' config --format json '*) cat "$RIG/compose.json" ;;
+        *' config --hash '*) containers | awk '{ print $1, "hash" }' ;;
+        ' ps '*'{{.ID}}'*) containers | awk -v OFS='\t' '{ print $1, $1, $2, ($2 == "running" ? "Up 1 hour" : "Exited (0) 1 hour ago"), $3, "hash", $4 }' ;;
+        ' ps '*'{{.State}} {{.Image}}'*) containers | cut -d ' ' -f 1-3 ;;
+        ' ps '*config-hash*) containers | awk '{ print $1, ($4 == "older" ? "older" : "hash"), "28.0.0" }' ;;
+        ' inspect '*State.Health*) echo running:healthy:0 ;;
+    esac
+}
+
+case ${0##*/} in
+    docker) docker "$@" ;;
+    sudo) [ "$1" != -n ] || shift; exec "$@" ;;
+    hostname) echo 10.0.0.1"${HOST#node-}" 10.0.1.1"${HOST#node-}" 10.0.2.1"${HOST#node-}" ;;
+    df) printf '\n/ 999999999 0 999999999\n' ;;
+    ssh)
+        while case $1 in -G | -O) exit ;; -o) shift ;; -*) ;; *) false ;; esac; do shift; done
+        export HOST="$1"
+        shift
+        [ ! -e "$RIG/down.$HOST" ] || { echo "No route to host" >&2 && exit 255; }
+        inside() { sed "s|/opt/lurus|$RIG/$HOST|g"; }
+        line=$(printf %s "$*" | inside)
+        case $line in
+            *'sh -s observe'*) inside | sh -c "$line" | sed "s|^$RIG/$HOST|/opt/lurus|" ;;
+            # The host's script would set up this machine.
+            *rollout.sh* | *'sh -s'*) ;;
+            *) exec sh -c "$line" ;;
+        esac
+        ;;
+esac
