@@ -28,6 +28,15 @@ jobs:
       - run: rustup toolchain install --no-self-update
       - run: bash .ci/run fmt tests driver clippy api commands scripts types workflows audit
 
+  # Every interruption of every operation, as plans. `cargo test` takes only a sample.
+  plans:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+      - run: rustup toolchain install --no-self-update
+      - run: bash .ci/run plans
+
   book:
     runs-on: ubuntu-24.04
     timeout-minutes: 10

@@ -8,7 +8,7 @@ use super::world::World;
 
 pub(super) const ROLLOUT: &str = "rollout shop";
 /// How many cases of a rollout run without `PLAN_CASES`.
-const SAMPLE: usize = 1;
+const SAMPLE: usize = 2;
 /// As in the sequence test.
 const MOST_COMMANDS: usize = 3;
 
