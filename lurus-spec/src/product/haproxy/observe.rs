@@ -12,7 +12,7 @@ pub(super) fn metrics(name: &Name) -> Metrics {
         name,
         name,
         STATS,
-        "haproxy 2.8",
+        "haproxy 3.2",
         include_str!("metrics.tsv"),
     )
 }
@@ -239,7 +239,7 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
             line(
                 "Sent to clients",
                 Unit::BytesPerSecond,
-                "sum by (instance, proxy) (rate(haproxy_frontend_bytes_out_total{$job}[5m]))",
+                "sum by (instance, proxy) (rate(haproxy_backend_bytes_out_total{$job}[5m]))",
                 "{{instance}} {{proxy}}",
             ),
         ],
