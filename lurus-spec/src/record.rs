@@ -149,7 +149,7 @@ pub struct Change {
     /// Where the new value is set.
     pub origin: Option<Origin>,
     /// The cost of changing the option, from the manual. If a component changes its kind, or an image skips a required
-    /// version, or data is not found under another name, this is a danger to data. `None` if there is no such cost, if the
+    /// version or has no way back, or data is not found under another name, this is a danger to data. `None` if there is no such cost, if the
     /// option is no longer set, or if it adds something that has no data yet.
     pub cost: Option<OptionCost>,
     /// A surprising effect of the change, and what to do about it: an image upgrade skips a
@@ -690,6 +690,7 @@ impl Record {
             }
         }
         old.mark_other_images(new, &mut changes);
+        new.mark_without_way_back(&mut changes);
         changes
     }
 

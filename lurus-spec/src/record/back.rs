@@ -4,7 +4,7 @@
 //! In: a change between two descriptions. Out: why there is no way back. It knows no product.
 
 use super::{Change, Record, Subject};
-use crate::model::VersionStep;
+use crate::model::{OptionCost, Upgrade, VersionStep};
 
 impl Record {
     /// Why this image change cannot be rolled back; `None` if it can.
@@ -13,16 +13,34 @@ impl Record {
             return None;
         };
         let (before, after) = change.before.as_ref().zip(change.after.as_ref())?;
-        let upgrade = self.too_far(name, after, before)?;
-        match upgrade.step {
-            VersionStep::NeverBack | VersionStep::NextMinor => Some(upgrade.instead),
-            // Such a step is refused, or the runbook has its way back.
-            VersionStep::SameMajor
-            | VersionStep::Through(_)
-            | VersionStep::Beside(_)
-            | VersionStep::Base => None,
+        self.too_far(name, after, before).and_then(irreversible)
+    }
+
+    /// Makes each such change a danger, because no revert repairs it.
+    pub(super) fn mark_without_way_back(&self, changes: &mut [Change]) {
+        for change in changes {
+            if let Some(why) = self.no_way_back(change) {
+                change.cost = Some(OptionCost::DataDanger);
+                change.instead.get_or_insert_with(|| no_way_back(why));
+            }
         }
     }
+}
+
+/// Why a step is final, if this rule forbids the opposite one.
+pub(super) fn irreversible(upgrade: &Upgrade) -> Option<&'static str> {
+    match upgrade.step {
+        VersionStep::NeverBack | VersionStep::NextMinor => Some(upgrade.instead),
+        // Such a step is refused, or the runbook has its way back.
+        VersionStep::SameMajor
+        | VersionStep::Through(_)
+        | VersionStep::Beside(_)
+        | VersionStep::Base => None,
+    }
+}
+
+pub(super) fn no_way_back(why: &str) -> String {
+    format!("no way back, so make a backup first; afterwards, {why}")
 }
 
 #[cfg(test)]
@@ -40,7 +58,9 @@ mod tests {
             let before = now.to_string().replace("redis:7.2.17-alpine", older);
             let changes = Record::parse(&before).changes(&now);
             let mut changes = changes.iter();
-            changes.any(|change| now.no_way_back(change).is_some())
+            changes.any(|change| {
+                now.no_way_back(change).is_some() && change.cost == Some(OptionCost::DataDanger)
+            })
         };
         assert!(is_final("redis:6.2.14-alpine"));
         assert!(!is_final("redis:7.2.5-alpine"));

@@ -1,6 +1,7 @@
 //! Finds the changes that give existing data an image which cannot read it, or sorts it differently: another value of its pin, or
 //! another pin.
 
+use super::back::{irreversible, no_way_back};
 use super::{Change, Record, Subject};
 use crate::component::Component;
 use crate::literal::Image;
@@ -48,6 +49,9 @@ impl Store {
         }
         if self.is_collating {
             return collation_danger(old, new);
+        }
+        if let Some(why) = self.too_far(new.1, old.1).and_then(irreversible) {
+            return Some(no_way_back(why));
         }
         (program(old.1) != program(new.1)).then(|| {
             format!(
@@ -160,8 +164,13 @@ mod tests {
                 "valkey/valkey:8.1.1",
                 Some("Valkey cannot"),
             ),
-            ("redis:7.2.17", "valkey/valkey:9.0.1", None),
-            ("valkey/valkey:8.1.1", "valkey/valkey:9.0.1", None),
+            ("redis:7.2.17", "valkey/valkey:9.0.1", Some("no way back")),
+            (
+                "valkey/valkey:8.1.1",
+                "valkey/valkey:9.0.1",
+                Some("no way back"),
+            ),
+            ("valkey/valkey:9.0.0", "valkey/valkey:9.0.1", None),
             (
                 "valkey/valkey:9.0.1",
                 "valkey/valkey:8.1.1",
@@ -195,7 +204,8 @@ mod tests {
                         true => now.too_far(new, before, after).is_some(),
                         false => is_unreadable(&now, danger),
                     };
-                    assert_eq!(is_refused, reason != "may be another", "{case}");
+                    let can_be_allowed = ["may be another", "no way back"].contains(&reason);
+                    assert_eq!(is_refused, !can_be_allowed, "{case}");
                 }
             }
         }

@@ -48,20 +48,12 @@ fn listed<'n>(names: impl IntoIterator<Item = &'n str>) -> String {
 impl Report {
     /// What a reviewer must not miss. No format cuts these.
     pub(super) fn risks(&self) -> Vec<Section> {
-        let irreversible = self.clusters.iter().flat_map(|cluster| {
-            let lines = cluster.irreversible.iter();
-            lines.map(|line| (line, cluster.name.as_str()))
-        });
-        let irreversible = grouped(irreversible).into_iter();
-        let irreversible =
-            irreversible.map(|(line, clusters)| format!("{}: {line}", listed(clusters)));
         let mut sections = self.guarantees(true);
         sections.extend(Section::new("Data is in danger", self.danger_lines()));
         sections.extend(Section::new(
             "Consent to other dangers",
             self.other_consents.clone(),
         ));
-        sections.extend(Section::new("No way back", irreversible));
         sections.extend(Section::new("Sealed secrets change", self.sealed.clone()));
         sections
     }

@@ -23,7 +23,7 @@ use crate::changes::relocated::{Relocation, obstacle, relocations};
 use crate::changes::{Compose, by_program};
 use crate::repo::description::Description;
 use crate::repo::sync::Comparison;
-use crate::system::terminal::{HEADING, WARNING};
+use crate::system::terminal::HEADING;
 
 mod host;
 #[cfg(test)]
@@ -50,11 +50,6 @@ pub(in crate::changes) fn orders(
     let mut out = String::new();
     for compiled in &description.compiled {
         let changes = changes(compiled, comparison);
-        for change in &changes {
-            if let Some(why) = compiled.record.no_way_back(change) {
-                out += &format!("{WARNING}no way back:{WARNING:#} {change}: {why}\n");
-            }
-        }
         out += &here(compiled, compose);
         let Some(plan) = compiled.plans.get(Hosts.name()) else {
             continue;
