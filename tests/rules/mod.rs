@@ -207,6 +207,7 @@ const CASES: &[(&str, Case)] = &[
     ("L0805", Case::Described(version::l0805)),
     ("L0806", Case::Compiled(version::l0806)),
     ("L0807", Case::Compiled(version::l0807)),
+    ("L0808", Case::Compiled(version::l0808)),
     ("L0901", Case::Planned(local::l0901)),
     ("L0903", Case::Planned(k3s::l0903)),
     ("L0904", Case::Planned(k3s::l0904)),

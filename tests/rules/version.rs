@@ -44,6 +44,17 @@ pub(crate) fn l0805() -> Cluster {
     cluster
 }
 
+/// The image of NATS that has nothing but the server.
+pub(crate) fn l0808() -> Cluster {
+    let mut images = images();
+    images.retain(|pin| pin.name.as_str() != "nats");
+    images.push(ImagePin::new(name!("nats"), image!("nats:2.15.1")));
+    let inventory = Inventory::new(vec![data()], hosts(), images);
+    let mut cluster = Cluster::new("test", inventory).network(DATA).trusts(DATA);
+    cluster.add(Nats::new("nats").on(NODES));
+    cluster
+}
+
 /// PostgreSQL under Patroni, with these images in place of the usual ones.
 fn database(pins: Vec<(Name, Image)>) -> Cluster {
     let mut images = images();

@@ -16,6 +16,7 @@ mod schedule;
 mod storage;
 mod text;
 mod unsupported;
+mod variant;
 
 use std::collections::BTreeMap;
 
@@ -33,6 +34,7 @@ pub const RULES: &[Rule] = &[
     files::FILES,
     storage::STOP,
     storage::PUSHED,
+    variant::VARIANT,
     unsupported::UNMET,
     unsupported::OMITTED,
     place::PLACES,

@@ -1,0 +1,85 @@
+//! Whether the variant of an image has the programs of its health check.
+
+use crate::component::{Check, Rule};
+use crate::literal::Image;
+use crate::plan::{Plan, Text};
+use crate::report::Report;
+
+pub(super) const VARIANT: Rule = Rule {
+    code: "L0808",
+    ensures: "Warn of an image variant that lacks a program of its health check.",
+    explain: r#"One release of a program is published in several variants, and the end of the tag chooses one. Health checks
+run inside the container, and most use `wget`. The Alpine variants have it. The Debian variants of HAProxy and Nginx do not,
+and neither do the default images of NATS and the Redis exporter, or any `-distroless` one. The program then runs, but its
+member never becomes healthy, and a deployment waits for it in vain.
+
+Pin the variant that the help names. If your image has the program after all, write `cluster.accept("L0808", "…")`."#,
+    source: "the Dockerfiles of the public images",
+    check: Check::Planned(variant),
+};
+
+/// The public images of which only the Alpine variant has `wget`.
+const ONLY_ON_ALPINE: [&str; 5] = [
+    "haproxy",
+    "nats",
+    "nginx",
+    "nginxinc/nginx-unprivileged",
+    "oliver006/redis_exporter",
+];
+
+fn variant(plan: &Plan, report: &mut Report) {
+    for workload in &plan.workloads {
+        let command = workload.health.iter().flat_map(|health| &health.command);
+        let mut words = command.map(Text::tokens);
+        if !words.any(|text| text.split_whitespace().any(|word| word == "wget")) {
+            continue;
+        }
+        let pins = plan.inventory.images().iter();
+        for pin in pins.filter(|pin| pin.image == workload.image) {
+            if let Some(instead) = with_wget(&pin.written) {
+                let needed = format!("the health check of `{}` runs `wget`", workload.name);
+                report.push(
+                    VARIANT
+                        .warning(format!("{} has no `wget`", pin.written))
+                        .primary(pin.origin.clone(), needed)
+                        .note("its members would never become healthy")
+                        .help(format!("write `{instead}`")),
+                );
+            }
+        }
+    }
+}
+
+/// The variant of the same release that has `wget`, if this one is known to lack it.
+fn with_wget(image: &Image) -> Option<String> {
+    let (repository, tag) = (image.repository(), image.tag());
+    let public = repository.trim_start_matches("docker.io/");
+    if ONLY_ON_ALPINE.contains(&public.trim_start_matches("library/")) {
+        let release = tag.split('-').next().unwrap_or(tag);
+        return (!tag.contains("alpine")).then(|| format!("{repository}:{release}-alpine"));
+    }
+    let (release, _) = tag.split_once("-distroless")?;
+    Some(format!("{repository}:{release}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_public_variants_are_known() {
+        for (image, instead) in [
+            ("haproxy:3.2.26", Some("haproxy:3.2.26-alpine")),
+            ("nginx:1.30.8-trixie", Some("nginx:1.30.8-alpine")),
+            (
+                "prom/prometheus:v3.13.5-distroless",
+                Some("prom/prometheus:v3.13.5"),
+            ),
+            ("nginx:1.30.8-alpine-slim", None),
+            ("prom/prometheus:v3.13.5", None),
+            ("registry.example.com/team/haproxy:1.0", None),
+        ] {
+            assert_eq!(with_wget(&image.parse().unwrap()).as_deref(), instead);
+        }
+    }
+}
