@@ -1,14 +1,15 @@
 # What the generated Dockerfiles are built from, out of Debian's packages, where no registry can be reached: see `make`.
 ARG SUITE=bookworm
 ARG CLICKHOUSE=scratch
+ARG REDIS=scratch
 
 FROM lurus-ci/debian:bookworm AS programs
 RUN sed 's/bookworm/sid/' /etc/apt/sources.list >/etc/apt/sources.list.d/sid.list \
  && printf 'Package: *\nPin: release n=sid\nPin-Priority: 1\n' >/etc/apt/preferences.d/sid \
  && apt-get update \
  && apt-get install --yes --no-install-recommends patchelf \
- && apt-get download pgbackrest/sid nats-server/sid redis-tools \
- && for package in nats-server redis-tools; do dpkg-deb --extract "$package"_*.deb /programs; done \
+ && apt-get download pgbackrest/sid nats-server/sid \
+ && dpkg-deb --extract nats-server_*.deb /programs \
  && dpkg-deb --raw-extract pgbackrest_*.deb /pgbackrest
 
 # The source of PostgreSQL's own packages is the only one that is replaced. It has the newest pgBackRest, under the release that is
@@ -26,10 +27,16 @@ RUN patchelf --replace-needed libxml2.so.16 libxml2.so.2 /pgbackrest/usr/bin/pgb
 
 # The generated Dockerfiles copy single programs out of these two.
 FROM scratch AS redis
-COPY --from=programs /programs/usr/bin/redis-check-rdb /usr/local/bin/redis-server
-COPY --from=programs /programs/usr/bin/redis-cli /usr/local/bin/
+COPY --from=lurus-ci/redis:7.2.11 /redis-server /redis-cli /usr/local/bin/
 FROM scratch AS nats
 COPY --from=programs /programs/usr/sbin/nats-server /
+
+# An image of another Redis, with the programs of the pinned line.
+FROM $REDIS AS redis-server
+COPY --from=lurus-ci/redis:7.2.11 /redis-server /redis-cli /opt/redis/
+RUN for program in server check-aof check-rdb; do ln -sf /opt/redis/redis-server /usr/local/bin/redis-$program; done \
+ && ln -sf /opt/redis/redis-cli /usr/local/bin/
+LABEL standin.version=7.2.11
 
 # Both variants of Valkey's image. Like them, it also has the programs under the names of Redis.
 FROM lurus-ci/debian:trixie AS valkey
@@ -98,7 +105,7 @@ RUN groupadd --system --gid 999 postgres \
  && mkdir /etc/postgresql-common /docker-entrypoint-initdb.d \
  && echo 'create_main_cluster = false' >/etc/postgresql-common/createcluster.conf \
  && apt-get update \
- # The last three are libraries that the programs of Redis have built in where they come from its public image.
+ # The last three are libraries that the programs of Valkey have built in where they come from its public image.
  && apt-get install --yes --no-install-recommends --option Dpkg::Options::=--force-confold \
     less locales xz-utils zstd postgresql-$MAJOR libatomic1 libjemalloc2 liblzf1 \
  && localedef --inputfile en_US --charmap UTF-8 en_US.UTF-8 \

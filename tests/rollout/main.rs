@@ -25,7 +25,7 @@ const LAN: NetworkRef = NetworkRef::new("lan");
 /// The images that a new repository has, and those of further stores.
 const IMAGES: &str = concat!(
     include_str!("../../xtask/lurus/template/spec/images.toml"),
-    "nats = \"nats:2.14.10-alpine\"\npgbouncer = \"edoburu/pgbouncer:v1.26.1-p0\"\n",
+    "nats = \"nats:2.15.1-alpine\"\npgbouncer = \"edoburu/pgbouncer:v1.26.1-p0\"\n",
     "consul = \"hashicorp/consul:2.1.0\"\nclickhouse = \"clickhouse/clickhouse-server:26.8.36.3-alpine\"\n",
 );
 

@@ -19,6 +19,14 @@ if [ -e "$work/bin/released" ]; then
     mv "$clone/spec/settings"{.released,}
 fi
 
+# For the step `pins`.
+if grep -q '^later-image ' "$clone/spec/settings"; then
+    sed --in-place=.older -E '/^image (haproxy|nats) /d; s/^later-//' "$clone/spec/settings"
+    env --chdir "$clone" "CARGO_MANIFEST_DIR=$clone" "$work/bin/current" gen
+    get_images "$clone"/generated/shop/hosts/node-3
+    mv "$clone/spec/settings"{.older,}
+fi
+
 # For the step `claim-time`.
 proxy=$(sed -n 's/^image haproxy //p' "$clone/spec/settings")
 docker image inspect "$proxy" >/dev/null || docker pull --quiet "$proxy"

@@ -54,7 +54,7 @@ fn inventory() -> Inventory {
                 name!("nats-exporter"),
                 image!("natsio/prometheus-nats-exporter:0.20.3"),
             ),
-            ImagePin::new(name!("nats"), image!("nats:2.14.10-alpine")),
+            ImagePin::new(name!("nats"), image!("nats:2.15.1-alpine")),
             ImagePin::new(
                 name!("object-store"),
                 image!("registry.example.com/object-store:1.4.2"),

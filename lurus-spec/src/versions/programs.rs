@@ -156,7 +156,7 @@ pub const PROGRAMS: &[Program] = &[
     Program {
         name: "HAProxy",
         repositories: &["haproxy"],
-        good: "2.8.28-alpine",
+        good: "3.2.26-alpine",
         support: "haproxy.org",
         lines: &[
             line("3.2", "2030-04"),
@@ -244,7 +244,7 @@ pub const PROGRAMS: &[Program] = &[
     Program {
         name: "NATS",
         repositories: &["nats"],
-        good: "2.14.10-alpine",
+        good: "2.15.1-alpine",
         support: "docs.nats.io/release-notes: the newest minor version and the one before it",
         lines: &[
             line("2.12", "2026-09-19"),

@@ -11,6 +11,7 @@ const PINS: &str = include_str!("../../../xtask/lurus/template/spec/images.toml"
 const RELEASED_PINS: &str = include_str!("../../releases/23861955/spec/images.toml");
 /// The light cluster also has products that the template lacks.
 const EXAMPLE_PINS: &str = include_str!("../../../spec/images.toml");
+const OLDER_PINS: &str = include_str!("../../spec/images.toml");
 pub(crate) const STAGING_ADDRESS: &str = "10.0.0.200";
 /// The application encrypts with it, so it is never rotated.
 pub(crate) const KEY: &str = "LEDGER_KEY";
@@ -33,6 +34,9 @@ pub(crate) struct Description {
     /// Whether such a team has changed the Debian release of PostgreSQL since.
     #[serde(default)]
     pub(crate) has_newer_debian: bool,
+    /// Whether HAProxy and NATS still wait for the step `pins`.
+    #[serde(default)]
+    pub(crate) has_older_pins: bool,
     /// Whether it is the light cluster, and not the template's.
     pub(crate) is_light: bool,
     /// Whether that claims no failover time, and its clients reach NATS without a proxy.
@@ -92,6 +96,11 @@ impl Description {
             let image = match name {
                 "postgres" if self.has_newer_debian => image.replace("bookworm", "trixie"),
                 "redis" => std::env::var("REDIS_IMAGE").unwrap_or_else(|_| image.to_owned()),
+                "haproxy" | "nats" if self.has_older_pins => {
+                    text += &format!("later-image {name} {image}\n");
+                    let older = pins(OLDER_PINS).find(|(own, _)| *own == name);
+                    older.expect("0.1.0 has both").1.to_owned()
+                }
                 _ => image.to_owned(),
             };
             text += &format!("image {name} {image}\n");

@@ -59,7 +59,15 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
         }
         Operation::Single => next.has_single_pg = true,
         Operation::Options => next.options += 1,
-        Operation::ShorterBackups => return shorter_backups(site),
+        Operation::ShorterBackups => {
+            site.description.backup_days = Some(next.backup_days.unwrap_or(14) - 2);
+            return with_consent(site);
+        }
+        Operation::Pins => {
+            ensure!(next.is_light, "begin the list with `start-light`");
+            site.description.has_older_pins = false;
+            return with_consent(site);
+        }
         Operation::Debian => return debian::describe(site),
         Operation::Revert => next = site.previous.clone().context("nothing has changed yet")?,
         Operation::Grow => {
@@ -144,8 +152,8 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
     })
 }
 
-fn shorter_backups(site: &mut Site) -> Result<Intent> {
-    site.description.backup_days = Some(site.description.backup_days.unwrap_or(14) - 2);
+/// Writes a description that `gen` has to refuse until it is allowed.
+fn with_consent(site: &mut Site) -> Result<Intent> {
     site.write_description()?;
     let diff = site.read("cargo xtask diff --cluster shop --summary")?.text;
     let allow = "cargo xtask gen --allow-danger=shop";

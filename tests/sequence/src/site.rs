@@ -46,7 +46,7 @@ pub(crate) struct Site {
 
 impl Site {
     /// Empty hosts, and a repository with sealed secrets.
-    pub(crate) fn create(start: &Operation) -> Result<Self> {
+    pub(crate) fn create(start: &Operation, has_older_pins: bool) -> Result<Self> {
         let (is_released, is_rented) = (
             matches!(
                 start,
@@ -64,6 +64,7 @@ impl Site {
                 is_light: start.starts_light(),
                 lacks_time: *start == Operation::StartLightReleased,
                 has_uploads,
+                has_older_pins,
                 ..Description::default()
             },
             previous: None,

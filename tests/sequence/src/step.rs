@@ -40,6 +40,8 @@ pub(crate) enum Operation {
     ShorterBackups,
     /// Take PostgreSQL from Debian 12 to 13, after `upgrade`. A `restore` that follows returns to the time before
     Debian,
+    /// Give the light cluster the pins of HAProxy and NATS. A list with this step starts on older ones
+    Pins,
     /// Revert the last change of the description
     Revert,
     /// Add two hosts, with members of etcd and PostgreSQL

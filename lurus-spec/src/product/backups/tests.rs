@@ -38,8 +38,8 @@ fn empty(patroni: &'static str) -> Cluster {
         ),
         ("citus-base", "citusdata/citus:12.1"),
         ("etcd", "quay.io/coreos/etcd:v3.5.36"),
-        ("haproxy", "haproxy:2.8.28-alpine"),
-        ("nats", "nats:2.14.10-alpine"),
+        ("haproxy", "haproxy:3.2.26-alpine"),
+        ("nats", "nats:2.15.1-alpine"),
         ("patroni", patroni),
         ("postgres", "postgres:16.16-bookworm"),
         ("redis", "redis:7.2.17-alpine"),
@@ -212,8 +212,8 @@ fn backups_have_an_image_of_their_own() {
         cluster.inventory = with_images(&[
             ("app", "example/app:1.0.0"),
             ("etcd", "quay.io/coreos/etcd:v3.5.36"),
-            ("haproxy", "haproxy:2.8.28-alpine"),
-            ("nats", "nats:2.14.10-alpine"),
+            ("haproxy", "haproxy:3.2.26-alpine"),
+            ("nats", "nats:2.15.1-alpine"),
             ("patroni", WITH),
             ("postgres", "postgres:16.16-bookworm"),
             ("redis", redis),
@@ -228,13 +228,13 @@ fn backups_have_an_image_of_their_own() {
         (image("pg"), image("backups"))
     };
     let (members, (image, recipe)) = with("redis:7.2.17-alpine");
-    let own = "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-";
+    let own = "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-";
     assert!(image.starts_with(own), "{image}");
     for part in [
         "'pgbackrest=2.60.1-*'",
         "COPY --from=redis:7.2.17-bookworm /usr/local/bin/redis-server ",
         "COPY --from=redis:7.2.17-bookworm /usr/local/bin/redis-cli ",
-        "COPY --from=nats:2.14.10 /nats-server ",
+        "COPY --from=nats:2.15.1 /nats-server ",
     ] {
         assert!(recipe.contains(part), "{part}: {recipe}");
     }
@@ -266,7 +266,7 @@ fn the_tools_of_redis_come_from_an_image_that_exists_and_run_on_the_base() {
     let with = |postgres, is_backed_up: bool| {
         let mut cluster = empty(WITH);
         cluster.inventory = with_images(&[
-            ("nats", "nats:2.14.10-alpine"),
+            ("nats", "nats:2.15.1-alpine"),
             ("nats-exporter", "natsio/prometheus-nats-exporter:0.20.3"),
             ("patroni", WITH),
             ("postgres", postgres),
@@ -304,7 +304,7 @@ fn only_a_store_with_backups_adds_its_tools() {
     let with = |choose: &dyn Fn(&str) -> bool| {
         let mut cluster = empty(WITH);
         cluster.inventory = with_images(&[
-            ("nats", "nats:2.14.10-alpine"),
+            ("nats", "nats:2.15.1-alpine"),
             ("patroni", WITH),
             ("postgres", "postgres:16.16-trixie"),
             ("redis", "redis:7.2.17-alpine"),

@@ -30,7 +30,7 @@ fn cluster((option, value): (Text, Text)) -> dsl::Cluster {
         let image = match pin.name.as_str() {
             name if option.strip_prefix("image ") == Some(name) => value,
             "patroni" => "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1",
-            "nats" if option == "nats on" => "nats:2.14.10-alpine",
+            "nats" if option == "nats on" => "nats:2.15.1-alpine",
             _ => return pin.clone(),
         };
         ImagePin::new(pin.name.clone(), image.parse().unwrap())
