@@ -68,6 +68,46 @@ fn a_cluster_that_never_ran_has_no_data_to_lose() {
 }
 
 #[test]
+fn a_new_repository_needs_no_consent_until_it_has_secrets_for_servers() {
+    let place = Place::with("redis local hosts");
+    let mark = place
+        .dir()
+        .with_file_name("consent")
+        .join("minimal/never-deployed");
+    let put_mark = || {
+        fs::create_dir_all(mark.parent().unwrap()).unwrap();
+        fs::write(&mark, "").unwrap();
+    };
+    let change = || drop(place.rename(REDIS, "redis-1-data", "redis-1-store"));
+    place.git(&["init", "--quiet"]);
+    place.git(&["remote", "add", "origin", "https://git.example.com/shop"]);
+    put_mark();
+    place
+        .run("secrets minimal --on local", 0)
+        .hides("removed: ");
+    change();
+    place.commit();
+    place.run("gen", 0).says("down minimal --volumes");
+    // The pull request that does so may also create the secrets.
+    place.run("secrets minimal --on hosts", 0).says("removed: ");
+    assert!(!mark.exists());
+    place.run("diff --base HEAD --deny-dangers", 0);
+    change();
+    place.commit();
+    place.run("gen", 1).says("data of minimal is in danger");
+    // A revert brings the mark back, into a clone without secrets.
+    fs::remove_file(place.dir().join("minimal/.env")).unwrap();
+    put_mark();
+    place.commit();
+    place.run("gen", 1).says("data of minimal is in danger");
+    place.run("gen --allow-danger", 0);
+    for file in fs::read_dir(mark.parent().unwrap()).unwrap() {
+        fs::remove_file(file.unwrap().path()).unwrap();
+    }
+    place.run("diff --base HEAD --deny-dangers", 1);
+}
+
+#[test]
 fn a_claim_is_no_cause_of_lost_data() {
     let place = Place::with("redis local");
     place.rename(REDIS, "redis-1-data", "redis-1-store");

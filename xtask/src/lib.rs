@@ -44,7 +44,7 @@ pub use crate::repo::description_tests;
 pub use crate::repo::manifest;
 pub use crate::repo::sync;
 use crate::repo::workspace::Workspace;
-use crate::system::outcome::exit_code;
+use crate::system::outcome::{Failure, Verdict, exit_code};
 
 /// The description in this repository.
 #[derive(Clone, Copy, Debug)]
@@ -164,42 +164,55 @@ fn dispatch(
     if let Ok(workspace) = &workspace {
         alias::make_quiet(&workspace.root);
     }
-    let ending = workspace.and_then(|workspace| match command {
-        Command::Gen(arguments) => r#gen::run(&workspace, &arguments),
-        Command::Diff(arguments) => diff::run(&workspace, &arguments),
-        Command::Check(arguments) => commands::check::run(&workspace, &arguments),
-        Command::Explain(arguments) => explain::run(&workspace, &arguments),
-        Command::Options(arguments) => options::run(&workspace, &arguments),
-        Command::Pins(arguments) => pins::run(&workspace, &arguments),
-        Command::Graph(arguments) => graph::run(&workspace, &arguments),
-        Command::Secrets(arguments) => commands::secrets::run(&workspace, &arguments),
-        Command::Up(arguments) => local::up(&workspace, &arguments),
-        Command::Down(arguments) => local::down(&workspace, &arguments),
-        Command::Rollout(arguments) => commands::rollout::run(&workspace, &arguments),
-        Command::Images(arguments) => commands::images::run(&workspace, &arguments),
-        Command::SetImage(arguments) => commands::set_image::run(&workspace, &arguments),
-        Command::Status(arguments) => status::run(&workspace, &arguments),
-        Command::History(arguments) => commands::history::run(&workspace, &arguments),
-        Command::Logs(arguments) => commands::logs::run(&workspace, &arguments),
-        Command::Exec(arguments) => commands::exec::run(&workspace, &arguments),
-        Command::Psql(arguments) => commands::exec::client(&workspace, "psql", &arguments),
-        Command::Queries(arguments) => commands::exec::queries(&workspace, &arguments),
-        Command::Tunnel(arguments) => commands::tunnel::run(&workspace, &arguments),
-        Command::Restart(arguments) => commands::restart::run(&workspace, &arguments),
-        Command::Stop(arguments) => commands::stop::stop(&workspace, &arguments),
-        Command::Start(arguments) => commands::stop::start(&workspace, &arguments),
-        Command::Switchover(arguments) => commands::switchover::run(&workspace, &arguments),
-        Command::Backup(arguments) => commands::backup::run(&workspace, &arguments),
-        Command::Restore(arguments) => commands::restore::run(&workspace, &arguments),
-        Command::Copy(arguments) => commands::copy::run(&workspace, &arguments),
-        Command::Move(arguments) => commands::move_in::run(&workspace, &arguments),
-        Command::Run(arguments) => commands::run::run(&workspace, &arguments),
-        Command::Reboot(arguments) => commands::reboot::reboot(&workspace, &arguments),
-        Command::Maintenance(arguments) => commands::reboot::maintenance(&workspace, &arguments),
-        Command::E2e(arguments) => e2e::run(&workspace, tools, &arguments),
-        Command::Verify(arguments) => verify::run(&workspace, &arguments),
+    let ending = workspace.and_then(|workspace| {
+        let ending = perform(&workspace, tools, command);
+        // Several commands create or fetch secrets, also before they fail.
+        changes::danger::remove_outdated_marks(&workspace);
+        ending
     });
     exit_code(ending)
+}
+
+fn perform(
+    workspace: &Workspace,
+    tools: &'static [Tool],
+    command: Command,
+) -> Result<Verdict, Failure> {
+    match command {
+        Command::Gen(arguments) => r#gen::run(workspace, &arguments),
+        Command::Diff(arguments) => diff::run(workspace, &arguments),
+        Command::Check(arguments) => commands::check::run(workspace, &arguments),
+        Command::Explain(arguments) => explain::run(workspace, &arguments),
+        Command::Options(arguments) => options::run(workspace, &arguments),
+        Command::Pins(arguments) => pins::run(workspace, &arguments),
+        Command::Graph(arguments) => graph::run(workspace, &arguments),
+        Command::Secrets(arguments) => commands::secrets::run(workspace, &arguments),
+        Command::Up(arguments) => local::up(workspace, &arguments),
+        Command::Down(arguments) => local::down(workspace, &arguments),
+        Command::Rollout(arguments) => commands::rollout::run(workspace, &arguments),
+        Command::Images(arguments) => commands::images::run(workspace, &arguments),
+        Command::SetImage(arguments) => commands::set_image::run(workspace, &arguments),
+        Command::Status(arguments) => status::run(workspace, &arguments),
+        Command::History(arguments) => commands::history::run(workspace, &arguments),
+        Command::Logs(arguments) => commands::logs::run(workspace, &arguments),
+        Command::Exec(arguments) => commands::exec::run(workspace, &arguments),
+        Command::Psql(arguments) => commands::exec::client(workspace, "psql", &arguments),
+        Command::Queries(arguments) => commands::exec::queries(workspace, &arguments),
+        Command::Tunnel(arguments) => commands::tunnel::run(workspace, &arguments),
+        Command::Restart(arguments) => commands::restart::run(workspace, &arguments),
+        Command::Stop(arguments) => commands::stop::stop(workspace, &arguments),
+        Command::Start(arguments) => commands::stop::start(workspace, &arguments),
+        Command::Switchover(arguments) => commands::switchover::run(workspace, &arguments),
+        Command::Backup(arguments) => commands::backup::run(workspace, &arguments),
+        Command::Restore(arguments) => commands::restore::run(workspace, &arguments),
+        Command::Copy(arguments) => commands::copy::run(workspace, &arguments),
+        Command::Move(arguments) => commands::move_in::run(workspace, &arguments),
+        Command::Run(arguments) => commands::run::run(workspace, &arguments),
+        Command::Reboot(arguments) => commands::reboot::reboot(workspace, &arguments),
+        Command::Maintenance(arguments) => commands::reboot::maintenance(workspace, &arguments),
+        Command::E2e(arguments) => e2e::run(workspace, tools, &arguments),
+        Command::Verify(arguments) => verify::run(workspace, &arguments),
+    }
 }
 
 #[cfg(test)]

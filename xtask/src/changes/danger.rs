@@ -8,6 +8,7 @@ mod files;
 mod finding;
 mod setting;
 mod term;
+mod undeployed;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -23,6 +24,7 @@ use self::files::Effects;
 pub(crate) use self::files::of_step;
 pub(crate) use self::setting::{is_danger, of_image, of_settings};
 pub(crate) use self::term::{Edit, Term};
+pub(crate) use self::undeployed::{is_undeployed, remove_outdated_marks};
 use super::renamed::Renamed;
 use super::resized::earlier;
 use super::{Compose, compose_files, relocated};
@@ -134,6 +136,9 @@ pub(super) fn with_consents(
 ) -> Vec<Danger> {
     let (mut all, none) = (Vec::new(), Record::default());
     for mut own in found {
+        if consents.was_undeployed(&own.cluster) {
+            continue;
+        }
         let record = described(description, &own.cluster).map_or(&none, |own| &own.record);
         consents.apply(&own.known_as, record, &mut own.dangers);
         all.extend(own.dangers);

@@ -1,7 +1,6 @@
 //! `gen`: compiles every cluster of `spec/` and writes its files under `generated/`, all or nothing.
 
 mod allow;
-mod untouched;
 
 use std::collections::BTreeSet;
 use std::time::Instant;
@@ -11,14 +10,14 @@ use clap::Args;
 use lurus_spec::file_tree::{FileTree, TreePath};
 use lurus_spec::report::nearest;
 
-use self::untouched::never_ran;
-use crate::changes::danger::{Consents, Endangered, Term, allow, endangered};
+use crate::changes::danger::{Consents, Endangered, Term, allow, endangered, is_undeployed};
 use crate::changes::renamed::{Renamed, follow};
 use crate::repo::description::{self, Description, Warnings};
 use crate::repo::sync::{Before, Changes, Lock, Mode, Outcome, make_mounts_readable, sync};
 use crate::repo::workspace::Workspace;
+use crate::secrets::Scope;
 use crate::system::outcome::{Failure, Verdict};
-use crate::system::terminal::{ERROR, GOOD, WARNING, count, print};
+use crate::system::terminal::{ERROR, GOOD, WARNING, count, eprint, print};
 
 /// Compile the clusters and write their files, all or nothing
 #[derive(Args)]
@@ -30,7 +29,7 @@ Examples:
   cargo xtask gen --allow-danger=shop  also write changes that lose data of shop; read `cargo xtask diff` first
 
 gen writes nothing unless every check passes. It also refuses changes that would lose, empty or split the data of a cluster
-that was written before, for example another name for a volume. Files that gen did not write are kept.
+that may have been deployed, for example another name for a volume. Files that gen did not write are kept.
 
 --allow-danger records each such change in consent/. Commit that folder too: rollout refuses a danger that it does not have.")]
 pub(crate) struct Arguments {
@@ -206,7 +205,18 @@ fn foresee(
     let all = endangered(description, tree, &comparison, &renamed).into_iter();
     let (allowed, mut dangers): (Vec<_>, Vec<_>) =
         all.partition(|own| of_all || allowed.contains(&own.cluster));
-    dangers.retain(|own| !never_ran(&workspace.generated.join(&own.cluster)));
+    for own in dangers.extract_if(.., |own| is_undeployed(workspace, &own.cluster)) {
+        let cluster = own.cluster;
+        if Scope::Local
+            .store(&workspace.generated.join(&cluster))
+            .exists()
+        {
+            eprint(&format!(
+                "{WARNING}note:{WARNING:#} {cluster} has never been deployed, so this needs no consent; \
+                 its data on this machine may not fit any more: `cargo xtask down {cluster} --volumes` deletes it\n"
+            ));
+        }
+    }
     let known = match dangers.is_empty() {
         true => Known::Safe(allowed),
         false => Known::Danger(dangers),

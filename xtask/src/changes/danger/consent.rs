@@ -12,6 +12,7 @@ use lurus_spec::record::Record;
 use walkdir::WalkDir;
 
 use super::term::{Edit, Term};
+use super::undeployed::{MARK, was_removed};
 use super::{Allowed, Danger};
 use crate::repo::commit::Commit;
 use crate::system::outcome::Failure;
@@ -74,7 +75,11 @@ impl Consent {
 
 /// All files, by path. The folder of a cluster has the name that its machines use, so it survives a renaming.
 #[derive(Debug, Default)]
-pub(crate) struct Consents(BTreeMap<Utf8PathBuf, Consent>);
+pub(crate) struct Consents {
+    files: BTreeMap<Utf8PathBuf, Consent>,
+    /// The clusters that had never been deployed at the commit that is compared with.
+    undeployed: BTreeSet<String>,
+}
 
 impl Consents {
     pub(crate) fn folder(generated: &Utf8Path) -> Utf8PathBuf {
@@ -82,9 +87,9 @@ impl Consents {
     }
 
     pub(crate) fn read(generated: &Utf8Path) -> Result<Self, Failure> {
-        let (folder, mut all) = (Self::folder(generated), BTreeMap::new());
+        let (folder, mut all) = (Self::folder(generated), Self::default());
         if !folder.is_dir() {
-            return Ok(Self(all));
+            return Ok(all);
         }
         for entry in WalkDir::new(folder).min_depth(2).max_depth(2) {
             let entry = entry.map_err(std::io::Error::from)?;
@@ -92,10 +97,10 @@ impl Consents {
             let is_hidden = path.file_name().is_some_and(|name| name.starts_with('.'));
             if path.extension() == Some("allow") && !is_hidden {
                 let consent = Consent::read(&path)?;
-                all.insert(path, consent);
+                all.files.insert(path, consent);
             }
         }
-        Ok(Self(all))
+        Ok(all)
     }
 
     /// Those that were given since a commit. Without one there are none, because `gen` asks for every danger that it would write.
@@ -104,16 +109,23 @@ impl Consents {
             return Ok(Self::default());
         };
         let (folder, mut all) = (Self::folder(generated), Self::read(generated)?);
-        if !all.0.is_empty() {
-            for (path, ..) in Commit::find(&folder, &base.revision)?.files()? {
-                all.0.remove(&folder.join(path.as_str()));
+        for (path, ..) in Commit::find(&folder, &base.revision)?.files()? {
+            all.files.remove(&folder.join(path.as_str()));
+            if let Some((cluster, MARK)) = path.as_str().split_once('/')
+                && !was_removed(generated, cluster, &base.revision)
+            {
+                all.undeployed.insert(cluster.to_owned());
             }
         }
         Ok(all)
     }
 
+    pub(super) fn was_undeployed(&self, cluster: &str) -> bool {
+        self.undeployed.contains(cluster)
+    }
+
     fn of<'c>(&'c self, cluster: &'c str) -> impl Iterator<Item = (&'c Utf8PathBuf, &'c Consent)> {
-        let all = self.0.iter();
+        let all = self.files.iter();
         all.filter(move |(path, _)| path.parent().and_then(Utf8Path::file_name) == Some(cluster))
     }
 
@@ -164,7 +176,7 @@ impl Consents {
                 .map(|term| (danger.cluster.as_str(), term))
         }));
         let mut lines = Vec::new();
-        for (path, consent) in &self.0 {
+        for (path, consent) in &self.files {
             let cluster = path
                 .parent()
                 .and_then(Utf8Path::file_name)

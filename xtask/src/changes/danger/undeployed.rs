@@ -1,0 +1,85 @@
+//! Knows clusters that have no data on servers yet.
+//!
+//! A cluster runs only with its secrets. This clone sees its own. For other clones, `lurus new` writes a mark beside the consents,
+//! which the first secrets for servers remove.
+
+use camino::{Utf8Path, Utf8PathBuf};
+use fs_err as fs;
+use lurus_spec::plan::Platform as _;
+use lurus_spec::targets::hosts::Hosts;
+use walkdir::WalkDir;
+
+use super::Consents;
+use crate::repo::commit::{Git, may_be_shared};
+use crate::repo::workspace::Workspace;
+use crate::system::terminal::{WARNING, eprint};
+
+pub(super) const MARK: &str = "never-deployed";
+
+/// Whether a cluster cannot have run on servers. If that is not certain, it may have.
+pub(crate) fn is_undeployed(workspace: &Workspace, cluster: &str) -> bool {
+    let mark = mark(&workspace.generated, cluster);
+    let is_marked = mark.is_file()
+        && !has_secrets(workspace, cluster)
+        && !was_removed(&workspace.generated, cluster, "--all");
+    is_marked || never_left(&workspace.generated.join(cluster))
+}
+
+/// Removes the marks of the clusters that have got secrets for servers.
+pub(crate) fn remove_outdated_marks(workspace: &Workspace) {
+    let folders = fs::read_dir(Consents::folder(&workspace.generated));
+    for folder in folders.into_iter().flatten().flatten() {
+        let cluster = folder.file_name().to_string_lossy().into_owned();
+        let mark = mark(&workspace.generated, &cluster);
+        if !mark.is_file() || !has_secrets(workspace, &cluster) {
+            continue;
+        }
+        let shown = workspace.shown(&mark);
+        eprint(&match fs::remove_file(&mark) {
+            Ok(()) => format!(
+                "{WARNING}removed:{WARNING:#} {shown}; commit that, so that every clone guards the data of {cluster}\n"
+            ),
+            Err(why) => format!("{WARNING}warning:{WARNING:#} {why}: delete it, and commit that\n"),
+        });
+    }
+}
+
+fn mark(generated: &Utf8Path, cluster: &str) -> Utf8PathBuf {
+    Consents::folder(generated).join(cluster).join(MARK)
+}
+
+fn has_secrets(workspace: &Workspace, cluster: &str) -> bool {
+    let store = workspace.generated.join(cluster).join(Hosts.secrets_file());
+    store.exists() || workspace.secrets().join(cluster).exists()
+}
+
+/// Whether one of these commits has deleted the mark, which a revert may have brought back.
+pub(super) fn was_removed(generated: &Utf8Path, cluster: &str, commits: &str) -> bool {
+    let root = generated.parent().unwrap_or(generated);
+    let path = format!("consent/{cluster}/{MARK}");
+    let deletions = [
+        "log",
+        "--full-history",
+        "--no-renames",
+        "--diff-filter=D",
+        "--format=%h",
+    ];
+    let asked = Git(root).ask(&[&deletions[..], &[commits, "--", &path]].concat());
+    matches!(asked, Ok(Ok(said)) if !said.is_empty())
+}
+
+/// Whether no other machine can have the folder of a cluster, and this one has no secrets in it.
+fn never_left(folder: &Utf8Path) -> bool {
+    let mut needs_secrets = false;
+    for file in WalkDir::new(folder) {
+        let Ok(file) = file else { return false };
+        let name = file.file_name().to_string_lossy();
+        if name == ".env" {
+            return false;
+        }
+        // Only a cluster without any secret starts without that file.
+        needs_secrets |= name.starts_with("docker-compose.")
+            && fs::read_to_string(file.path()).is_ok_and(|text| text.contains("${"));
+    }
+    needs_secrets && !may_be_shared(folder)
+}
