@@ -43,6 +43,7 @@ github() {
     calls 'rollout shop --unlock --yes' on_github workflow_dispatch github-rollout --input environment=production --input options=--unlock
     echo '{"pull_request": {"head": {"ref": "renovate/redis"}}}' >~/event.json
     calls pins on_github pull_request github --job pins --eventpath ~/event.json
+    calls 'gen;verify --fetch;up shop' on_github pull_request github-images --eventpath ~/event.json
     comment_is_refused fork/shop || { cat ~/log && echo "FAILED: the job of a fork fails without its comment" && exit 1; } >&2
     ! comment_is_refused team/shop || { echo "FAILED: the job passes without its comment" && exit 1; } >&2
     calls 'set-image -- web 2;set-image -- worker 2;gen' on_github workflow_dispatch github-release --input image=web,worker --input tag=2

@@ -68,6 +68,24 @@ generated:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $RELEASE_IMAGE == "" && $MANUAL_ENVIRONMENT == "none"
 
+# Tries the images of a merge request that changes a pin or a Dockerfile. The runner has to be privileged, as those of GitLab.com are.
+images:
+  timeout: 45m
+  before_script:
+    # Containers mount files of the job, and publish ports to it, so Docker runs in the job and not as a service.
+    - apt-get update && apt-get install --yes docker.io docker-cli docker-buildx docker-compose
+    - dockerd --data-root "$CI_BUILDS_DIR/docker-$CI_JOB_ID" >/tmp/dockerd.log 2>&1 &
+    - timeout 60 sh -c 'until docker info >/dev/null 2>&1; do sleep 1; done' || { cat /tmp/dockerd.log; false; }
+    # For a private image, run `docker login` here, with a token that can only pull.
+  script:
+    - ci/try-images.sh shop
+  after_script:
+    - cargo xtask down shop --volumes
+    - docker system prune --all --force
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "merge_request_event"
+      changes: [spec/images.toml, "**/Dockerfile"]
+
 # Renovate only changes spec/images.toml. GEN_TOKEN may push to its branches, and must not be able to push to the default branch.
 regenerate:
   script:
