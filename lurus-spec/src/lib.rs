@@ -108,8 +108,9 @@ pub mod __private {
     pub use crate::model::statements::Statements;
     pub use crate::plan::cost::ONLY_REMOVED;
     pub use crate::plan::details::{
-        Condition, DataSecrets, Derived, access_log, conditions, data_secrets, derived,
-        member_list, past_server, removal_guard, setup, temporary_login,
+        Condition, DataSecrets, Derived, Unreachable, access_log, conditions, data_secrets,
+        derived, member_list, past_server, removal_guard, setup, temporary_login,
+        unreachable_stores,
     };
     pub use crate::plan::expected::{expected_patterns, interchangeable_names};
     pub use crate::plan::member_list::{Entry, Listed, MemberList};

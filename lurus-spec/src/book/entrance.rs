@@ -34,8 +34,26 @@ pub(super) fn page(sheet: &Sheet<'_>) -> Vec<Block> {
         blocks.extend([sentence(phrases.diagram_says), diagram]);
     }
     blocks.push(sentence((phrases.picture)(plan.folder.as_str())));
+    blocks.extend(connect(sheet));
     blocks.push(heading(2, phrases.components));
     blocks.push(components_table(sheet));
+    blocks
+}
+
+/// What clients outside the cluster need.
+fn connect(sheet: &Sheet<'_>) -> Vec<Block> {
+    let phrases = sheet.phrases;
+    let details = sheet.facts.parts.iter().filter_map(|part| part.details);
+    let mut ways = Vec::from_iter(details.flat_map(|own| &own.ways_in));
+    ways.sort_by_key(|way| phrases.say(&way.title));
+    let mut blocks = Vec::from_iter(ways.first().map(|_| heading(2, phrases.connect)));
+    for way in ways {
+        blocks.push(heading(3, phrases.say(&way.title)));
+        for (says, text) in &way.paragraphs {
+            blocks.push(sentence(phrases.say(says)));
+            blocks.extend(text.clone().map(Block::Output));
+        }
+    }
     blocks
 }
 

@@ -4,6 +4,7 @@ mod attributes;
 mod guarantees;
 mod plan;
 pub(crate) mod released;
+mod unreachable;
 mod unsupported;
 
 use std::collections::BTreeMap;

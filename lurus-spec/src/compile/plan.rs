@@ -68,6 +68,7 @@ pub fn lower_ir(checked: &Checked<'_>, target: &dyn Platform) -> ir::Plan {
     inventory.retain_images(|pin| target.is_production() || !is_pushed_pin(pin.name.as_str()));
     use_pushed_images(&inventory, &mut workloads);
     details.conditions = conditions(checked);
+    details.unreachable = super::unreachable::unreachable(checked);
     details.probes.sort_by(|a, b| a.component.cmp(&b.component));
     details.served = lowering.served_details();
     for workload in &workloads {

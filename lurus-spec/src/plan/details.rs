@@ -17,6 +17,7 @@ use crate::guarantees::{Fact, Kind, Writer};
 use crate::literal::Name;
 use crate::literal::SecretName;
 use crate::report::Origin;
+use crate::words::Words;
 
 /// Additions to a [`Plan`](super::Plan) and its parts. Authors write those as struct literals, so they cannot get new fields.
 #[derive(Clone, Debug, Default)]
@@ -36,6 +37,32 @@ pub struct Details {
     pub(crate) facts: Vec<Fact>,
     pub(crate) conditions: Vec<Condition>,
     pub(crate) data_secrets: DataSecrets,
+    pub(crate) ways_in: Vec<WayIn>,
+    /// The stores to which no client can connect.
+    pub(crate) unreachable: Vec<Unreachable>,
+}
+
+/// How clients outside the cluster connect to a store, for the cluster's README.
+#[derive(Clone, Debug)]
+pub(crate) struct WayIn {
+    pub(crate) title: Words,
+    /// Markdown, each with the text to copy that follows it.
+    pub(crate) paragraphs: Vec<(Words, Option<String>)>,
+}
+
+/// A store that no component uses, and that is open to no network.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Unreachable {
+    /// Its name.
+    pub store: Name,
+    /// The component that clients would connect to: its proxy, or the store itself.
+    pub entrance: Name,
+}
+
+/// The stores to which no client can connect.
+pub fn unreachable_stores(details: &Details) -> &[Unreachable] {
+    &details.unreachable
 }
 
 /// What a component has declared for `survives(…)`: it serves while so many of these members run.

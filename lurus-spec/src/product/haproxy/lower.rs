@@ -7,13 +7,14 @@ use serde::Serialize;
 use crate::component::{Endpoint, Lowering};
 use crate::literal::{Duration, Name};
 use crate::model::{ComponentRef as _, Encryption};
+use crate::plan::details::WayIn;
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Derived, Health, PortName, Resources, Stop, Symbol, Text,
     Tls, Workload, checked,
 };
 use crate::product::haproxy::balanced::{Backend, backends};
-use crate::product::haproxy::{HaProxy, MEMORY, READ, STATS, WRITE, nats, redis};
-use crate::product::postgres::{PostgresRef, proxies};
+use crate::product::haproxy::{HaProxy, MEMORY, READ, STATS, Shares, WRITE, nats, redis};
+use crate::product::postgres::{Entrance, PostgresRef, proxies, way_in};
 use crate::template;
 use crate::words::Words;
 
@@ -270,4 +271,30 @@ pub(super) fn derived(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Derived
         Some(Derived::new("default-server maxconn", value, why, &[]))
     });
     Vec::from_iter(derived)
+}
+
+pub(super) fn connect(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Option<WayIn> {
+    let postgres = &haproxy.postgres.as_ref()?.value;
+    let Shares { write, read } =
+        haproxy.shares(lowering.endpoint(&postgres.members())?.connections?);
+    let group = &haproxy.meta.name.value;
+    let (port, idle) = (
+        lowering.peers(group, READ).first()?.port,
+        haproxy.silence().value,
+    );
+    let limits = Words::new(
+        format!(
+            "**Each address admits {write} connections** to the primary, those of the cluster's own services included. A further client waits 10 s, and is then dropped. Port {port} leads to the replicas, with {read} connections to each. Both limits follow `.max_connections(…)` of `{postgres}`. A session that is silent for {idle} is closed."
+        ),
+        format!(
+            "**每个地址最多允许 {write} 个**通往主库的连接，其中包括集群自身服务的连接。超出的客户端等待 10 秒后被断开。端口 {port} 通往从库，每个从库最多 {read} 个连接。两个上限都随 `{postgres}` 的 `.max_connections(…)` 变化。静默 {idle} 的会话会被关闭。"
+        ),
+    );
+    let entrance = Entrance {
+        group,
+        port: WRITE,
+        server: postgres.name(),
+        limits,
+    };
+    way_in(postgres, entrance, lowering)
 }

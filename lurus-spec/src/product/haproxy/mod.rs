@@ -378,6 +378,7 @@ impl Component for HaProxy {
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
         details.workload_mut(&self.meta.name.value).serving = lower::serving(self, lowering);
         details.workload_mut(&self.meta.name.value).derived = lower::derived(self, lowering);
+        details.ways_in.extend(lower::connect(self, lowering));
         let servers = self
             .postgres
             .as_ref()

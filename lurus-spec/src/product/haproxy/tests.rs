@@ -166,3 +166,31 @@ fn each_port_has_a_name_of_its_own() {
     cluster.add(balancer.balances(&mail, "http", 9001));
     assert_eq!(codes(&cluster), ["error L0417"]);
 }
+
+#[test]
+fn a_database_is_unreachable_until_it_has_a_client_or_is_opened() {
+    let unreachable = |cluster: &Cluster| {
+        let compiled = crate::ir::compile_plans(cluster).unwrap();
+        let all = compiled.plans["hosts"].details.unreachable.iter();
+        Vec::from_iter(all.map(|own| format!("{} at {}", own.store, own.entrance)))
+    };
+    let mut closed = in_front(|pg| pg, haproxy());
+    assert_eq!(unreachable(&closed), ["pg at haproxy"]);
+    assert!(file(&closed, "README.md").contains("No network outside the cluster is admitted"));
+
+    let open = in_front(|pg| pg, haproxy().open_to("10.9.0.0/24"));
+    assert!(unreachable(&open).is_empty());
+    let readme = file(&open, "README.md");
+    for text in [
+        "clients from `10.9.0.0/24`",
+        "admits 40 connections",
+        "@10.0.1.11:5000,10.0.1.12:5000,10.0.1.13:5000/lurus?",
+    ] {
+        assert!(readme.contains(text), "{text} is not in {readme}");
+    }
+
+    let url = Patroni::new("pg").reference().primary().dsn("lurus");
+    let web = Service::new("web", ImageRef::new("app")).on(NODES);
+    closed.add(web.user(1000).env("DATABASE_URL", url));
+    assert!(unreachable(&closed).is_empty());
+}

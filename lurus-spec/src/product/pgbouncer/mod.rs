@@ -20,9 +20,9 @@ use crate::component::{
 };
 use crate::literal::{Duration, Name, Port, SecretName, Size};
 use crate::model::{ComponentRef as _, Described as _, Meta, Setting};
-use crate::plan::{Ask, ClientAccess, Encrypted, Probe, Procedure, Rotation, Workload};
+use crate::plan::{Ask, ClientAccess, Details, Encrypted, Probe, Procedure, Rotation, Workload};
 use crate::product::postgres::{
-    PRIMARY, Postgres, PostgresRef, REPLICA, SQL, Scheme, SqlEndpoint, proxies,
+    Entrance, PRIMARY, Postgres, PostgresRef, REPLICA, SQL, Scheme, SqlEndpoint, proxies, way_in,
 };
 use crate::report::Origin;
 use crate::words::Words;
@@ -304,6 +304,38 @@ impl Component for PgBouncer {
 
     fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
         lower::encrypted(self, lowering)
+    }
+
+    fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
+        // HAProxy suits every driver, so only a pool that was opened is offered.
+        let Some(postgres) = self
+            .postgres
+            .as_ref()
+            .filter(|_| !self.meta.open_to.is_empty())
+        else {
+            return;
+        };
+        let (name, clients) = (&self.meta.name.value, self.max_clients_or_default().value);
+        let (english, chinese) = match self.session_mode.as_ref().is_some_and(|set| set.value) {
+            true => ("", ""),
+            false => (
+                " It pools transactions, so `LISTEN`, `SET` and session locks do not last, and Go's lib/pq loses writes without `binary_parameters=yes`.",
+                "它按事务复用连接，因此 `LISTEN`、`SET` 和会话锁不会保留；Go 的 lib/pq 若不设置 `binary_parameters=yes` 会丢失写入。",
+            ),
+        };
+        let limits = Words::new(
+            format!("**Each address admits {clients} clients.**{english}"),
+            format!("**每个地址最多允许 {clients} 个客户端**。{chinese}"),
+        );
+        let entrance = Entrance {
+            group: name,
+            port: SQL,
+            server: name,
+            limits,
+        };
+        details
+            .ways_in
+            .extend(way_in(&postgres.value, entrance, lowering));
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {

@@ -9,6 +9,7 @@
 mod check;
 mod citus;
 mod common;
+mod connect;
 mod managed;
 mod patroni;
 mod streaming;
@@ -43,6 +44,7 @@ pub(super) use common::tests;
 pub(super) use common::{
     Limits, PRIMARY, REPLICA, REST, SQL, archive, observe, rotation, variables_of,
 };
+pub(super) use connect::{Entrance, way_in};
 pub(super) use patroni::proxies;
 
 /// The pin whose system libraries sort the text of a component that names no image; `None` if it runs no PostgreSQL.
