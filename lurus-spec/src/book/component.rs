@@ -267,6 +267,13 @@ fn steps(
         })
         .collect();
     let mut blocks = vec![Block::Paragraph(explains)];
+    if is_about_a_loss(procedure) && !steps.is_empty() {
+        let (folder, on) = (&part.plan.folder, part.target.name());
+        blocks.push(Block::Together(vec![
+            Block::Paragraph(Markdown::written(sheet.phrases.which_is_lost)),
+            Block::Commands(format!("cargo xtask status {folder} --on {on}")),
+        ]));
+    }
     let usages = usages(part, component, procedure);
     if !usages.is_empty() {
         // In one block, they would be pasted together.
@@ -281,6 +288,12 @@ fn steps(
         blocks.push(Block::Steps(steps));
     }
     blocks
+}
+
+/// Whether a member that its steps name may be the one that is gone. Identifiers end in what has happened.
+fn is_about_a_loss(procedure: &Procedure) -> bool {
+    let mut endings = ["-down", "-fails", "-lost", "-unreachable"].into_iter();
+    procedure.kind == ProcedureKind::Failure && endings.any(|ending| procedure.id.ends_with(ending))
 }
 
 /// The commands that run a procedure.

@@ -45,6 +45,7 @@ pub(super) struct Phrases {
     /// For a renamed cluster: the former name, which its hosts still use.
     pub(super) known_as: fn(&str) -> String,
 
+    pub(super) connect: &'static str,
     pub(super) components: &'static str,
     pub(super) components_head: [&'static str; 5],
     /// A count and a summary.
@@ -62,6 +63,8 @@ pub(super) struct Phrases {
     pub(super) wrong: &'static str,
     /// The introduction to the command that names what does not run.
     pub(super) status: &'static str,
+    /// The same at the beginning of a procedure for a lost member.
+    pub(super) which_is_lost: &'static str,
     /// How to find the right page.
     pub(super) find: &'static str,
     /// For alerts that the team has written.

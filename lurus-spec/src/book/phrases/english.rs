@@ -31,6 +31,7 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
         )
     },
 
+    connect: "Connect",
     components: "Components",
     components_head: ["component", "kind", "runs", "hosts", "page"],
     service: |count, summary| format!("{count} × {summary}"),
@@ -43,6 +44,7 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
     wrong: "Troubleshooting",
     status: "Start here. This command reports members that are down, and drift (anything that differs \
      from the description), with the commands that fix them:",
+    which_is_lost: "First see which members are down. Where a step asks a member about the others, ask one that runs:",
     find: "Then find your symptom or the name of the alert below. Each component's page begins with its health check. A member that crashes is restarted within seconds, and also after its host reboots; one that was stopped by hand stays stopped.",
     own_alerts: "Alerts that are not in this list come from your own rules, in `spec/`.",
     certificate_expired: |rotate| {
