@@ -16,7 +16,8 @@ use syn::{Block, Expr, Ident, ItemFn, PatIdent, Stmt, parse_quote};
 
 use syntax::{binding, constructed_type, error, is_add, mentions, root, variable};
 
-pub(crate) fn check(arguments: &TokenStream, item: TokenStream) -> TokenStream {
+/// `lacks_std` says that the crate of the function cannot name `std`.
+pub(crate) fn check(arguments: &TokenStream, item: TokenStream, lacks_std: bool) -> TokenStream {
     let mut output = TokenStream::new();
     if !arguments.is_empty() {
         let error = syn::Error::new_spanned(arguments, "`description` takes no arguments");
@@ -24,7 +25,11 @@ pub(crate) fn check(arguments: &TokenStream, item: TokenStream) -> TokenStream {
     }
     match syn::parse2::<ItemFn>(item.clone()) {
         Ok(mut function) => {
-            Scope::default().visit_item_fn_mut(&mut function);
+            let mut scope = Scope {
+                lacks_std,
+                ..Scope::default()
+            };
+            scope.visit_item_fn_mut(&mut function);
             function.to_tokens(&mut output);
         }
         // rustc reports a syntax error itself, and editors still need the function while it is being typed.
@@ -43,6 +48,7 @@ struct Scope {
     declared: BTreeMap<Ident, Holds>,
     /// Those that a later `cluster.add` defines.
     added_later: BTreeSet<Ident>,
+    lacks_std: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -87,6 +93,8 @@ impl VisitMut for Scope {
 
     fn visit_expr_mut(&mut self, expression: &mut Expr) {
         visit_mut::visit_expr_mut(self, expression);
+        self.check_route(expression);
+        self.check_std(expression);
         if let Expr::MethodCall(call) = expression {
             self.check_used_before_add(&mut call.receiver);
             arguments::check_setter(call);
@@ -99,6 +107,44 @@ impl VisitMut for Scope {
 }
 
 impl Scope {
+    /// `.route("/", &web)` and `Route::new("/", &web)`.
+    fn check_route(&self, expression: &mut Expr) {
+        let is_new = constructed_type(expression).is_some_and(|name| name == "Route");
+        let target = if let Expr::MethodCall(call) = expression {
+            call.args.get_mut(1).filter(|_| call.method == "route")
+        } else if let Expr::Call(call) = expression {
+            call.args.get_mut(1).filter(|_| is_new)
+        } else {
+            None
+        };
+        let Some(target) = target else { return };
+        let named = if let Expr::Reference(reference) = &*target {
+            &*reference.expr
+        } else {
+            &*target
+        };
+        if let Some(name) = variable(named)
+            && self.declared.get(name) == Some(&Holds::AddedComponent)
+        {
+            let message = format!("a route leads to a port of a component: write `{name}.http()`");
+            *target = error(&*target, &message);
+        }
+    }
+
+    /// rustc would advise `cargo add std`.
+    fn check_std(&self, expression: &mut Expr) {
+        if let Expr::Call(call) = &*expression
+            && let Expr::Path(function) = &*call.func
+            && let [first, _, ..] = &Vec::from_iter(&function.path.segments)[..]
+            && first.ident == "std"
+            && self.lacks_std
+        {
+            let message = "a description has no `std`, so that it gives the same files on every machine: \
+                           write the value here, use `include_str!(…)` for a file, or `cluster.secret(…)` for a password";
+            *expression = error(function, message);
+        }
+    }
+
     fn check_used_before_add(&self, expression: &mut Expr) {
         if let Some(name) = variable(expression)
             && self.added_later.contains(name)

@@ -169,11 +169,19 @@ pub fn manual(_: TokenStream, item: TokenStream) -> TokenStream {
 ///
 /// - A component is never added, changed after `cluster.add`, or used before it.
 /// - A host, a network or an image is written as text.
+/// - An image is not in `images.toml`, a route names no port, or a `no_std` description calls `std`.
 /// - One chain of calls sets `on`, `network`, `stack`, `image` or `memory` twice.
 /// - The cluster that a setter returns is discarded.
 #[proc_macro_attribute]
 pub fn description(arguments: TokenStream, item: TokenStream) -> TokenStream {
-    description::check(&arguments.into(), item.into()).into()
+    description::check(&arguments.into(), item.into(), lacks_std()).into()
+}
+
+/// Whether the file that calls a macro is the root of a crate without `std`. No token shows that.
+fn lacks_std() -> bool {
+    let file = proc_macro::Span::call_site().local_file();
+    let text = file.and_then(|file| std::fs::read_to_string(file).ok());
+    text.is_some_and(|text| text.contains("\n#![no_std]") && !text.contains("extern crate std"))
 }
 
 /// A value that is written as one text.

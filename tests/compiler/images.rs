@@ -285,3 +285,27 @@ fn the_example_and_the_template_pull_nothing_from_the_placeholder_namespace() {
         assert!(is_built || !line.contains("ghcr.io/lurus/"), "{line}");
     }
 }
+
+#[test]
+fn a_missing_image_is_offered_as_the_template_or_the_example_pins_it() {
+    let files = [
+        include_str!("../../spec/images.toml"),
+        include_str!("../../xtask/lurus/template/spec/images.toml"),
+    ];
+    let lines = files
+        .into_iter()
+        .flat_map(str::lines)
+        .filter(|line| !line.starts_with('#'));
+    let mut pins = BTreeMap::from_iter(lines.filter_map(|line| line.split_once(" = ")));
+    pins.retain(|name, image| *name != "new-api" && !image.contains("busybox"));
+    assert!(pins.len() > 20);
+    for (name, image) in pins {
+        use lurus_spec::prelude::{Cluster, HostRef, ImageRef, Inventory, Service};
+        let mut cluster = Cluster::new("test", Inventory::default());
+        cluster.add(Service::new("a", ImageRef::new(name)).on([HostRef::new("a")]));
+        let report = lurus_spec::check::check(&cluster).err().expect("a finding");
+        let mut helps = report.iter().filter_map(|finding| finding.help.as_ref());
+        let line = format!("`{name} = {image}`");
+        assert!(helps.any(|help| help.contains(&line)), "{line}: {report:?}");
+    }
+}

@@ -6,6 +6,7 @@ pub mod change;
 pub(crate) mod commit;
 pub(crate) mod description;
 pub mod description_tests;
+mod edits;
 pub mod manifest;
 pub(crate) mod pin_file;
 pub mod sync;

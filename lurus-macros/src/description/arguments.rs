@@ -1,5 +1,6 @@
 //! Slips within one chain of calls: text in place of a handle of the inventory, and an option that is set twice.
 
+use quote::quote_spanned;
 use syn::{Expr, ExprMethodCall, Lit};
 
 use super::syntax::{chain, constructed_type, error, root};
@@ -31,6 +32,7 @@ pub(super) fn check_setter(call: &mut ExprMethodCall) {
             );
             error(&call.method, &message)
         }
+        ("image", None) if is_new => return check_pinned(argument),
         _ => return,
     };
 }
@@ -39,9 +41,42 @@ pub(super) fn check_constructor(expression: &mut Expr) {
     if constructed_type(expression).is_some_and(|name| name == "Service")
         && let Expr::Call(call) = expression
         && let Some(argument) = call.args.get_mut(1)
-        && let Some(image) = text(argument)
     {
-        *argument = error(argument, &pin_advice(&image));
+        match text(argument) {
+            Some(image) => *argument = error(argument, &pin_advice(&image)),
+            None => check_pinned(argument),
+        }
+    }
+}
+
+/// Lets rustc name `images.toml` if `images::NAME` does not exist. The import hides the struct of that name only if it does.
+fn check_pinned(argument: &mut Expr) {
+    if let Expr::Path(path) = &*argument
+        && path.path.leading_colon.is_none()
+        && let [module, constant] = &Vec::from_iter(&path.path.segments)[..]
+        && module.ident == "images"
+    {
+        let (module, constant) = (&module.ident, &constant.ident);
+        let key = constant.to_string().to_lowercase().replace('_', "-");
+        let message = format!("spec/images.toml has no image `{key}`");
+        let label = format!("add `{key} = \"IMAGE:TAG\"` there, or correct this name");
+        *argument = Expr::Verbatim(quote_spanned! {constant.span()=> {
+            #[allow(dead_code, non_camel_case_types, clippy::all)]
+            struct #constant;
+            #[diagnostic::on_unimplemented(message = #message, label = #label)]
+            trait Pinned {
+                fn handle(self) -> ::lurus_spec::model::ImageRef;
+            }
+            impl Pinned for ::lurus_spec::model::ImageRef {
+                fn handle(self) -> Self {
+                    self
+                }
+            }
+            {
+                use #module::*;
+                Pinned::handle(#constant)
+            }
+        }});
     }
 }
 

@@ -4,6 +4,7 @@
 //! support. All this is data in [`PROGRAMS`]: to add a fault, add an entry there. The module has dates but no clock, so
 //! a description gives the same findings on any day. Callers that check for ended support pass the date.
 
+mod pins;
 mod programs;
 
 #[cfg(test)]
@@ -15,6 +16,7 @@ use std::fmt;
 use crate::literal::Image;
 use crate::promql::Feature;
 
+pub(crate) use pins::usual_pin;
 pub use programs::PROGRAMS;
 
 /// A program and its known releases.

@@ -3,6 +3,7 @@
 use std::process::Stdio;
 
 use clap::{Args, ValueEnum};
+use lurus_spec::__private::{Unreachable, unreachable_stores};
 use lurus_spec::check::check_accepted;
 use lurus_spec::ir::Compiled;
 use lurus_spec::model::Accepted;
@@ -10,11 +11,11 @@ use lurus_spec::report::json::{Package, messages};
 use lurus_spec::report::{Code, Diagnostic};
 
 use crate::repo::cargo::{Metadata, no_cargo};
-use crate::repo::description::{clusters, found, judge, rules, summary};
+use crate::repo::description::{clusters, found, judge_in, rules, summary};
 use crate::repo::workspace::Workspace;
 use crate::secrets::sealed;
 use crate::system::outcome::{Failure, Verdict};
-use crate::system::terminal::{ERROR, GOOD, count, eprint, print};
+use crate::system::terminal::{ERROR, GOOD, WARNING, count, eprint, print};
 
 /// Check the clusters and print every finding
 #[derive(Args)]
@@ -55,7 +56,7 @@ enum Format {
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
     let is_sound = !arguments.rustc || rustc(workspace, arguments.message_format)?;
     let clusters = clusters(workspace, None)?;
-    let judged = judge(&clusters);
+    let judged = judge_in(workspace, &clusters);
     let mut found = found(&judged);
     let compiled: Vec<&Compiled> = judged.iter().filter_map(|(.., one)| one.as_ref()).collect();
     // The warnings of a cluster with errors are not complete yet, so its accepted warnings cannot be checked.
@@ -79,6 +80,10 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             workspace.draw(&found);
             for (cluster, report, _) in &judged {
                 eprint(&summary(cluster, report).unwrap_or_default());
+            }
+            for (cluster, _, compiled) in &judged {
+                let compiled = compiled.as_ref().filter(|_| !cluster.development);
+                eprint(&compiled.map(unreachable).unwrap_or_default());
             }
             if found.is_empty() && of_secrets.is_empty() {
                 let checked = count(clusters.len(), "cluster");
@@ -118,6 +123,22 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     Ok(Verdict::fine_if(
         is_sound && !is_refused && !is_denied && of_secrets.is_empty(),
     ))
+}
+
+/// A note on each store without a client. It is no warning, because a store may come before its application.
+fn unreachable(compiled: &Compiled) -> String {
+    let plan = compiled.plans.values().next();
+    let stores = plan
+        .iter()
+        .flat_map(|plan| unreachable_stores(&plan.details));
+    let notes = stores.map(|Unreachable { store, entrance, .. }| {
+        format!(
+            "{WARNING}note:{WARNING:#} {}: no client can connect to `{store}`; give a service its address, \
+             or admit clients on other machines with `.open_to(\"10.9.0.0/24\")` on `{entrance}`\n",
+            compiled.name
+        )
+    });
+    notes.collect()
 }
 
 /// The warnings that a cluster accepts, each with the reason and the line that gives it.

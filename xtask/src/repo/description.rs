@@ -10,6 +10,7 @@ use lurus_spec::literal::Name;
 use lurus_spec::model::Setting;
 use lurus_spec::report::{Diagnostic, Origin, Report, nearest};
 
+use crate::repo::edits::point_at_edits;
 use crate::repo::sync::{Mode, Outcome, Scope, make_mounts_readable, sync};
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
@@ -102,6 +103,18 @@ pub(crate) fn judge(clusters: &[Cluster]) -> Vec<(&Cluster, Report, Option<Compi
     judged
 }
 
+/// [`judge`] for the clusters of a repository, whose generated files show what was edited.
+pub(crate) fn judge_in<'c>(
+    workspace: &Workspace,
+    clusters: &'c [Cluster],
+) -> Vec<(&'c Cluster, Report, Option<Compiled>)> {
+    let mut judged = judge(clusters);
+    for (cluster, report, _) in &mut judged {
+        point_at_edits(workspace, cluster, report);
+    }
+    judged
+}
+
 /// The summary line after the findings of a cluster; `None` if there are no findings.
 pub(crate) fn summary(cluster: &Cluster, report: &Report) -> Option<String> {
     let counts = [(report.errors(), "error"), (report.warnings(), "warning")];
@@ -138,7 +151,7 @@ pub(crate) fn of(
     name: Option<&str>,
     warnings: Warnings,
 ) -> Result<Description, Failure> {
-    let judged = judge(clusters);
+    let judged = judge_in(workspace, clusters);
     let mut compiled = Vec::new();
     let mut found = Report::default();
     let mut summaries = String::new();

@@ -4,6 +4,7 @@ use crate::component::{Check, Rule, View};
 use crate::literal::{Image, Name};
 use crate::model::Inventory;
 use crate::report::{Origin, Report, nearest};
+use crate::versions::usual_pin;
 
 pub(in crate::check) const IMAGES: Rule = Rule {
     code: "L0404",
@@ -15,7 +16,7 @@ a different program tomorrow.
 Some images are known to be unusable: `patroni/patroni` was never published, the images of `bitnami` were moved away
 in 2025 and are no longer updated, and `your-org` is a placeholder that was never replaced.
 
-Add a line to `spec/images.toml`, such as `redis = "redis:7.2.5-alpine"`, and pin it with a digest for production."#,
+Add a line to `spec/images.toml`, as the finding prints it for each built-in product, and pin it with a digest for production."#,
     source: "patroni/patroni issue 416; bitnami/containers issue 83267",
     check: Check::Described(images),
 };
@@ -61,11 +62,12 @@ fn pinned(
     let runs = format!("`{runner}` runs it");
     let Some(pin) = inventory.image(wanted) else {
         let known = inventory.images().iter().map(|pin| pin.name.as_str());
+        let line = format!("{wanted} = \"{}\"", usual_pin(wanted).unwrap_or("…"));
         let help = match nearest(wanted, known).filter(|meant| is_misspelt(wanted, meant)) {
             Some(meant) => format!(
-                "add `{wanted}` to `spec/images.toml`, or use `{meant}`, which is pinned there"
+                "add `{line}` to `spec/images.toml`, or use `{meant}`, which is pinned there"
             ),
-            None => format!("add `{wanted} = \"…\"` to `spec/images.toml`"),
+            None => format!("add `{line}` to `spec/images.toml`"),
         };
         let finding = IMAGES.error(format!("image `{wanted}` is not pinned"));
         report.push(finding.primary(origin.clone(), runs).help(help));

@@ -106,6 +106,34 @@ fn the_runbook_for_a_lost_site_gets_rid_of_a_storage_class() {
 }
 
 #[test]
+fn a_host_that_lacks_memory_points_at_the_edit() {
+    use lurus_spec::prelude::{HostRef, ImageRef, Service};
+    let place = Place::new();
+    place.r#gen(shop::clusters, None);
+    let mut shop = shop::clusters().remove(0);
+    // The larger limits of the stores are not the cause.
+    for name in ["a", "b", "c", "d", "e", "f"] {
+        let service = Service::new(name, ImageRef::new("web")).on([HostRef::new("node-1")]);
+        shop.add(service.user(1000).memory("300MiB"));
+    }
+    let clusters = [shop];
+    let judged = description::judge_in(&place.workspace(shop::clusters), &clusters);
+    let finding = judged[0]
+        .1
+        .iter()
+        .find(|own| own.title.contains("more memory"))
+        .unwrap();
+    assert!(
+        finding
+            .place()
+            .unwrap()
+            .to_string()
+            .contains("gen/tests.rs"),
+        "{finding:?}"
+    );
+}
+
+#[test]
 fn a_renamed_cluster_finds_its_passwords() {
     let place = Place::new();
     let workspace = place.workspace(STORE_FORMERLY_SHOP);
