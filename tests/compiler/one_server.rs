@@ -1,4 +1,4 @@
-//! The template on one server of 8 GiB, with the edits of `docs/production.md`.
+//! The template on one server of 8 GiB, edited by hand for an application with uploads.
 
 use std::any::Any;
 

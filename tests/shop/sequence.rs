@@ -116,7 +116,7 @@ fn production(settings: Settings) -> Cluster {
     }
 }
 
-/// One server, as in `docs/production.md`.
+/// One server, with uploads and an off-site copy.
 fn with_uploads(mut shop: Cluster, bucket: &'static str) -> Cluster {
     let web = Service::new("web", ImageRef::new("web")).reference();
     edit(&mut shop, |web: Service| {

@@ -1,5 +1,6 @@
 //! The program `lurus`: creates a repository of clusters, and runs `cargo xtask` inside one.
 
+mod layout;
 mod new;
 mod source;
 
@@ -10,6 +11,7 @@ use std::process::{Command, ExitCode};
 
 use clap::{Parser, Subcommand};
 
+use crate::layout::Layout;
 use crate::source::Source;
 
 /// Compiles clusters that are described in typed Rust into the files that their hosts need.
@@ -46,15 +48,23 @@ enum Word {
 #[command(after_help = "\
 Examples:
   lurus new shop
+  lurus new shop --hosts 1                                one server, with uploads and an off-site copy
+  lurus new db --postgres-only                            PostgreSQL for clients on other machines
   lurus new .                                             in this folder, beside existing files
-  lurus new shop --lurus 0.3.0                            with this release
-  lurus new shop --lurus https://example.com/lurus.git#v0.3.0
+  lurus new shop --lurus 0.7.0                            with this release
+  lurus new shop --lurus https://example.com/lurus.git#v0.7.0
   lurus new shop --lurus ../lurus                         with a clone
 
 It asks no questions and overwrites no files.")]
 struct New {
     /// The folder; its name becomes the cluster's name
     folder: PathBuf,
+    /// The number of production hosts; three have failover
+    #[arg(long, value_name = "NUMBER", value_parser = ["1", "3"], default_value = "3")]
+    hosts: String,
+    /// Only PostgreSQL with its backups and monitoring: no application, cache or edge
+    #[arg(long)]
+    postgres_only: bool,
     /// The Lurus to compile with: a version, a git URL, or a folder [default: the source of this program]
     #[arg(long, value_name = "SOURCE")]
     lurus: Option<String>,
@@ -80,7 +90,11 @@ fn make(new: &New) -> Result<(), String> {
         Some(text) => Source::parse(text)?,
         None => Source::of_this_program(),
     };
-    new::write(&new.folder, &source)
+    let layout = Layout {
+        one_server: new.hosts == "1",
+        postgres_only: new.postgres_only,
+    };
+    new::write(&new.folder, &source, layout)
 }
 
 /// Replaces this process with `cargo xtask` and these arguments.

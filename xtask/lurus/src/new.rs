@@ -2,17 +2,24 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
 use lurus_inventory::WORDS_OF_RUST;
 use lurus_literal::Name;
 use tempfile::TempDir;
 
+use crate::layout::Layout;
 use crate::source::Source;
 
 /// The files of a new repository, with their text for a repository named [`TEMPLATE`]. `tests/shop` builds it unchanged.
-const FILES: [(&str, &str); 24] = [
+const FILES: [(&str, &str); 28] = [
+    (
+        ".github/workflows/images.yml",
+        include_str!("../template/github-images.yml"),
+    ),
+    ("consent/shop/never-deployed", NEVER_DEPLOYED),
+    ("consent/shop-staging/never-deployed", NEVER_DEPLOYED),
     (
         ".cargo/config.toml",
         include_str!("../template/cargo-config.toml"),
@@ -50,6 +57,10 @@ const FILES: [(&str, &str); 24] = [
         "ci/run-program.sh",
         include_str!("../template/ci/run-program.sh"),
     ),
+    (
+        "ci/try-images.sh",
+        include_str!("../template/ci/try-images.sh"),
+    ),
     ("renovate.json", include_str!("../template/renovate.json")),
     (TOOLCHAIN, include_str!("../template/toolchain.toml")),
     (
@@ -72,6 +83,8 @@ const FILES: [(&str, &str); 24] = [
     ),
 ];
 
+const NEVER_DEPLOYED: &str = include_str!("../template/never-deployed");
+
 const TOOLCHAIN: &str = "rust-toolchain.toml";
 
 /// The cluster's name in the template.
@@ -92,11 +105,11 @@ const TAKEN: [&str; 7] = [
 ///
 /// # Errors
 /// The reason, with a way to fix it. No files were written.
-pub(crate) fn write(folder: &Path, source: &Source) -> Result<(), String> {
+pub(crate) fn write(folder: &Path, source: &Source, layout: Layout) -> Result<(), String> {
     let folder =
         std::path::absolute(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     let name = name_of(&folder)?;
-    let there = there(&folder);
+    let there = there(&folder, &name);
     if !there.is_empty() {
         return Err(format!(
             "{} has {} already, and nothing is overwritten: choose another folder, or move these files away",
@@ -106,7 +119,7 @@ pub(crate) fn write(folder: &Path, source: &Source) -> Result<(), String> {
     }
     let existed = folder.exists();
     fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-    let written = fill(&folder, &name, source);
+    let written = fill(&folder, &name, source, layout);
     if written.is_err() && !existed {
         // Removes only the folder that it created, and only if it is empty.
         let _ = fs::remove_dir(&folder);
@@ -120,13 +133,14 @@ pub(crate) fn write(folder: &Path, source: &Source) -> Result<(), String> {
 }
 
 /// Writes all files into a temporary folder, and moves them into place after cargo has found the Lurus that they name.
-fn fill(folder: &Path, name: &Name, source: &Source) -> Result<(), String> {
+fn fill(folder: &Path, name: &Name, source: &Source, layout: Layout) -> Result<(), String> {
     let failed = |error: std::io::Error| format!("{}: {error}", folder.display());
     let new = TempDir::with_prefix_in(".lurus-new-", folder).map_err(failed)?;
     for (path, text) in FILES {
-        let path = new.path().join(path);
+        let text = layout.apply(path, text);
+        let path = new.path().join(path.replace(TEMPLATE, name.as_str()));
         fs::create_dir_all(path.parent().unwrap_or(new.path())).map_err(failed)?;
-        fs::write(&path, for_repository(text, name, source)).map_err(failed)?;
+        fs::write(&path, for_repository(&text, name, source)).map_err(failed)?;
         if text.starts_with("#!/") {
             fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).map_err(failed)?;
         }
@@ -136,9 +150,7 @@ fn fill(folder: &Path, name: &Name, source: &Source) -> Result<(), String> {
     fs::rename(&pin, &aside).map_err(failed)?;
     lock(new.path(), source)?;
     fs::rename(&aside, &pin).map_err(failed)?;
-    let mut files: Vec<PathBuf> = FILES.iter().map(|(path, _)| path.into()).collect();
-    files.push("Cargo.lock".into());
-    for file in files {
+    for file in paths(name) {
         let path = folder.join(&file);
         fs::create_dir_all(path.parent().unwrap_or(folder)).map_err(failed)?;
         fs::rename(new.path().join(&file), path).map_err(failed)?;
@@ -172,10 +184,15 @@ fn name_of(folder: &Path) -> Result<Name, String> {
     Ok(parsed)
 }
 
-/// The files of the template that already exist in the folder.
-fn there(folder: &Path) -> Vec<&'static str> {
+/// The paths of all files of a new repository.
+fn paths(name: &Name) -> impl Iterator<Item = String> {
     let files = FILES.iter().map(|(path, _)| *path).chain(["Cargo.lock"]);
-    files
+    files.map(|path| path.replace(TEMPLATE, name.as_str()))
+}
+
+/// The files of the template that already exist in the folder.
+fn there(folder: &Path, name: &Name) -> Vec<String> {
+    paths(name)
         .filter(|path| folder.join(path).symlink_metadata().is_ok())
         .collect()
 }
@@ -257,6 +274,23 @@ mod tests {
     }
 
     #[test]
+    fn postgres_alone_names_nothing_of_an_application() {
+        let layout = Layout {
+            postgres_only: true,
+            ..Layout::default()
+        };
+        for (path, text) in FILES {
+            if path.starts_with("spec/") || path == "README.md" {
+                let text = layout.apply(path, text).to_lowercase();
+                let text = text.split("## manual").next().unwrap_or_default();
+                for word in ["redis", "nginx", "cache", "domain"] {
+                    assert!(!text.contains(word), "{path} has {word}");
+                }
+            }
+        }
+    }
+
+    #[test]
     fn a_name_may_contain_that_of_the_template() {
         let source = Source::Version("0.2.0".to_owned());
         let text = for_repository("shop shop::clusters", &"my-shop".parse().unwrap(), &source);
@@ -269,7 +303,12 @@ mod tests {
         let cafe = folder.path().join("cafe");
         fs::create_dir(&cafe).unwrap();
         fs::write(cafe.join("README.md"), "mine").unwrap();
-        let why = write(&cafe, &Source::Version("0.2.0".to_owned())).unwrap_err();
+        let why = write(
+            &cafe,
+            &Source::Version("0.2.0".to_owned()),
+            Layout::default(),
+        )
+        .unwrap_err();
         assert!(why.contains("has README.md already"), "{why}");
         assert_eq!(fs::read_to_string(cafe.join("README.md")).unwrap(), "mine");
         assert_eq!(fs::read_dir(&cafe).unwrap().count(), 1);

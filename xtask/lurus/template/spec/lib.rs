@@ -64,7 +64,7 @@ pub fn system(cluster: Cluster, hosts: &[HostRef], domain: &'static str) -> Clus
             .on(on())
             // A second instance serves while the first is replaced. Each has to listen on its `PORT`.
             .replicas(if is_alone { 2 } else { 1 })
-            // An instance is killed above this limit. Rails, Django and Java usually need 1GiB; for one server, see docs/production.md.
+            // An instance is killed above this limit. Rails, Django and Java usually need 1GiB.
             .memory("256MiB")
             // Any number but 0, or that of the image's own user.
             .user(10001)
