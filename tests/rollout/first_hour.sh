@@ -108,6 +108,7 @@ one_server() {
     "$machines" down
     "$machines" up --docker node-1=10.0.0.21
     xtask shop secrets shop || true
+    sed --in-place /^BACKUPS_OFFSITE_KEY/d "$work/shop/generated/shop/.env"
     "${laptop[@]}" tests/sequence/bucket.sh "$work/shop"
     xtask shop secrets shop
     commit shop "Describe production"

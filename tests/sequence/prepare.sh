@@ -23,8 +23,11 @@ fi
 if grep -q '^later-image ' "$clone/spec/settings"; then
     sed --in-place=.older -E '/^image (haproxy|nats) /d; s/^later-//' "$clone/spec/settings"
     env --chdir "$clone" "CARGO_MANIFEST_DIR=$clone" "$work/bin/current" gen
-    get_images "$clone"/generated/shop/hosts/node-3
+    build_images "$clone"/generated/shop/hosts/node-3
     mv "$clone/spec/settings"{.older,}
+    sed -n 's/^later-image [a-z]* //p' "$clone/spec/settings" | while read -r image; do
+        docker image inspect "$image" >/dev/null || docker pull --quiet "$image"
+    done
 fi
 
 # For the step `claim-time`.
