@@ -212,9 +212,13 @@ fn a_version_is_not_moved_farther_than_its_data() {
             .says(refused);
         as_if_said(&place, &format!("image {image}"), &now);
     }
-    // One step at a time is one that the program takes.
+    // The program takes one step at a time, but none back.
     as_if_said(&place, "image etcd", "quay.io/coreos/etcd:v3.4.30");
-    place.run("gen --cluster minimal", 0);
+    place
+        .run("gen --cluster minimal", 1)
+        .says("no way back")
+        .hides("`rollout` refuses");
+    place.run("gen --cluster minimal --allow-danger", 0);
 }
 
 #[test]

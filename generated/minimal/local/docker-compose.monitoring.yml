@@ -377,7 +377,7 @@ services:
     labels:
       lurus.component: grafana
       lurus.host: node-3
-      lurus.config: "65067376d2d838b6"
+      lurus.config: "5525366dd5d56c8f"
   node-exporter-node-1:
     image: "prom/node-exporter:v1.12.1"
     command:

@@ -2,7 +2,7 @@
 name: lurus-minimal
 services:
   nats-1:
-    image: "nats:2.14.10-alpine"
+    image: "nats:2.15.1-alpine"
     user: "1000:1000"
     command:
       - sh
@@ -60,7 +60,7 @@ services:
       lurus.host: node-1
       lurus.config: "52973f0851855f92"
   nats-2:
-    image: "nats:2.14.10-alpine"
+    image: "nats:2.15.1-alpine"
     user: "1000:1000"
     command:
       - sh
@@ -118,7 +118,7 @@ services:
       lurus.host: node-2
       lurus.config: "93416ca4ed40395e"
   nats-3:
-    image: "nats:2.14.10-alpine"
+    image: "nats:2.15.1-alpine"
     user: "1000:1000"
     command:
       - sh
@@ -272,7 +272,7 @@ services:
       lurus.component: nats
       lurus.host: node-3
   nats-proxy-1:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"
@@ -324,9 +324,9 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: node-1
-      lurus.config: "9b12400dcc053185"
+      lurus.config: "14f97d296a9b5349"
   nats-proxy-2:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"
@@ -378,9 +378,9 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: node-2
-      lurus.config: "9b12400dcc053185"
+      lurus.config: "14f97d296a9b5349"
   nats-proxy-3:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"
@@ -432,9 +432,9 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: node-3
-      lurus.config: "9b12400dcc053185"
+      lurus.config: "14f97d296a9b5349"
   nats-streams:
-    image: "nats:2.14.10-alpine"
+    image: "nats:2.15.1-alpine"
     user: "1000:1000"
     command:
       - sh
@@ -478,7 +478,7 @@ services:
       lurus.host: node-1
       lurus.config: "5ad1135c8848169e"
   nats-cluster_wait:
-    image: "nats:2.14.10-alpine"
+    image: "nats:2.15.1-alpine"
     pull_policy: never
     scale: 0
     network_mode: none

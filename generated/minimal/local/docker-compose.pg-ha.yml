@@ -164,7 +164,7 @@ services:
       lurus.component: etcd
       lurus.host: node-3
   haproxy-1:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"
@@ -219,9 +219,9 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-1
-      lurus.config: "72fb4c8f51002c79"
+      lurus.config: "43b467bd37d16d5d"
   haproxy-2:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"
@@ -276,9 +276,9 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-2
-      lurus.config: "72fb4c8f51002c79"
+      lurus.config: "43b467bd37d16d5d"
   haproxy-3:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"
@@ -333,7 +333,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-3
-      lurus.config: "72fb4c8f51002c79"
+      lurus.config: "43b467bd37d16d5d"
   pg-1:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:
@@ -955,7 +955,7 @@ services:
       lurus.component: pgbouncer
       lurus.host: node-3
   haproxy_ready:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     environment:
       HAPROXY_STATS_PASSWORD: "${HAPROXY_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -1065,7 +1065,7 @@ services:
         serves pg-2 sh -c "curl -fs -m 4 -o /dev/null \$$0/primary || curl -fsS -m 4 \$$0/replica | grep -q 'replication_state[^a-z]*streaming'" http://pg-2:8008
         serves pg-3 sh -c "curl -fs -m 4 -o /dev/null \$$0/primary || curl -fsS -m 4 \$$0/replica | grep -q 'replication_state[^a-z]*streaming'" http://pg-3:8008
   pg-ha_wait:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     pull_policy: never
     scale: 0
     network_mode: none

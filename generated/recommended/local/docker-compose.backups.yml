@@ -2,7 +2,7 @@
 name: lurus-recommended
 services:
   backups-1:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     build:
       context: "./build/patroni-backups"
     pull_policy: never
@@ -63,7 +63,7 @@ services:
       lurus.host: mon-1
       lurus.config: "b2f8c6e37c2a5d1f"
   backups-nats:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     pull_policy: never
     user: postgres
     command:
@@ -108,7 +108,7 @@ services:
       lurus.component: backups
       lurus.host: mon-1
   backups-nats-try:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     pull_policy: never
     user: postgres
     command:
@@ -153,7 +153,7 @@ services:
       lurus.component: backups
       lurus.host: mon-1
   backups-pg:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     pull_policy: never
     user: postgres
     command:
@@ -193,7 +193,7 @@ services:
       lurus.component: backups
       lurus.host: mon-1
   backups-pg-try:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     pull_policy: never
     user: postgres
     command:
@@ -233,7 +233,7 @@ services:
       lurus.component: backups
       lurus.host: mon-1
   backups-redis:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     pull_policy: never
     user: postgres
     command:
@@ -275,7 +275,7 @@ services:
       lurus.component: backups
       lurus.host: mon-1
   backups-redis-try:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     pull_policy: never
     user: postgres
     command:

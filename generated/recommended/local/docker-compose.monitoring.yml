@@ -320,7 +320,7 @@ services:
     labels:
       lurus.component: grafana
       lurus.host: mon-2
-      lurus.config: "2dfdb0b14c922aab"
+      lurus.config: "7c4e3038e7d992fc"
   node-exporter-app-1:
     image: "prom/node-exporter:v1.12.1"
     command:

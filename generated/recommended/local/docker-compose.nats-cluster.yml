@@ -2,7 +2,7 @@
 name: lurus-recommended
 services:
   nats-1:
-    image: "nats:2.14.10-alpine"
+    image: "nats:2.15.1-alpine"
     user: "1000:1000"
     command:
       - sh
@@ -60,7 +60,7 @@ services:
       lurus.host: nats-1
       lurus.config: "34c62d9c48b9ddac"
   nats-2:
-    image: "nats:2.14.10-alpine"
+    image: "nats:2.15.1-alpine"
     user: "1000:1000"
     command:
       - sh
@@ -118,7 +118,7 @@ services:
       lurus.host: nats-2
       lurus.config: "3f591ef971f506bd"
   nats-3:
-    image: "nats:2.14.10-alpine"
+    image: "nats:2.15.1-alpine"
     user: "1000:1000"
     command:
       - sh
@@ -272,7 +272,7 @@ services:
       lurus.component: nats
       lurus.host: nats-3
   nats-proxy-1:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"
@@ -324,9 +324,9 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: app-1
-      lurus.config: "2105a9dc6fbdad7f"
+      lurus.config: "22b7823e4e954f41"
   nats-proxy-2:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"
@@ -378,9 +378,9 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: app-2
-      lurus.config: "2105a9dc6fbdad7f"
+      lurus.config: "22b7823e4e954f41"
   nats-proxy-3:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"
@@ -432,9 +432,9 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: app-3
-      lurus.config: "2105a9dc6fbdad7f"
+      lurus.config: "22b7823e4e954f41"
   nats-streams:
-    image: "nats:2.14.10-alpine"
+    image: "nats:2.15.1-alpine"
     user: "1000:1000"
     command:
       - sh
@@ -478,7 +478,7 @@ services:
       lurus.host: nats-1
       lurus.config: "ff7f01e93ab7985b"
   nats-cluster_wait:
-    image: "nats:2.14.10-alpine"
+    image: "nats:2.15.1-alpine"
     pull_policy: never
     scale: 0
     network_mode: none

@@ -396,7 +396,7 @@ services:
       lurus.host: node-1
       lurus.config: "dc7161fc5727d615"
   haproxy-1:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"
@@ -506,7 +506,7 @@ services:
       lurus.host: node-1
       lurus.config: "df2125d1eb311d62"
   nats-1:
-    image: "nats:2.14.10-alpine"
+    image: "nats:2.15.1-alpine"
     user: "1000:1000"
     command:
       - sh
@@ -590,7 +590,7 @@ services:
       lurus.component: nats
       lurus.host: node-1
   nats-proxy-1:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"
@@ -638,7 +638,7 @@ services:
       lurus.component: nats-proxy
       lurus.host: node-1
   nats-streams:
-    image: "nats:2.14.10-alpine"
+    image: "nats:2.15.1-alpine"
     user: "1000:1000"
     command:
       - sh

@@ -52,7 +52,7 @@ services:
       lurus.component: alertmanager
       lurus.host: node-2
   backups-1:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     build:
       context: "./build/patroni-backups"
     pull_policy: never
@@ -111,7 +111,7 @@ services:
       lurus.host: node-2
       lurus.config: "88171f194604f5cb"
   backups-nats:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     pull_policy: never
     user: postgres
     command:
@@ -154,7 +154,7 @@ services:
       lurus.component: backups
       lurus.host: node-2
   backups-nats-try:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     pull_policy: never
     user: postgres
     command:
@@ -197,7 +197,7 @@ services:
       lurus.component: backups
       lurus.host: node-2
   backups-pg:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     pull_policy: never
     user: postgres
     command:
@@ -235,7 +235,7 @@ services:
       lurus.component: backups
       lurus.host: node-2
   backups-pg-try:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     pull_policy: never
     user: postgres
     command:
@@ -273,7 +273,7 @@ services:
       lurus.component: backups
       lurus.host: node-2
   backups-redis:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     pull_policy: never
     user: postgres
     command:
@@ -313,7 +313,7 @@ services:
       lurus.component: backups
       lurus.host: node-2
   backups-redis-try:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     pull_policy: never
     user: postgres
     command:
@@ -697,7 +697,7 @@ services:
       lurus.host: node-2
       lurus.config: "e46f6bac5efd5fb5"
   haproxy-2:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"
@@ -807,7 +807,7 @@ services:
       lurus.host: node-2
       lurus.config: "df2125d1eb311d62"
   nats-2:
-    image: "nats:2.14.10-alpine"
+    image: "nats:2.15.1-alpine"
     user: "1000:1000"
     command:
       - sh
@@ -891,7 +891,7 @@ services:
       lurus.component: nats
       lurus.host: node-2
   nats-proxy-2:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"

@@ -593,7 +593,7 @@ services:
       lurus.host: node-3
       lurus.config: "16e74d347af5aae5"
   haproxy-3:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"
@@ -703,7 +703,7 @@ services:
       lurus.host: node-3
       lurus.config: "df2125d1eb311d62"
   nats-3:
-    image: "nats:2.14.10-alpine"
+    image: "nats:2.15.1-alpine"
     user: "1000:1000"
     command:
       - sh
@@ -787,7 +787,7 @@ services:
       lurus.component: nats
       lurus.host: node-3
   nats-proxy-3:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"

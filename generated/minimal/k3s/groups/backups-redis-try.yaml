@@ -50,7 +50,7 @@ spec:
             app.kubernetes.io/part-of: backups
             app.kubernetes.io/managed-by: lurus
           annotations:
-            lurus/recipe: "ef82d5b8ad16eeff"
+            lurus/recipe: "7163b6052d592f70"
         spec:
           serviceAccountName: backups-redis-try
           automountServiceAccountToken: false
@@ -102,7 +102,7 @@ spec:
                 runAsGroup: 65534
           containers:
             - name: backups-redis-try
-              image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+              image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
               imagePullPolicy: Never
               args:
                 - python3

@@ -68,7 +68,7 @@ spec:
         app.kubernetes.io/managed-by: lurus
       annotations:
         lurus/config: "ef072f7fb39d5909"
-        lurus/recipe: "ef82d5b8ad16eeff"
+        lurus/recipe: "7163b6052d592f70"
     spec:
       serviceAccountName: backups
       automountServiceAccountToken: false
@@ -98,7 +98,7 @@ spec:
                       - node-2
       containers:
         - name: backups
-          image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+          image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
           imagePullPolicy: Never
           args:
             - python3

@@ -15,7 +15,7 @@ automountServiceAccountToken: false
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: nats-streams-9ea57df9
+  name: nats-streams-dac2d2e3
   namespace: lurus-minimal
   labels:
     app.kubernetes.io/name: nats-streams
@@ -56,7 +56,7 @@ spec:
             value: "2"
       containers:
         - name: nats-streams
-          image: "nats:2.14.10-alpine"
+          image: "nats:2.15.1-alpine"
           imagePullPolicy: IfNotPresent
           args:
             - sh

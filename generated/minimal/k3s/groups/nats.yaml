@@ -108,7 +108,7 @@ spec:
               topologyKey: kubernetes.io/hostname
       containers:
         - name: nats
-          image: "nats:2.14.10-alpine"
+          image: "nats:2.15.1-alpine"
           imagePullPolicy: IfNotPresent
           args:
             - sh

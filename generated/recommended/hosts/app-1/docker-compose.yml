@@ -295,7 +295,7 @@ services:
       lurus.host: app-1
       lurus.config: "dc7161fc5727d615"
   haproxy-1:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"
@@ -405,7 +405,7 @@ services:
       lurus.host: app-1
       lurus.config: "df2125d1eb311d62"
   nats-proxy-1:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"

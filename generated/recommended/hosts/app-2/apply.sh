@@ -162,7 +162,7 @@ fixed_values() {
     fixed '`stream` of nats' 'USAGE (usage.>, billing.usage, 3 replicas, 512MiB)'
     fixed 'the encryption of nats' 'off '
     fixed 'the members of nats' 641018c4cab9165d
-    fixed 'the version of nats' nats:2.14-alpine
+    fixed 'the version of nats' nats:2.15-alpine
     fixed 'the encryption of pg' 'off '
     fixed 'the members of pg' 8aebecc76885b791
     fixed 'the version of pg' 'postgres:16-bookworm postgres:16-bookworm 4'

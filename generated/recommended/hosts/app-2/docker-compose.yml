@@ -295,7 +295,7 @@ services:
       lurus.host: app-2
       lurus.config: "e46f6bac5efd5fb5"
   haproxy-2:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"
@@ -405,7 +405,7 @@ services:
       lurus.host: app-2
       lurus.config: "df2125d1eb311d62"
   nats-proxy-2:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"

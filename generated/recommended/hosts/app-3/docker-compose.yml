@@ -295,7 +295,7 @@ services:
       lurus.host: app-3
       lurus.config: "3abd398f0d79018b"
   haproxy-3:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"
@@ -405,7 +405,7 @@ services:
       lurus.host: app-3
       lurus.config: "df2125d1eb311d62"
   nats-proxy-3:
-    image: "haproxy:2.8.28-alpine"
+    image: "haproxy:3.2.26-alpine"
     command:
       - haproxy
       - "-W"

@@ -51,7 +51,7 @@ services:
       lurus.component: alertmanager
       lurus.host: mon-1
   backups-1:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     build:
       context: "./build/patroni-backups"
     pull_policy: never
@@ -110,7 +110,7 @@ services:
       lurus.host: mon-1
       lurus.config: "70073913e5a791e2"
   backups-nats:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     pull_policy: never
     user: postgres
     command:
@@ -153,7 +153,7 @@ services:
       lurus.component: backups
       lurus.host: mon-1
   backups-nats-try:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     pull_policy: never
     user: postgres
     command:
@@ -196,7 +196,7 @@ services:
       lurus.component: backups
       lurus.host: mon-1
   backups-pg:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     pull_policy: never
     user: postgres
     command:
@@ -234,7 +234,7 @@ services:
       lurus.component: backups
       lurus.host: mon-1
   backups-pg-try:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     pull_policy: never
     user: postgres
     command:
@@ -272,7 +272,7 @@ services:
       lurus.component: backups
       lurus.host: mon-1
   backups-redis:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     pull_policy: never
     user: postgres
     command:
@@ -312,7 +312,7 @@ services:
       lurus.component: backups
       lurus.host: mon-1
   backups-redis-try:
-    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.14.10-redis7.2.17-0ec585c4"
+    image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.1-redis7.2.17-f257391c"
     pull_policy: never
     user: postgres
     command:

@@ -51,7 +51,7 @@ services:
       lurus.host: nats-1
       lurus.config: "0ef72ff188f5a730"
   nats-1:
-    image: "nats:2.14.10-alpine"
+    image: "nats:2.15.1-alpine"
     user: "1000:1000"
     command:
       - sh
@@ -135,7 +135,7 @@ services:
       lurus.component: nats
       lurus.host: nats-1
   nats-streams:
-    image: "nats:2.14.10-alpine"
+    image: "nats:2.15.1-alpine"
     user: "1000:1000"
     command:
       - sh

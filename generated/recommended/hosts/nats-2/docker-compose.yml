@@ -51,7 +51,7 @@ services:
       lurus.host: nats-2
       lurus.config: "876726fe94eadb87"
   nats-2:
-    image: "nats:2.14.10-alpine"
+    image: "nats:2.15.1-alpine"
     user: "1000:1000"
     command:
       - sh

@@ -51,7 +51,7 @@ services:
       lurus.host: nats-3
       lurus.config: "3bdbefc6aeac40b7"
   nats-3:
-    image: "nats:2.14.10-alpine"
+    image: "nats:2.15.1-alpine"
     user: "1000:1000"
     command:
       - sh

@@ -7,7 +7,7 @@ node-label:
   - topology.kubernetes.io/zone=c
 kubelet-arg:
   - kube-reserved=memory=2Gi
-  - system-reserved=memory=819Mi
+  - system-reserved=memory=1228Mi
 advertise-address: "10.0.0.13"
 tls-san:
   - "10.0.0.11"
