@@ -363,3 +363,94 @@ fn rotate_and_fetch_have_their_own_help() {
         .run("secrets rotate", 2)
         .says("`cargo xtask secrets rotate CLUSTER`");
 }
+
+/// A clone of a repository whose first clone has created the secrets of a cluster on hosts and Kubernetes.
+fn second_clone(first: &Place) -> Place {
+    let ignored = include_str!("../../xtask/lurus/template/gitignore");
+    fs::write(first.root.path().join(".gitignore"), ignored).unwrap();
+    first.git(&["init", "--quiet"]);
+    commit(first);
+    let second = Place::empty_with("nats k3s");
+    let from = first.root.path().to_str().unwrap();
+    second.git(&["init", "--quiet"]);
+    second.git(&["remote", "add", "origin", from]);
+    pull(&second);
+    second
+}
+
+fn commit(place: &Place) {
+    place.git(&["add", "--all"]);
+    let author = ["-c", "user.name=test", "-c", "user.email=test@example.com"];
+    place.git(&[&author[..], &["commit", "--quiet", "--message=Change"]].concat());
+}
+
+fn pull(place: &Place) {
+    place.git(&["pull", "--quiet", "origin", "HEAD"]);
+}
+
+#[test]
+fn a_second_clone_replaces_no_secret_unasked() {
+    let first = Place::with("nats k3s");
+    first
+        .run("secrets minimal", 0)
+        .says("secrets/minimal.fingerprint");
+    let second = second_clone(&first);
+    let refuses = |commands: &[&str]| {
+        for command in commands {
+            second
+                .run(command, 1)
+                .says("has passwords that this clone lacks")
+                .hides("--allow-danger")
+                .hides("kind: Secret");
+        }
+    };
+    let both = ["secrets minimal", "secrets minimal --yaml"];
+    refuses(&both);
+    refuses(&["secrets minimal --on hosts"]);
+    assert!(!second.path(STORE).exists());
+
+    second.write(STORE, &first.read(STORE));
+    second
+        .run("secrets minimal", 0)
+        .says(" 0 created")
+        .hides(".fingerprint");
+
+    // Its copy is outdated once the first clone has changed a password.
+    let old = &first.values(STORE)["NATS_APP_PASSWORD"];
+    first.write(STORE, &first.read(STORE).replace(old, "sixteen-characters"));
+    first.run("secrets minimal --allow-danger", 0);
+    commit(&first);
+    pull(&second);
+    refuses(&both);
+    second.write(STORE, &first.read(STORE));
+    second.run("secrets minimal --yaml", 1).says("disagree");
+
+    // A revert of the fingerprint does not lock its owner out.
+    first.git(&["checkout", "HEAD^", "--", "secrets"]);
+    first.run("secrets minimal", 0).says(".fingerprint");
+    first.git(&["diff", "--exit-code", "HEAD"]);
+
+    second.git(&["clean", "-fdxq"]);
+    second.run("secrets minimal --allow-danger", 0);
+    second.run("secrets minimal", 0).says(" 0 created");
+}
+
+#[test]
+fn a_cluster_on_kubernetes_without_a_fingerprint_gets_no_new_secrets() {
+    let first = Place::with("nats k3s");
+    first.run("secrets minimal", 0);
+    // As release 0.6.0 left it.
+    for folder in [first.root.path().join("secrets"), first.path("minimal/provided")] {
+        fs::remove_dir_all(folder).unwrap();
+    }
+    let second = second_clone(&first);
+    for command in ["secrets minimal", "secrets minimal --yaml"] {
+        second.run(command, 1).says("may already run on Kubernetes");
+    }
+    assert!(!second.path(STORE).exists());
+    first.git(&["remote", "add", "origin", "../elsewhere"]);
+    first
+        .run("secrets minimal", 0)
+        .says(" 0 created")
+        .says("secrets/minimal.fingerprint");
+}

@@ -17,6 +17,7 @@ pub(crate) mod earlier;
 mod fetch;
 mod file;
 mod filled;
+mod fingerprint;
 mod form;
 pub(crate) mod guard;
 pub(crate) mod hosts;
@@ -39,6 +40,7 @@ mod value;
 use lurus_spec::ir::Compiled;
 
 pub(crate) use self::declared::{compiled, data_secrets};
+use self::fingerprint::Fingerprint;
 pub(crate) use self::guard::unfinished;
 pub(crate) use self::hosts::Unreachable;
 pub(crate) use self::keep::{Edited, keep, must_be_deployed, update};
@@ -86,6 +88,9 @@ pub(crate) fn create(
                 must_be_complete(workspace, compiled)?;
             }
             guard::must_not_run(workspace, compiled, unreachable, &hosts::ask(compiled))?;
+            if !allow_danger {
+                must_be_own(workspace, compiled, on)?;
+            }
         }
         for &scope in &scopes {
             let kept = update(workspace, compiled, scope, Absent::Named, edited)?;
@@ -105,6 +110,12 @@ pub(crate) fn create(
             if scope == Scope::Deployed {
                 print(&kept.to_keep(compiled))?;
                 share(workspace, compiled)?;
+                if let Some(mut fingerprint) = fingerprint(workspace, compiled)? {
+                    if allow_danger {
+                        fingerprint.adopt(on);
+                    }
+                    fingerprint.record()?;
+                }
             }
             match kept.missing(workspace) {
                 // A deployment does not depend on the values for `local`.
@@ -140,8 +151,40 @@ pub(crate) fn fetch(
         sealed::open(workspace, compiled)?;
         fetch::fetch(workspace, compiled, unreachable, &hosts::ask(compiled))?;
         share(workspace, compiled)?;
+        if let Some(mut fingerprint) = fingerprint(workspace, compiled)? {
+            fingerprint.adopt(Some(On::Hosts));
+            fingerprint.record()?;
+        }
     }
     Ok(Verdict::Fine)
+}
+
+/// The fingerprint of a cluster's secrets; `None` if they are sealed, because all clones then have the same.
+pub(crate) fn fingerprint<'a>(
+    workspace: &'a Workspace,
+    compiled: &'a Compiled,
+) -> Result<Option<Fingerprint<'a>>, Failure> {
+    let is_plain = !sealed::is_sealed(workspace, compiled);
+    is_plain
+        .then(|| Fingerprint::read(workspace, compiled))
+        .transpose()
+}
+
+/// Fails if the cluster has, or may have, other secrets than this clone.
+pub(crate) fn must_be_own(
+    workspace: &Workspace,
+    compiled: &Compiled,
+    on: Option<On>,
+) -> Result<(), Failure> {
+    fingerprint(workspace, compiled)?.map_or(Ok(()), |fingerprint| {
+        fingerprint.must_match(on)?;
+        fingerprint.must_be_first()
+    })
+}
+
+/// Brings the fingerprint up to the secrets of this clone, and asks for a commit.
+pub(crate) fn record(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
+    fingerprint(workspace, compiled)?.map_or(Ok(()), |fingerprint| fingerprint.record())
 }
 
 /// Seals what a command has changed, and asks for a commit.

@@ -101,6 +101,9 @@ pub(crate) fn rotate(
     let reminded = seals.then(|| sealed::remind(workspace, compiled));
     rotated?;
     reminded.transpose()?;
+    if scope == Scope::Deployed {
+        secrets::record(workspace, compiled)?;
+    }
     Ok(Verdict::Fine)
 }
 

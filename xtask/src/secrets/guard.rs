@@ -90,7 +90,7 @@ pub(crate) fn edited(
 }
 
 /// The folder with the secrets. After a rename that came with another person's commit, it has the old name.
-fn folder(workspace: &Workspace, compiled: &Compiled) -> Utf8PathBuf {
+pub(super) fn folder(workspace: &Workspace, compiled: &Compiled) -> Utf8PathBuf {
     let own = workspace.generated.join(compiled.name.as_str());
     let former = workspace.generated.join(compiled.known_as());
     match !own.join(".env").exists() && former.join(".env").exists() {

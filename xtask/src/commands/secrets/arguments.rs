@@ -31,6 +31,11 @@ Compose reads the local values from generated/shop/local/.env. Do not edit the c
 Before a clone creates its first production secrets or CA, it asks the hosts whose keys ssh knows.
 If the cluster runs there, nothing is created: run `secrets fetch`.
 
+Unless the secrets are sealed, commit secrets/shop.fingerprint. A clone without these secrets then
+creates and prints none. Nor does any clone without secrets, once git shares the manifests for K3S.
+`--allow-danger` overrides both. Use it only for a cluster that has never run, or whose secrets are
+lost for good: new values lock a running cluster out of its data and its backups.
+
 To choose a value yourself, write NAME=value into one of the two files. If the cluster already
 runs, then run `secrets rotate` with that name. The value needs 16 or more of these characters:
   A-Z a-z 0-9 . _ ~ -
@@ -59,7 +64,7 @@ pub(super) struct Request {
     /// The cluster's name
     #[arg(required = true, value_name = "CLUSTER")]
     pub(super) words: Vec<String>,
-    /// Also copy edited values that a running cluster can only take by a rotation, and generate deleted secrets or lost keys again; first read what the command says without this option
+    /// Also copy edited values that a running cluster can only take by a rotation, generate deleted secrets or lost keys again, and replace those of another clone; first read what the command says without this option
     #[arg(long)]
     pub(super) allow_danger: bool,
     /// Continue without the hosts that do not answer

@@ -4,7 +4,7 @@ use camino::Utf8Path;
 use lurus_spec::__private::secret_manifests;
 
 use crate::repo::workspace::Workspace;
-use crate::secrets::{Scope, compiled, sealed, unfinished};
+use crate::secrets::{Scope, compiled, must_be_deployed, must_be_own, record, sealed, unfinished};
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::remote;
 use crate::system::target::On;
@@ -30,6 +30,9 @@ pub(super) fn run(workspace: &Workspace, words: &[String]) -> Result<Verdict, Fa
                 "the rotation of {name} is unfinished: first run `{command}`"
             )));
         }
+        must_be_own(workspace, compiled, Some(On::K3s))?;
+        // The Secrets are made from the copies, which stay behind when a colleague's `.env` arrives.
+        must_be_deployed(workspace, compiled)?;
         let folder = workspace.generated.join(cluster);
         for (file, line) in secret_manifests(plan, folder.as_str()) {
             let file = Utf8Path::new(&file);
@@ -47,6 +50,7 @@ pub(super) fn run(workspace: &Workspace, words: &[String]) -> Result<Verdict, Fa
             })?;
             text += &format!("---\n{}\n", secret.trim_end());
         }
+        record(workspace, compiled)?;
     }
     print(&text)?;
     Ok(Verdict::Fine)

@@ -473,7 +473,16 @@ fn changed(versions: &[[Value; 2]], ends: &str) -> Vec<Finding> {
 fn secret(given: &Given, ask: &Ask<'_>) -> Vec<Finding> {
     let answer = ask(&given.compare);
     match answer.and_then(|answer| versions(&answer)) {
-        Ok(versions) => changed(&versions, &given.give),
+        Ok(versions) => {
+            let mut findings = changed(&versions, &given.give);
+            if versions.iter().any(|both| takes_away(given, both)) {
+                for finding in &mut findings {
+                    finding.says += "; this clone may have the wrong secrets, so get them from whoever deployed the cluster";
+                    finding.types.clear();
+                }
+            }
+            findings
+        }
         Err(_) => vec![Finding {
             subject: None,
             kind: Kind::Unknown,
@@ -481,9 +490,15 @@ fn secret(given: &Given, ask: &Ask<'_>) -> Vec<Finding> {
                 "cannot compare the values in {} with Kubernetes",
                 given.file
             ),
-            types: vec![given.give.clone()],
+            types: Vec::new(),
         }],
     }
+}
+
+/// Whether giving a Secret would replace a password or the CA. Only a rotation does that safely.
+fn takes_away(given: &Given, both: &[Value; 2]) -> bool {
+    let keys = survey::other_values(both);
+    keys.iter().any(|key| given.has_variables || key == "ca.crt")
 }
 
 /// What identifies an object: its kind, its namespace and its name.

@@ -29,7 +29,15 @@ impl Rollout<'_> {
             self.prepare_secrets(options)?;
             let done = work(self);
             // A step of encryption may have issued certificates of its own.
-            return done.and(secrets::share(self.workspace, self.compiled));
+            done.and(secrets::share(self.workspace, self.compiled))?;
+            let Some(mut fingerprint) = secrets::fingerprint(self.workspace, self.compiled)? else {
+                return Ok(());
+            };
+            // The hosts have accepted these secrets, as after a restore. That says nothing about Kubernetes.
+            if !self.compiled.plans.contains_key(On::K3s.name()) {
+                fingerprint.adopt(Some(On::Hosts));
+            }
+            return fingerprint.record();
         }
         let scratch = Scratch::of(self.workspace, self.compiled)?;
         let copy = Rollout {
@@ -65,6 +73,12 @@ impl Rollout<'_> {
             secrets::must_be_complete(workspace, compiled)?;
         }
         self.must_have_secrets(options.on)?;
+        // Hosts are compared with this clone later, but Kubernetes would take another CA.
+        if options.on == On::K3s
+            && let Some(fingerprint) = secrets::fingerprint(workspace, compiled)?
+        {
+            fingerprint.must_match(Some(On::K3s))?;
+        }
         secrets::must_be_deployed(workspace, compiled)?;
         self.must_not_need_rotation(options.on)?;
         let unshared = sealed::unshared(workspace, compiled)?;
@@ -81,6 +95,9 @@ impl Rollout<'_> {
         let kept = secrets::keep(workspace, compiled, Scope::Deployed, Absent::Named)?;
         if options.consent.plan.is_none() {
             print(&kept.to_keep(compiled))?;
+        }
+        if !missing.is_empty() {
+            secrets::record(workspace, compiled)?;
         }
         if let Some(missing) = kept.missing(workspace) {
             return Err(Failure::Machine(missing));

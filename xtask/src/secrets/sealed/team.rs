@@ -7,6 +7,7 @@ use fs_err as fs;
 use lurus_spec::ir::Compiled;
 
 use super::super::file::put;
+use super::super::fingerprint::{self, Fingerprint};
 use super::super::guard;
 use super::folder::{Folder, KEY, READERS};
 use super::history::History;
@@ -78,6 +79,7 @@ pub(crate) fn seal(
         consent.confirm("confirm these changes?")?;
     }
     if before.is_none() {
+        Fingerprint::read(workspace, compiled)?.must_match(None)?;
         working::read(folder)?;
         if listed.is_empty() {
             text = first_list(folder, keyring)?;
@@ -88,6 +90,7 @@ pub(crate) fn seal(
     change_readers(folder, history, keyring, before, &text, resolved)?;
     merge(folder, &lock, keyring, conflicts)?;
     save(workspace, compiled, &lock)?;
+    fingerprint::remove(workspace, compiled)?;
     let mut said = format!(
         "{GOOD}sealed:{GOOD:#} {} in {}, for {}\n",
         count(folder.read()?.len(), "secret"),

@@ -135,7 +135,7 @@ fn all_new(manifest: &Manifest) -> Vec<[Value; 2]> {
 }
 
 /// The keys that a Secret has before and after, with different values.
-fn other_values([before, after]: &[Value; 2]) -> Vec<String> {
+pub(super) fn other_values([before, after]: &[Value; 2]) -> Vec<String> {
     let keys = before["data"].as_object().into_iter().flatten();
     let others = keys.filter(|(key, old)| after["data"].get(key).is_some_and(|new| new != *old));
     others.map(|(key, _)| key.clone()).collect()
