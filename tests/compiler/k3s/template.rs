@@ -89,7 +89,9 @@ fn production_and_staging_share_no_object_or_address_and_can_be_pruned() {
                 metadata["annotations"]["kustomize.toolkit.fluxcd.io/prune"] == "disabled";
             assert_eq!(
                 is_kept,
-                kind == "Namespace" || kind == "PersistentVolumeClaim",
+                kind == "Namespace"
+                    || kind == "PersistentVolumeClaim"
+                    || kind == "Job" && metadata["labels"]["lurus/migration"].is_string(),
                 "{key}"
             );
             let address = object["spec"]["clusterIP"]

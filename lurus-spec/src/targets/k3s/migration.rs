@@ -28,8 +28,7 @@ struct Script {
     space: String,
     service: String,
     job: String,
-    /// The selector of the Jobs of all releases.
-    own: String,
+    config_map: String,
     timeout: String,
     claims: Vec<Claim>,
 }
@@ -88,7 +87,10 @@ pub(super) fn objects(
     }
     // It is unknown how far a failed run came.
     let spec = map([("backoffLimit", Node::Int(0)), ("template", pods)]);
-    objects.push(object("batch/v1", "Job", plan, &job).with("spec", spec));
+    // It is the record that this release has migrated, which a revert needs. Pruning would also stop it while it runs.
+    let mut run = object("batch/v1", "Job", plan, &job).with("spec", spec);
+    ownership::set(&mut run, "annotations", &ownership::NEVER_PRUNED);
+    objects.push(run);
     for object in &mut objects {
         ownership::set(object, "labels", &[(&mark, workload.name.as_str())]);
     }
@@ -114,7 +116,7 @@ pub(super) fn script_text(
         space: namespace(plan.identity()),
         service: workload.name.to_string(),
         job: job.to_owned(),
-        own: format!("{}={}", plan.identity().mark(MIGRATION), workload.name),
+        config_map: name(workload),
         timeout: migration.timeout.to_string(),
         header,
     };

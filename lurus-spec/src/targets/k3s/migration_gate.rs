@@ -29,11 +29,15 @@ impl Template<'_> {
         let (plan, workload) = (self.filler.plan, self.workload);
         awaited(plan, workload).next()?;
         let mut conditions = Vec::new();
+        let deployment = match !self.is_migration && is_deployment(plan, workload) {
+            true => format!(" {}", workload.name),
+            false => String::new(),
+        };
         for migrating in awaited(plan, workload) {
             // A migration is rendered before those that follow it, and does not wait for them.
             let job = self.filler.migrations.get(&migrating.name);
-            conditions
-                .extend(job.map(|job| format!("migrated {} {job}", migration::name(migrating))));
+            let name = migration::name(migrating);
+            conditions.extend(job.map(|job| format!("migrated {name} {job}{deployment}")));
         }
         let mut script = include_str!("migration_gate.sh").to_owned();
         let mut variables = vec![field("NAMESPACE", "metadata.namespace")];
@@ -103,6 +107,7 @@ pub(super) fn rights(plan: &Plan, migrating: &Workload) -> [Node; 2] {
         rule("", "configmaps", "get").with("resourceNames", seq([name.as_str()])),
         rule("", "endpoints", "get"),
         rule("", "pods", "list"),
+        rule("apps", "deployments", "get"),
         rule("apps", "statefulsets", "get"),
         rule("batch", "jobs", "list"),
     ]);

@@ -5,6 +5,7 @@ use serde_json::json;
 use crate::plan::Plan;
 use crate::targets::k3s::address::{host_namespace, namespace};
 use crate::targets::k3s::{middleware, state};
+use crate::targets::migration::MIGRATION;
 use crate::template;
 use crate::yaml::Node;
 
@@ -16,7 +17,9 @@ const OF_DATA: [&str; 4] = [
     "StorageClass",
 ];
 
-const NEVER_PRUNED: [(&str, &str); 2] = [
+pub(super) const NEVER_PRUNED: [(&str, &str); 3] = [
+    // Otherwise the application is out of sync for as long as the object stays.
+    ("argocd.argoproj.io/compare-options", "IgnoreExtraneous"),
     (
         "argocd.argoproj.io/sync-options",
         "Prune=false,Delete=false",
@@ -41,6 +44,7 @@ pub(super) fn prune_script(plan: &Plan) -> String {
         "edge_kinds": middleware::KINDS,
         "spaces": spaces.join(" "),
         "selector": selector.join(","),
+        "migration": plan.identity().mark(MIGRATION),
     });
     template::render(PRUNE, include_str!("prune.sh.hbs"), &values)
 }

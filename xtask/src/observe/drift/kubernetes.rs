@@ -372,11 +372,14 @@ impl<'c> Cluster<'c> {
         }
     }
 
-    /// The objects that were applied and are not described. A task that has ended does nothing any more.
+    /// The objects that were applied and are not described. A task that has ended does nothing any more, and an earlier migration
+    /// stays unless it has failed: it may still run, and a revert needs its result.
     fn left(&self, there: &[Value]) -> Vec<Finding> {
         let left = there.iter().filter(|object| {
             let has_ended = object["kind"] == "Job" && holds(object, "Complete");
-            self.is_applied(object) && !has_ended && self.described(object).is_none()
+            let is_record = self.migrated_by(object).is_some()
+                && (!holds(object, "Failed") || progress::is_skipped(object));
+            self.is_applied(object) && !has_ended && !is_record && self.described(object).is_none()
         });
         let mut by_space: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
         for object in left {

@@ -35,15 +35,18 @@ impl Cluster<'_> {
         &self,
         there: &'t [Value],
     ) -> Vec<(&'t str, &'t Value)> {
-        let label = format!("{}/migration", self.plan.identity().word());
         let jobs = there.iter().filter(|job| {
-            job["kind"] == "Job"
-                && !holds(job, "Complete")
-                && job["metadata"]["annotations"]["migration"] != "skipped"
-                && self.described(job).is_some()
+            !holds(job, "Complete") && !is_skipped(job) && self.described(job).is_some()
         });
-        jobs.filter_map(|job| Some((job["metadata"]["labels"][&label].as_str()?, job)))
+        jobs.filter_map(|job| Some((self.migrated_by(job)?, job)))
             .collect()
+    }
+
+    /// The service whose migration an object runs; `None` if it is no such Job.
+    pub(super) fn migrated_by<'t>(&self, object: &'t Value) -> Option<&'t str> {
+        let label = format!("{}/migration", self.plan.identity().word());
+        let service = object["metadata"]["labels"][&label].as_str();
+        service.filter(|_| object["kind"] == "Job")
     }
 
     /// The controllers that still have pods of an earlier template, which may all be ready.
@@ -75,6 +78,10 @@ impl Cluster<'_> {
         });
         findings.collect()
     }
+}
+
+pub(super) fn is_skipped(job: &Value) -> bool {
+    job["metadata"]["annotations"]["migration"] == "skipped"
 }
 
 pub(super) fn has_older_pods(controller: &Value) -> bool {
