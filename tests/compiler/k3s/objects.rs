@@ -55,7 +55,7 @@ impl Objects {
             .iter()
             .filter_map(|(path, _)| path.as_str().strip_prefix(&folder))
             .filter(|path| path.ends_with(".yaml") && !path.starts_with("bootstrap/"))
-            .filter(|path| *path != "kustomization.yaml")
+            .filter(|path| !path.ends_with("kustomization.yaml"))
             .map(str::to_owned)
             .collect();
         assert_eq!(named.iter().cloned().collect::<BTreeSet<_>>(), on_disk);

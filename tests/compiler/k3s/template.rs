@@ -52,6 +52,19 @@ fn it_takes_nothing_from_the_other_targets() {
 }
 
 #[test]
+fn flux_gets_each_manifest_once_and_the_claims_first() {
+    let listed = |folder: &str| {
+        let text = read(&BOTH[0], &format!("shop/k3s/{folder}kustomization.yaml"));
+        let paths = text.lines().filter_map(|line| line.strip_prefix("  - "));
+        Vec::from_iter(paths.map(|path| path.trim_matches('"').trim_start_matches("../../")))
+    };
+    let parts = [listed("flux/storage/"), listed("flux/workloads/")];
+    assert_eq!(parts[0], ["namespace.yaml", "storage.yaml"]);
+    assert_eq!(parts.concat(), listed(""));
+    assert_eq!(listed("bootstrap/"), ["issuers.yaml"]);
+}
+
+#[test]
 fn the_runbook_restores_no_site_into_a_storage_class() {
     let warns = |compiled, book: &str| {
         let runbook = read(compiled, &format!("{book}/components/backups.md"));

@@ -12,7 +12,7 @@ use crate::targets::k3s::controller::Part;
 use crate::targets::k3s::fill::Filler;
 use crate::targets::k3s::group::object;
 use crate::targets::k3s::pod::Template;
-use crate::targets::k3s::storage::claimed;
+use crate::targets::k3s::storage::{chosen_class, claimed};
 use crate::targets::k3s::{K3s, login, migration_gate, network, ownership};
 use crate::targets::migration::{MIGRATION, script};
 use crate::targets::shell;
@@ -104,7 +104,8 @@ pub(super) fn script_text(
     job: &str,
 ) -> String {
     let header = header(&plan.cluster);
-    let first = workload.members.first();
+    // With a storage class, the manifests have the claims.
+    let first = workload.members.first().filter(|_| chosen_class(plan).is_none());
     let claims = workload.volumes.iter().filter_map(|volume| {
         let name = format!("{}-{}", volume.name, pod(workload, first?));
         let claim = object("v1", "PersistentVolumeClaim", plan, &name);

@@ -21,6 +21,7 @@ mod election;
 mod entrance;
 mod fill;
 mod firewall;
+mod flux;
 mod given_servers;
 mod group;
 mod login;

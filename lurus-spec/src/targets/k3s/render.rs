@@ -13,9 +13,9 @@ use crate::targets::k3s::group::head;
 use crate::targets::k3s::pod::Template;
 use crate::targets::k3s::recipe::recipes;
 use crate::targets::k3s::{
-    acme, edge, group, middleware, migration, network, node, ownership, script, storage,
+    acme, edge, flux, group, middleware, migration, network, node, ownership, script, storage,
 };
-use crate::yaml::{Node, document, documents, map, seq};
+use crate::yaml::{Node, document, documents, map};
 
 pub(super) fn render(plan: &ir::Plan) -> FileTree {
     let mut tree = FileTree::default();
@@ -82,11 +82,11 @@ pub(super) fn render(plan: &ir::Plan) -> FileTree {
         manifest(path, config_maps, impact.clone());
         manifest(format!("groups/{}.yaml", workload.name), objects, impact);
     }
-    let version = "kustomize.config.k8s.io/v1beta1";
-    let kustomization =
-        map([("apiVersion", version), ("kind", "Kustomization")]).with("resources", seq(resources));
-    let kustomization = File::text(document(&header, &kustomization));
-    tree.put("kustomization.yaml", kustomization);
+    let parts = flux::parts(&resources);
+    let whole = ("kustomization.yaml", flux::kustomization(resources));
+    for (path, kustomization) in parts.into_iter().chain([whole]) {
+        tree.put(path, File::text(document(&header, &kustomization)));
+    }
     for recipe in recipes(plan) {
         let text = format!("# {header}\n{}", recipe.text);
         let impact = recreates(recipe.users.iter().copied());
@@ -114,6 +114,10 @@ pub(super) fn render(plan: &ir::Plan) -> FileTree {
             acme::ISSUERS,
             File::with_impact(documents(&header, &issuers), impact),
         );
+        // Without it, Flux would take the files of the hosts in that folder for manifests.
+        let only = flux::kustomization(["issuers.yaml".to_owned()]);
+        let only = File::text(document(&header, &only));
+        tree.put("bootstrap/kustomization.yaml", only);
     }
     let text = format!("# {header}\n{}", node::script::text(plan));
     tree.put(node::script::PATH, File::text(text));

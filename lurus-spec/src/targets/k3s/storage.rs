@@ -29,7 +29,7 @@ fn class(plan: &Plan) -> String {
     chosen_class(plan).map_or_else(|| namespace(plan.identity()), Name::to_string)
 }
 
-/// The `spec` of a StatefulSet's claim template, which cannot change. With a storage class, the claims exist before it is used.
+/// The `spec` of a StatefulSet's claim template, which cannot change. With a storage class, [`admission`] refuses its claims.
 pub(super) fn claimed(plan: &Plan, volume: &Volume) -> Node {
     claim_spec(plan, chosen_class(plan).map_or(volume.size, |_| NOMINAL))
 }
@@ -57,6 +57,42 @@ fn claim(plan: &Plan, workload: &Workload, member: &Member, volume: &Volume) -> 
     head("v1", "PersistentVolumeClaim", metadata).with("spec", claim_spec(plan, size))
 }
 
+/// The policy that keeps a StatefulSet from making a missing claim from its template, which has neither the size nor the node. The pod
+/// then waits for the described claim, whichever is applied first.
+fn admission(plan: &Plan) -> [Node; 2] {
+    let (version, space) = ("admissionregistration.k8s.io/v1", namespace(plan.identity()));
+    let name = format!("{space}.claims");
+    let rule = map([
+        ("apiGroups", ""),
+        ("apiVersions", "v1"),
+        ("operations", "CREATE"),
+        ("resources", "persistentvolumeclaims"),
+    ]
+    .map(|(key, one)| (key, seq([one]))))
+    .with("scope", "Namespaced");
+    let labelled = |key: &'static str, value: &str| map([("matchLabels", map([(key, value)]))]);
+    let claims = map([("matchPolicy", "Equivalent")])
+        .with("namespaceSelector", labelled("kubernetes.io/metadata.name", &space))
+        .with("objectSelector", labelled("app.kubernetes.io/instance", plan.cluster.as_str()))
+        .with("resourceRules", seq([rule]));
+    // `prune.sh` leaves this policy, so it ignores the classes of later descriptions.
+    let expression = format!(
+        "object.spec.?storageClassName.orValue('') != '{}' || object.metadata.?annotations['{SELECTED_NODE}'].hasValue()",
+        class(plan)
+    );
+    let message = format!("this claim names no node: apply generated/{}/k3s/storage.yaml", plan.folder);
+    let check = map([("expression", expression), ("message", message)]);
+    let policy = map([("failurePolicy", "Fail")])
+        .with("matchConstraints", claims)
+        .with("validations", seq([check]));
+    let binding = map([("policyName", name.as_str())]).with("validationActions", seq(["Deny"]));
+    [
+        ("ValidatingAdmissionPolicy", policy),
+        ("ValidatingAdmissionPolicyBinding", binding),
+    ]
+    .map(|(kind, spec)| head(version, kind, map([("name", name.as_str())])).with("spec", spec))
+}
+
 /// The directory on each host in which every volume has its folder.
 pub(super) fn root(plan: &Plan) -> String {
     format!("/var/lib/{}/{}", plan.identity().word(), plan.cluster)
@@ -79,12 +115,13 @@ pub(super) fn all(plan: &Plan) -> impl Iterator<Item = (&Workload, &Member, &Vol
     })
 }
 
-/// The claims, or the storage class and the volumes; empty if no member has data.
+/// The claims and their policy, or the storage class and the volumes; empty if no member has data.
 pub(super) fn objects(plan: &Plan) -> Vec<Node> {
     if chosen_class(plan).is_some() {
         let claims =
             all(plan).map(|(workload, member, volume)| claim(plan, workload, member, volume));
-        return claims.collect();
+        let policy = all(plan).next().map(|_| admission(plan));
+        return policy.into_iter().flatten().chain(claims).collect();
     }
     let volumes: Vec<Node> = all(plan)
         .map(|(workload, member, volume)| persistent_volume(plan, workload, member, volume))

@@ -42,7 +42,10 @@ pub(super) const KUSTOMIZATION: Program = Program {
     asks: |setting| {
         let folder = Utf8Path::new(&setting.config).parent();
         let folder = folder.map_or(".", Utf8Path::as_str);
-        words(&["kubectl", "kustomize", folder]).collect()
+        // Flux lets a kustomization name files above its folder.
+        let is_for_flux = setting.case.file.as_str().contains("/k3s/flux/");
+        let as_flux = is_for_flux.then(|| "--load-restrictor=LoadRestrictionsNone".to_owned());
+        words(&["kubectl", "kustomize", folder]).chain(as_flux).collect()
     },
     ..PLAIN
 };
