@@ -454,3 +454,21 @@ fn a_cluster_on_kubernetes_without_a_fingerprint_gets_no_new_secrets() {
         .says(" 0 created")
         .says("secrets/minimal.fingerprint");
 }
+
+#[test]
+fn the_comment_names_the_secrets_that_kubernetes_lacks() {
+    let title = "Kubernetes needs new Secrets";
+    let place = Place::with("nats k3s");
+    let manifest = "minimal/k3s/groups/nats.yaml";
+    let text = place.read(manifest);
+    place.write(manifest, &text.replace("NATS_APP_PASSWORD", "FORMER"));
+    let comment = || {
+        let output = place.command("diff --markdown").output().unwrap();
+        String::from_utf8(output.stdout).unwrap()
+    };
+    let said = comment();
+    assert!(said.contains(title) && said.contains("secrets minimal --yaml"), "{said}");
+    // Another workload has read it before.
+    place.write("minimal/k3s/network.yaml", &text);
+    assert!(!comment().contains(title));
+}

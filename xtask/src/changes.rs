@@ -10,6 +10,7 @@ mod excerpt;
 pub(crate) mod key;
 mod lost;
 mod moved;
+mod new_secrets;
 mod objects;
 pub(crate) mod phases;
 pub(crate) mod relocated;

@@ -36,11 +36,7 @@ impl Holder<'_> {
 
     /// Whether its program passes on the metrics in its folder: its command names the folder.
     pub fn tells(&self) -> bool {
-        let mut words = self.workload.command.iter();
-        words.any(|word| {
-            word.tokens()
-                .ends_with(&format!("directory={}", Tls::MOUNT))
-        })
+        tells(self.workload)
     }
 
     /// The command in a member, word by word, if this cost is a reload.
@@ -48,6 +44,12 @@ impl Holder<'_> {
         let Cost::Reload(how) = cost else { return None };
         Some(shell::words(how))
     }
+}
+
+/// See [`Holder::tells`].
+pub(super) fn tells(workload: &Workload) -> bool {
+    let folder = format!("directory={}", Tls::MOUNT);
+    (workload.command.iter()).any(|word| word.tokens().ends_with(&folder))
 }
 
 /// Everybody who needs files for TLS on a target, in the order of the plan.

@@ -65,6 +65,15 @@ fn flux_gets_each_manifest_once_and_the_claims_first() {
 }
 
 #[test]
+fn the_clients_of_stores_share_one_secret() {
+    let web = read(&BOTH[0], "shop/k3s/groups/web.yaml");
+    assert!(web.contains("secretName: cluster.ca") && !web.contains("web.tls"));
+    let secrets = lurus_spec::__private::secret_manifests(&BOTH[0].plans["k3s"], "shop");
+    let shared = secrets.iter().filter(|(_, line)| line.contains("-n lurus-shop create secret generic cluster.ca "));
+    assert_eq!(shared.count(), 1, "{secrets:#?}");
+}
+
+#[test]
 fn the_runbook_restores_no_site_into_a_storage_class() {
     let warns = |compiled, book: &str| {
         let runbook = read(compiled, &format!("{book}/components/backups.md"));

@@ -24,7 +24,7 @@ use super::effect::Severity;
 use super::renamed::Renamed;
 use super::resized::earlier;
 use super::story::{Price, disturbance, orders, prices};
-use super::{Disturbance, by_hand, compose_at, compose_files, folder};
+use super::{Disturbance, by_hand, compose_at, compose_files, folder, new_secrets};
 use crate::repo::description::Description;
 use crate::repo::sync::{Comparison, FileDiff};
 
@@ -59,6 +59,8 @@ struct ClusterReport {
     lacks_guarantees: bool,
     /// The changes that a revert does not undo, each with the reason.
     irreversible: Vec<String>,
+    /// The Kubernetes Secrets that it needs for the first time.
+    new_secrets: Option<String>,
     settings: Vec<Change>,
     /// The subjects that only one side has.
     added_or_removed: BTreeSet<Subject>,
@@ -115,6 +117,7 @@ impl Report {
                 Some(compiled) => {
                     cluster.compare_settings(compiled, comparison, &diffs);
                     cluster.compare_guarantees(compiled, &diffs);
+                    cluster.new_secrets = new_secrets::needed(name, &diffs, comparison);
                     let place = format!("{name}/{}", Hosts.name());
                     if let Some(plan) = compiled
                         .plans

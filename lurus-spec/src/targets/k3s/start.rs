@@ -11,7 +11,7 @@ use crate::targets::holders;
 use crate::targets::k3s::address::{host_namespace, namespace};
 use crate::targets::k3s::bootstrap::Nodes;
 use crate::targets::k3s::pod::{SECRETS, certificate};
-use crate::targets::k3s::tls::creation;
+use crate::targets::k3s::tls::{creation, secret};
 use crate::targets::k3s::{K3s, Node, acme, edge};
 use crate::targets::{BookStep, shell};
 
@@ -316,7 +316,8 @@ pub(super) fn creations(plan: &Plan, folder: &str) -> Vec<(String, String)> {
         all.push((key, line));
     }
     all.extend(super::login::creations(plan, folder));
-    let holders = holders(&K3s, plan);
+    let (mut holders, mut seen) = (holders(&K3s, plan), BTreeSet::new());
+    holders.retain(|own| seen.insert((own.workload.is_of_hosts(), secret(own.workload))));
     all.extend(holders.iter().map(|holder| creation(plan, holder, folder)));
     all
 }

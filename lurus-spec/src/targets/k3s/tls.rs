@@ -9,9 +9,16 @@ use crate::targets::k3s::address::{any, namespace_of, of_service};
 use crate::targets::{Holder, shell};
 use crate::yaml::{Node, map};
 
+/// The Secret with the CA certificate alone. Its users share it, so a new or renamed one needs no new Secret.
+const AUTHORITY: &str = "cluster.ca";
+
 /// The name of the Secret of a group. No other has a dot.
 pub(super) fn secret(workload: &Workload) -> String {
-    format!("{}.tls", workload.name)
+    let serves = workload.tls.iter().any(|tls| tls.serves.is_some());
+    match serves || crate::targets::tls::tells(workload) {
+        true => format!("{}.tls", workload.name),
+        false => AUTHORITY.to_owned(),
+    }
 }
 
 /// Whether only TLS is spoken at this port.

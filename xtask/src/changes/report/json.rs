@@ -19,6 +19,7 @@ impl Report {
             "dangers": Vec::from_iter(self.dangers.iter().map(danger)),
             "other_consents": self.other_consents,
             "sealed_secrets": self.sealed,
+            "kubernetes_secrets": Vec::from_iter(self.clusters.iter().flat_map(|one| &one.new_secrets)),
             "configuration": edits,
             "steps": Vec::from_iter(self.prices.iter().flat_map(steps)),
             "order": strip_str(&self.orders).to_string(),
