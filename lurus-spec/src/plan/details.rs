@@ -302,6 +302,9 @@ pub struct WorkloadDetails {
     pub(crate) connection_warnings: Vec<String>,
     /// The headers of its HTTP probes, by name.
     pub(crate) probe_headers: BTreeMap<String, String>,
+    /// A command that succeeds once a member that has started has caught up with its peers, and ends within a minute. It is for platforms
+    /// that replace members without the component's gates.
+    pub(crate) caught_up: Option<Vec<Text>>,
 }
 
 /// A workload that writes certificates into the folders of provided ones.

@@ -74,6 +74,29 @@ fn the_clients_of_stores_share_one_secret() {
 }
 
 #[test]
+fn a_service_reaches_its_own_site_at_the_pods_of_traefik() {
+    let mut cluster = shop::clusters().remove(0).target("k3s").without_target("local");
+    for (name, site) in [("own", "shop.example.com"), ("other", "workshop.example.com")] {
+        let service = Service::new(name, ImageRef::new("web")).user(10001).memory("32MiB");
+        let hosts = shop::inventory::production::hosts::ALL;
+        cluster.add(service.on(hosts).reaches(site, 443));
+    }
+    let compiled = compiled(&cluster);
+    let is_allowed = |name| read(&compiled, &format!("shop/k3s/groups/{name}.yaml")).contains("port: websecure");
+    assert!(is_allowed("own") && !is_allowed("other"));
+}
+
+#[test]
+fn nats_and_redis_cluster_have_started_once_they_have_caught_up() {
+    for (group, sign) in [("nats", "$$1/healthz"), ("redis", "master_link_status:up")] {
+        let objects = objects(read(&RELEASED[0], &format!("minimal/k3s/groups/{group}.yaml")));
+        let set = &objects.unwrap().unwrap()[&("StatefulSet".to_owned(), group.to_owned())];
+        let probe = &set["spec"]["template"]["spec"]["containers"][0]["startupProbe"];
+        assert!(probe["exec"]["command"].to_string().contains(sign), "{probe}");
+    }
+}
+
+#[test]
 fn the_runbook_restores_no_site_into_a_storage_class() {
     let warns = |compiled, book: &str| {
         let runbook = read(compiled, &format!("{book}/components/backups.md"));

@@ -13,7 +13,7 @@ use crate::plan::{
     Membership, Order, Resizing, Resources, Stop, Symbol, Text, Volume, Workload, checked,
 };
 use crate::product::nats::{ANSWERS, CLIENT, MONITOR, Nats, ROUTE, SETTINGS, membership, tls};
-use crate::product::probe;
+use crate::product::{inline_script, probe};
 use crate::template;
 use crate::words::Words;
 
@@ -424,6 +424,11 @@ fn time(duration: Duration) -> String {
     } else {
         format!("{}ms", duration.as_millis())
     }
+}
+
+pub(super) fn caught_up() -> Vec<Text> {
+    let (address, port) = (Symbol::OwnAddress, Symbol::OwnPort(MONITOR.into()));
+    inline_script(include_str!("caught-up.sh"), [format!("http://{address}:{port}")])
 }
 
 /// Client access for one stream that keeps consumed messages. Empty if no stream does.

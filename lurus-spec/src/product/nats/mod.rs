@@ -452,6 +452,7 @@ impl Component for Nats {
         guarantees::describe(self, details);
         vitals::describe(self, lowering, details);
         membership::describe(self, lowering, details);
+        details.workload_mut(&self.meta.name.value).caught_up = Some(lower::caught_up());
         if let Some(login) = rotation::temporary_login(self, lowering) {
             let secret = self.meta.secret("app-password");
             details.temporary_logins.insert(secret, login);

@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::literal::{DomainName, HostName, Name, Port};
 use crate::plan::{
-    Access, Destination, Edge, Plan, Platform as _, PortName, Route, ServedName, ir,
+    Access, Destination, Edge, Plan, Platform as _, PortName, Remote, Route, ServedName, ir,
 };
 use crate::report::{Origin, Report};
 use crate::targets::k3s::address::namespace;
@@ -138,6 +138,17 @@ fn ingress(
 /// The pods of the controller, as a network policy selects them. They connect to the groups behind the edge.
 pub(super) fn caller() -> Node {
     pods_in(SPACE, "app.kubernetes.io/name", CONTROLLER)
+}
+
+/// The name of the port in the controller's pods that serves an address; `None` unless that is one of the cluster's own sites.
+pub(super) fn entry_point(plan: &Plan, remote: &Remote) -> Option<&'static str> {
+    let is_served = |served: &ServedName| {
+        let before = remote.host.as_str().strip_suffix(served.name.as_str());
+        before.is_some_and(|before| before.is_empty() || served.below && before.ends_with('.'))
+    };
+    let edge = plan.edges.iter().find(|edge| edge.names.iter().any(is_served))?;
+    let mut ports = [(edge.https, "websecure"), (edge.http, "web")].into_iter();
+    ports.find_map(|(port, name)| (port == remote.port).then_some(name))
 }
 
 /// The hosts on which users reach the edge.

@@ -108,6 +108,13 @@ fn egress(plan: &Plan, workload: &Workload) -> Vec<Node> {
     if !ports.is_empty() {
         egress.push(map([("ports", seq(ports.into_iter().map(tcp)))]));
     }
+    let remotes = plan.egress.iter().filter(|remote| &remote.from == own);
+    let entries = BTreeSet::from_iter(remotes.filter_map(|remote| edge::entry_point(plan, &remote.to)));
+    if !entries.is_empty() {
+        // A node forwards the connection to a pod of the edge before the policy sees it, and there the port has another number.
+        let ports = seq(entries.into_iter().map(|name| open(None, name)));
+        egress.push(map([("to", seq([edge::caller()])), ("ports", ports)]));
+    }
     let networks = plan.egress_networks.iter();
     let networks = networks.filter(|network| &network.from == own);
     egress.extend(networks.map(|network| {

@@ -73,10 +73,23 @@ impl Template<'_> {
 
     /// The startup probe: until it succeeds once, the pod gets no requests, and the liveness probe does not run.
     pub(super) fn startup(&self) -> Option<Node> {
-        self.setup().or_else(|| {
+        self.setup().or_else(|| self.caught_up()).or_else(|| {
             let probe = self.workload.live.as_ref()?;
             Some(self.timed(self.asked(probe), self.longest_start()))
         })
+    }
+
+    /// Keeps a StatefulSet from stopping the next member while this one lags. In a readiness probe, lag would take it from its clients.
+    fn caught_up(&self) -> Option<Node> {
+        const PERIOD: u64 = 5;
+        let words = self.filler.details.workload(&self.workload.name).caught_up.as_ref()?;
+        let words = words.iter().map(|text| self.filler.probed(self.workload, self.members(), text));
+        let command = seq(words.collect::<Option<Vec<String>>>()?);
+        let probe = map([("exec", map([("command", command)]))])
+            .with("periodSeconds", int(PERIOD))
+            .with("timeoutSeconds", 60)
+            .with("failureThreshold", int(self.longest_start().as_secs() / PERIOD));
+        Some(probe)
     }
 
     fn longest_start(&self) -> Duration {

@@ -67,6 +67,14 @@ pub(super) fn lower(redis: &RedisCluster, lowering: &Lowering<'_>) -> Vec<Worklo
     workloads.into_iter().chain(exporter).collect()
 }
 
+pub(super) fn caught_up(redis: &RedisCluster, lowering: &Lowering<'_>) -> Vec<Text> {
+    let state = lowering.site.encryption(&redis.meta.name.value);
+    let port = Symbol::OwnPort(tls::port(state).into()).token();
+    let client = tls::client(state);
+    let client = client.iter().copied().chain(["-p", port.as_str()]);
+    inline_script(include_str!("caught-up.sh"), client)
+}
+
 fn members(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
     let state = lowering.site.encryption(&redis.meta.name.value);
     let configuration = template::render(

@@ -446,6 +446,7 @@ impl Component for RedisCluster {
         own.ensures(&format!("replicas >= {}", self.replicas_or_default().value));
         vitals::describe(&self.meta.name.value, lowering, details);
         details.workload_mut(name).membership = membership::contract(self, lowering);
+        details.workload_mut(name).caught_up = Some(lower::caught_up(self, lowering));
         operations::automate(self, lowering, details);
     }
 
