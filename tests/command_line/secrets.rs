@@ -368,20 +368,13 @@ fn rotate_and_fetch_have_their_own_help() {
 fn second_clone(first: &Place) -> Place {
     let ignored = include_str!("../../xtask/lurus/template/gitignore");
     fs::write(first.root.path().join(".gitignore"), ignored).unwrap();
-    first.git(&["init", "--quiet"]);
-    commit(first);
+    first.commit();
     let second = Place::empty_with("nats k3s");
     let from = first.root.path().to_str().unwrap();
     second.git(&["init", "--quiet"]);
     second.git(&["remote", "add", "origin", from]);
     pull(&second);
     second
-}
-
-fn commit(place: &Place) {
-    place.git(&["add", "--all"]);
-    let author = ["-c", "user.name=test", "-c", "user.email=test@example.com"];
-    place.git(&[&author[..], &["commit", "--quiet", "--message=Change"]].concat());
 }
 
 fn pull(place: &Place) {
@@ -419,7 +412,7 @@ fn a_second_clone_replaces_no_secret_unasked() {
     let old = &first.values(STORE)["NATS_APP_PASSWORD"];
     first.write(STORE, &first.read(STORE).replace(old, "sixteen-characters"));
     first.run("secrets minimal --allow-danger", 0);
-    commit(&first);
+    first.commit();
     pull(&second);
     refuses(&both);
     second.write(STORE, &first.read(STORE));
@@ -440,7 +433,10 @@ fn a_cluster_on_kubernetes_without_a_fingerprint_gets_no_new_secrets() {
     let first = Place::with("nats k3s");
     first.run("secrets minimal", 0);
     // As release 0.6.0 left it.
-    for folder in [first.root.path().join("secrets"), first.path("minimal/provided")] {
+    for folder in [
+        first.root.path().join("secrets"),
+        first.path("minimal/provided"),
+    ] {
         fs::remove_dir_all(folder).unwrap();
     }
     let second = second_clone(&first);
@@ -467,7 +463,10 @@ fn the_comment_names_the_secrets_that_kubernetes_lacks() {
         String::from_utf8(output.stdout).unwrap()
     };
     let said = comment();
-    assert!(said.contains(title) && said.contains("secrets minimal --yaml"), "{said}");
+    assert!(
+        said.contains(title) && said.contains("secrets minimal --yaml"),
+        "{said}"
+    );
     // Another workload has read it before.
     place.write("minimal/k3s/network.yaml", &text);
     assert!(!comment().contains(title));

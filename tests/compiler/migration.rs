@@ -33,7 +33,10 @@ fn the_pod_of_a_migration_reaches_the_database_and_gets_no_requests() {
     assert!(read(&compiled, "test/k3s/groups/web.yaml").contains(name));
     let kept = &named("Job", name)["metadata"]["annotations"];
     assert_eq!(kept["kustomize.toolkit.fluxcd.io/prune"], "disabled");
-    assert_eq!(kept["argocd.argoproj.io/sync-options"], "Prune=false,Delete=false");
+    assert_eq!(
+        kept["argocd.argoproj.io/sync-options"],
+        "Prune=false,Delete=false"
+    );
     let job = &named("Job", name)["spec"];
     assert_eq!(job["backoffLimit"], 0);
     let labels = &job["template"]["metadata"]["labels"];

@@ -11,7 +11,7 @@ cd "$(dirname "$0")/../.."
 . tests/rollout/client.sh
 # shellcheck source=tests/rollout/nodes.sh
 . tests/rollout/nodes.sh
-scenarios=(platform first_start changes failed_migration staging commands handover lost_node dead_application)
+scenarios=(platform first_start reverted changes failed_migration staging commands handover lost_node dead_application)
 program=shop-edited package=tests/shop
 export KUBECONFIG=$work/kubeconfig
 site=https://shop.example.com
@@ -145,6 +145,7 @@ first_start() {
     kube create secret tls certificate-web --cert "$work/site.crt" --key "$work/site.key" --dry-run=client -o yaml | kube apply -f -
     released
     eventually prints "release 1, migrations {1}" request $site
+    expect 1 kube exec deployment/web -c web -- cat /var/lib/postgresql/setup
     expect "301 $site/" request --write-out '%{http_code} %{redirect_url}' http://shop.example.com/
     expect "vary: Accept-Encoding" request --compressed --include $site
     # HTTP/2 would refuse this cipher by itself.
@@ -152,6 +153,32 @@ first_start() {
     # The names of other tenants keep Traefik's defaults.
     expect 404 request --insecure --http1.1 --tls-max 1.2 --ciphers ECDHE-RSA-AES128-SHA https://other.example.com
     kube rollout status --timeout=15m statefulset
+}
+
+migration() { kube get configmap web.migration -o 'jsonpath=job/{.metadata.annotations.current-job}'; }
+
+# The migration of release 1 fails on the schema of release 2.
+reverted() {
+    local first
+    first=$(kube get "$(migration)" -o 'jsonpath={.metadata.uid}')
+    describe RELEASE=2
+    apply shop
+    released
+    describe RELEASE=1
+    git -C "$work" diff --exit-code HEAD~2 -- generated
+    apply shop
+    released
+    expect "$first" kube get "$(migration)" -o 'jsonpath={.metadata.uid}'
+    kube delete pods --all
+    kube rollout status --timeout=15m statefulset
+    eventually only_answers "release 1, migrations {1,2}"
+
+    # Somebody deletes the record, so the migration runs again.
+    kube delete "$(migration)"
+    apply shop
+    kube wait --timeout=5m --for=condition=Failed "$(migration)"
+    kube delete pods -l app.kubernetes.io/name=web
+    eventually only_answers "release 1, migrations {1,2}"
 }
 
 apply_changes() {
@@ -175,7 +202,7 @@ changes() {
     expect max-age=86400 request --include $site
     expect on-call kube exec alertmanager-1 -- wget -qO- http://127.0.0.1:9093/api/v2/receivers
     expect "0 3 * * *" kube get cronjob report
-    grep -q 'web-migration-.* deleted' "$work/pruned" || fail "the last release's Job was not pruned"
+    grep -q 'web-migration-.* deleted' "$work/pruned" || fail "the failed Job was not pruned"
     before=$(generations)
     apply shop
     [ "$(generations)$(<"$work/pruned")" = "$before" ] || fail "a second run has changed something"
@@ -184,8 +211,8 @@ changes() {
 
 fail_migration() {
     apply shop
-    kube wait --timeout=5m --for=condition=Failed job -l lurus/migration=web
-    # The last release still gets new pods, although its Job is gone.
+    kube wait --timeout=5m --for=condition=Failed "$(migration)"
+    # The last release still gets new pods.
     kube delete "$(kube get pod -l app.kubernetes.io/name=web --field-selector status.phase=Running -o name | sed -n 1p)"
     kube wait --timeout=5m --for='jsonpath={.status.readyReplicas}=3' deployment/web
 }

@@ -2,7 +2,7 @@
 //!
 //! Stage 0 changes nothing else. From stage 1 on it has the tutorial's application, whose release is the variable `RELEASE`.
 //! Stage 2 adds everyday edits. With `MIGRATION`, that is the migration's shell command, and with `CRASHES`, the application exits.
-//! `NAMED` gives its instances names, so that it is a StatefulSet.
+//! `NAMED` gives its instances names, so that it is a StatefulSet. `STORAGE_CLASS` replaces `local-path`.
 
 use lurus::__private::Statements;
 use lurus::model::Described as _;
@@ -14,7 +14,10 @@ use crate::{tutorial, variable};
 
 pub(crate) fn clusters(stage: u8) -> Vec<Cluster> {
     let clusters = shop::clusters().into_iter().map(|cluster| {
-        let mut cluster = cluster.target("k3s").storage_class("local-path");
+        let class = variable::<String>("STORAGE_CLASS");
+        let mut cluster = cluster
+            .target("k3s")
+            .storage_class(class.as_deref().unwrap_or("local-path"));
         if stage > 0 && !cluster.development {
             cluster = with_release(cluster);
         }
@@ -30,7 +33,14 @@ fn with_release(shop: Cluster) -> Cluster {
     let set = |name| variable::<String>(name).filter(|text| !text.is_empty());
     let mut shop = tutorial::with_application(shop, &set("RELEASE").expect("the test sets it"));
     edit(&mut shop, |mut web: Service| {
-        web = web.timeout("10s");
+        // Like Alembic, the migration refuses a schema that is newer than its release.
+        let migration = r#"psql "$DATABASE_URL" -c "CREATE TABLE IF NOT EXISTS runs (release int)" &&
+            [ "$(psql "$DATABASE_URL" -Atc "SELECT count(*) FROM runs WHERE release > $RELEASE")" = 0 ] &&
+            psql "$DATABASE_URL" -c "INSERT INTO runs VALUES ($RELEASE)""#;
+        web = web
+            .timeout("10s")
+            .migrate(["sh", "-c", &migration.replace('\n', " ")])
+            .setup(["sh", "-c", "echo $RELEASE > /var/lib/postgresql/setup"]);
         if set("NAMED").is_some() {
             web = web.env("NAME", Own::Name);
         }

@@ -13,6 +13,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 ---
@@ -30,5 +31,6 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled

@@ -7,6 +7,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 provisioner: kubernetes.io/no-provisioner
@@ -21,6 +22,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -54,6 +56,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -87,6 +90,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -120,6 +124,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -153,6 +158,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -186,6 +192,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -219,6 +226,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -252,6 +260,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -285,6 +294,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -318,6 +328,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -351,6 +362,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -384,6 +396,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -417,6 +430,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -450,6 +464,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -483,6 +498,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -516,6 +532,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -549,6 +566,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -582,6 +600,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -615,6 +634,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -648,6 +668,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -681,6 +702,7 @@ metadata:
     app.kubernetes.io/instance: minimal
     app.kubernetes.io/managed-by: lurus
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: "Prune=false,Delete=false"
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:

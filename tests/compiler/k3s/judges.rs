@@ -26,7 +26,10 @@ fn kubernetes_tools_accept_the_manifests() {
             fs::write(&at, &file.text).expect("it can be written");
             let is_manifest = inside.ends_with(".yaml") && !inside.starts_with("bootstrap/");
             // The validator has no schemas for the kinds of Kustomize and Traefik.
-            if is_manifest && !inside.ends_with("kustomization.yaml") && inside != "middlewares.yaml" {
+            if is_manifest
+                && !inside.ends_with("kustomization.yaml")
+                && inside != "middlewares.yaml"
+            {
                 manifests.push(at);
             }
         }

@@ -69,30 +69,47 @@ fn the_clients_of_stores_share_one_secret() {
     let web = read(&BOTH[0], "shop/k3s/groups/web.yaml");
     assert!(web.contains("secretName: cluster.ca") && !web.contains("web.tls"));
     let secrets = lurus_spec::__private::secret_manifests(&BOTH[0].plans["k3s"], "shop");
-    let shared = secrets.iter().filter(|(_, line)| line.contains("-n lurus-shop create secret generic cluster.ca "));
+    let shared = secrets
+        .iter()
+        .filter(|(_, line)| line.contains("-n lurus-shop create secret generic cluster.ca "));
     assert_eq!(shared.count(), 1, "{secrets:#?}");
 }
 
 #[test]
 fn a_service_reaches_its_own_site_at_the_pods_of_traefik() {
-    let mut cluster = shop::clusters().remove(0).target("k3s").without_target("local");
-    for (name, site) in [("own", "shop.example.com"), ("other", "workshop.example.com")] {
-        let service = Service::new(name, ImageRef::new("web")).user(10001).memory("32MiB");
+    let mut cluster = shop::clusters()
+        .remove(0)
+        .target("k3s")
+        .without_target("local");
+    for (name, site) in [
+        ("own", "shop.example.com"),
+        ("other", "workshop.example.com"),
+    ] {
+        let service = Service::new(name, ImageRef::new("web"))
+            .user(10001)
+            .memory("32MiB");
         let hosts = shop::inventory::production::hosts::ALL;
         cluster.add(service.on(hosts).reaches(site, 443));
     }
     let compiled = compiled(&cluster);
-    let is_allowed = |name| read(&compiled, &format!("shop/k3s/groups/{name}.yaml")).contains("port: websecure");
+    let is_allowed =
+        |name| read(&compiled, &format!("shop/k3s/groups/{name}.yaml")).contains("port: websecure");
     assert!(is_allowed("own") && !is_allowed("other"));
 }
 
 #[test]
 fn nats_and_redis_cluster_have_started_once_they_have_caught_up() {
     for (group, sign) in [("nats", "$$1/healthz"), ("redis", "master_link_status:up")] {
-        let objects = objects(read(&RELEASED[0], &format!("minimal/k3s/groups/{group}.yaml")));
+        let objects = objects(read(
+            &RELEASED[0],
+            &format!("minimal/k3s/groups/{group}.yaml"),
+        ));
         let set = &objects.unwrap().unwrap()[&("StatefulSet".to_owned(), group.to_owned())];
         let probe = &set["spec"]["template"]["spec"]["containers"][0]["startupProbe"];
-        assert!(probe["exec"]["command"].to_string().contains(sign), "{probe}");
+        assert!(
+            probe["exec"]["command"].to_string().contains(sign),
+            "{probe}"
+        );
     }
 }
 

@@ -8,7 +8,11 @@ use serde_json::Value;
 use crate::repo::sync::{Comparison, FileDiff};
 
 /// A line about a cluster that has run on Kubernetes; `None` if it needs nothing new.
-pub(super) fn needed(cluster: &str, diffs: &[&FileDiff], comparison: &Comparison) -> Option<String> {
+pub(super) fn needed(
+    cluster: &str,
+    diffs: &[&FileDiff],
+    comparison: &Comparison,
+) -> Option<String> {
     let folder = format!("{cluster}/k3s/");
     let mut new = BTreeSet::new();
     for diff in diffs {
@@ -42,7 +46,12 @@ fn used(manifest: Option<&str>) -> BTreeSet<String> {
             &value["secretKeyRef"]["key"],
             &value["imagePullSecrets"][0]["name"],
         ];
-        found.extend(names.into_iter().filter_map(Value::as_str).map(str::to_owned));
+        found.extend(
+            names
+                .into_iter()
+                .filter_map(Value::as_str)
+                .map(str::to_owned),
+        );
         left.extend(value.as_array().into_iter().flatten());
         left.extend(value.as_object().into_iter().flat_map(|map| map.values()));
     }

@@ -192,7 +192,10 @@ impl<'a> Fingerprint<'a> {
     fn refusal(&self, why: &str) -> Failure {
         let cluster = &self.compiled.name;
         let fetch = match self.compiled.plans.contains_key(On::Hosts.name()) {
-            true => format!("\nif it runs on hosts, `{}` gets them", fetch_command(cluster)),
+            true => format!(
+                "\nif it runs on hosts, `{}` gets them",
+                fetch_command(cluster)
+            ),
             false => String::new(),
         };
         Failure::Machine(format!(
@@ -222,7 +225,9 @@ fn path(workspace: &Workspace, compiled: &Compiled) -> Utf8PathBuf {
 fn parse(text: &str) -> BTreeSet<Line> {
     let lines = text.lines().filter_map(|line| {
         let mut words = line.split_whitespace().map(str::to_owned);
-        let subject = words.next().filter(|word| word.starts_with(char::is_alphabetic))?;
+        let subject = words
+            .next()
+            .filter(|word| word.starts_with(char::is_alphabetic))?;
         Some(Line {
             subject,
             digest: words.next().unwrap_or_default(),

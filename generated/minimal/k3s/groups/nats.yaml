@@ -161,12 +161,16 @@ spec:
             limits:
               memory: "768Mi"
           startupProbe:
-            httpGet:
-              path: "/healthz?js-enabled-only=true"
-              port: monitor
+            exec:
+              command:
+                - sh
+                - "-c"
+                - "ask() { wget -q -T 3 -O - \"$$1\" 2>/dev/null; }\nend=$$(($$(date +%s) + 30))\nwhile [ \"$$(date +%s)\" -lt \"$$end\" ]; do\nask \"$$1/healthz\" >/dev/null && exit 0\nsleep 1\ndone\nstate=$$(ask \"$$1/jsz\") && ! echo \"$$state\" | grep -q '\"leader\": *\"[^\"]'"
+                - sh
+                - "http://127.0.0.1:8222"
             periodSeconds: 5
-            timeoutSeconds: 5
-            failureThreshold: 183
+            timeoutSeconds: 60
+            failureThreshold: 180
           livenessProbe:
             httpGet:
               path: "/healthz?js-enabled-only=true"

@@ -285,6 +285,19 @@ spec:
               memory: "1216Mi"
             limits:
               memory: "1216Mi"
+          startupProbe:
+            exec:
+              command:
+                - sh
+                - "-c"
+                - "end=$$(($$(date +%s) + 30))\nwhile [ \"$$(date +%s)\" -lt \"$$end\" ]; do\nstate=$$(\"$$@\" info)\ncase $$state in *loading:1*) ;; *role:master* | *master_link_status:up*) exit 0 ;; esac\nsleep 1\ndone\ncase $$state in *loading:1* | *master_sync_in_progress:1*) exit 1 ;; *role:slave*) exit 0 ;; *) exit 1 ;; esac"
+                - sh
+                - redis-cli
+                - "-p"
+                - "7001"
+            periodSeconds: 5
+            timeoutSeconds: 60
+            failureThreshold: 180
           readinessProbe:
             exec:
               command:

@@ -428,7 +428,10 @@ fn time(duration: Duration) -> String {
 
 pub(super) fn caught_up() -> Vec<Text> {
     let (address, port) = (Symbol::OwnAddress, Symbol::OwnPort(MONITOR.into()));
-    inline_script(include_str!("caught-up.sh"), [format!("http://{address}:{port}")])
+    inline_script(
+        include_str!("caught-up.sh"),
+        [format!("http://{address}:{port}")],
+    )
 }
 
 /// Client access for one stream that keeps consumed messages. Empty if no stream does.

@@ -146,7 +146,10 @@ pub(super) fn entry_point(plan: &Plan, remote: &Remote) -> Option<&'static str> 
         let before = remote.host.as_str().strip_suffix(served.name.as_str());
         before.is_some_and(|before| before.is_empty() || served.below && before.ends_with('.'))
     };
-    let edge = plan.edges.iter().find(|edge| edge.names.iter().any(is_served))?;
+    let edge = plan
+        .edges
+        .iter()
+        .find(|edge| edge.names.iter().any(is_served))?;
     let mut ports = [(edge.https, "websecure"), (edge.http, "web")].into_iter();
     ports.find_map(|(port, name)| (port == remote.port).then_some(name))
 }

@@ -11,7 +11,8 @@ const FIRST: [&str; 2] = ["namespace.yaml", "storage.yaml"];
 pub(super) fn parts(manifests: &[String]) -> [(&'static str, Node); 2] {
     let (first, rest): (Vec<_>, Vec<_>) =
         (manifests.iter()).partition(|path| FIRST.contains(&path.as_str()));
-    let above = |paths: Vec<&String>| kustomization(paths.iter().map(|path| format!("../../{path}")));
+    let above =
+        |paths: Vec<&String>| kustomization(paths.iter().map(|path| format!("../../{path}")));
     [
         ("flux/storage/kustomization.yaml", above(first)),
         ("flux/workloads/kustomization.yaml", above(rest)),

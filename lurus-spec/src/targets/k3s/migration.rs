@@ -105,7 +105,10 @@ pub(super) fn script_text(
 ) -> String {
     let header = header(&plan.cluster);
     // With a storage class, the manifests have the claims.
-    let first = workload.members.first().filter(|_| chosen_class(plan).is_none());
+    let first = workload
+        .members
+        .first()
+        .filter(|_| chosen_class(plan).is_none());
     let claims = workload.volumes.iter().filter_map(|volume| {
         let name = format!("{}-{}", volume.name, pod(workload, first?));
         let claim = object("v1", "PersistentVolumeClaim", plan, &name);

@@ -109,7 +109,8 @@ fn egress(plan: &Plan, workload: &Workload) -> Vec<Node> {
         egress.push(map([("ports", seq(ports.into_iter().map(tcp)))]));
     }
     let remotes = plan.egress.iter().filter(|remote| &remote.from == own);
-    let entries = BTreeSet::from_iter(remotes.filter_map(|remote| edge::entry_point(plan, &remote.to)));
+    let entries =
+        BTreeSet::from_iter(remotes.filter_map(|remote| edge::entry_point(plan, &remote.to)));
     if !entries.is_empty() {
         // A node forwards the connection to a pod of the edge before the policy sees it, and there the port has another number.
         let ports = seq(entries.into_iter().map(|name| open(None, name)));

@@ -82,13 +82,23 @@ impl Template<'_> {
     /// Keeps a StatefulSet from stopping the next member while this one lags. In a readiness probe, lag would take it from its clients.
     fn caught_up(&self) -> Option<Node> {
         const PERIOD: u64 = 5;
-        let words = self.filler.details.workload(&self.workload.name).caught_up.as_ref()?;
-        let words = words.iter().map(|text| self.filler.probed(self.workload, self.members(), text));
+        let words = self
+            .filler
+            .details
+            .workload(&self.workload.name)
+            .caught_up
+            .as_ref()?;
+        let words = words
+            .iter()
+            .map(|text| self.filler.probed(self.workload, self.members(), text));
         let command = seq(words.collect::<Option<Vec<String>>>()?);
         let probe = map([("exec", map([("command", command)]))])
             .with("periodSeconds", int(PERIOD))
             .with("timeoutSeconds", 60)
-            .with("failureThreshold", int(self.longest_start().as_secs() / PERIOD));
+            .with(
+                "failureThreshold",
+                int(self.longest_start().as_secs() / PERIOD),
+            );
         Some(probe)
     }
 

@@ -60,7 +60,10 @@ fn claim(plan: &Plan, workload: &Workload, member: &Member, volume: &Volume) -> 
 /// The policy that keeps a StatefulSet from making a missing claim from its template, which has neither the size nor the node. The pod
 /// then waits for the described claim, whichever is applied first.
 fn admission(plan: &Plan) -> [Node; 2] {
-    let (version, space) = ("admissionregistration.k8s.io/v1", namespace(plan.identity()));
+    let (version, space) = (
+        "admissionregistration.k8s.io/v1",
+        namespace(plan.identity()),
+    );
     let name = format!("{space}.claims");
     let rule = map([
         ("apiGroups", ""),
@@ -72,15 +75,24 @@ fn admission(plan: &Plan) -> [Node; 2] {
     .with("scope", "Namespaced");
     let labelled = |key: &'static str, value: &str| map([("matchLabels", map([(key, value)]))]);
     let claims = map([("matchPolicy", "Equivalent")])
-        .with("namespaceSelector", labelled("kubernetes.io/metadata.name", &space))
-        .with("objectSelector", labelled("app.kubernetes.io/instance", plan.cluster.as_str()))
+        .with(
+            "namespaceSelector",
+            labelled("kubernetes.io/metadata.name", &space),
+        )
+        .with(
+            "objectSelector",
+            labelled("app.kubernetes.io/instance", plan.cluster.as_str()),
+        )
         .with("resourceRules", seq([rule]));
     // `prune.sh` leaves this policy, so it ignores the classes of later descriptions.
     let expression = format!(
         "object.spec.?storageClassName.orValue('') != '{}' || object.metadata.?annotations['{SELECTED_NODE}'].hasValue()",
         class(plan)
     );
-    let message = format!("this claim names no node: apply generated/{}/k3s/storage.yaml", plan.folder);
+    let message = format!(
+        "this claim names no node: apply generated/{}/k3s/storage.yaml",
+        plan.folder
+    );
     let check = map([("expression", expression), ("message", message)]);
     let policy = map([("failurePolicy", "Fail")])
         .with("matchConstraints", claims)

@@ -55,7 +55,10 @@ impl Report {
             self.other_consents.clone(),
         ));
         sections.extend(Section::new("Sealed secrets change", self.sealed.clone()));
-        let secrets = self.clusters.iter().filter_map(|one| one.new_secrets.clone());
+        let secrets = self
+            .clusters
+            .iter()
+            .filter_map(|one| one.new_secrets.clone());
         sections.extend(Section::new("Kubernetes needs new Secrets", secrets));
         sections
     }

@@ -501,7 +501,8 @@ fn secret(given: &Given, ask: &Ask<'_>) -> Vec<Finding> {
 /// Whether giving a Secret would replace a password or the CA. Only a rotation does that safely.
 fn takes_away(given: &Given, both: &[Value; 2]) -> bool {
     let keys = survey::other_values(both);
-    keys.iter().any(|key| given.has_variables || key == "ca.crt")
+    keys.iter()
+        .any(|key| given.has_variables || key == "ca.crt")
 }
 
 /// What identifies an object: its kind, its namespace and its name.

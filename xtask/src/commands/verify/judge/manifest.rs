@@ -45,7 +45,9 @@ pub(super) const KUSTOMIZATION: Program = Program {
         // Flux lets a kustomization name files above its folder.
         let is_for_flux = setting.case.file.as_str().contains("/k3s/flux/");
         let as_flux = is_for_flux.then(|| "--load-restrictor=LoadRestrictionsNone".to_owned());
-        words(&["kubectl", "kustomize", folder]).chain(as_flux).collect()
+        words(&["kubectl", "kustomize", folder])
+            .chain(as_flux)
+            .collect()
     },
     ..PLAIN
 };

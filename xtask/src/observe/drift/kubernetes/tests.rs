@@ -345,7 +345,9 @@ fn secrets_are_compared_and_not_shown() {
         "Secret variables: data.A differs; this clone may have the wrong secrets, so get them from whoever deployed the cluster",
         &[],
     );
-    let adds = differs.replace("-1,5 +1,5", "-1,5 +1,6").replace("-  A: hunter2\\n+  A", "   A: hunter2\\n+  B");
+    let adds = differs
+        .replace("-1,5 +1,5", "-1,5 +1,6")
+        .replace("-  A: hunter2\\n+  A", "   A: hunter2\\n+  B");
     assert_eq!(answer("echo made", &adds)[0].types, [given.give.as_str()]);
     for (create, diff) in [("return 1", "return 0"), ("echo made", "return 2")] {
         let findings = answer(create, diff);
