@@ -457,7 +457,7 @@ fn the_comment_names_the_secrets_that_kubernetes_lacks() {
     let place = Place::with("nats k3s");
     let manifest = "minimal/k3s/groups/nats.yaml";
     let text = place.read(manifest);
-    place.write(manifest, &text.replace("NATS_APP_PASSWORD", "FORMER"));
+    place.write(manifest, &text.replace("NATS_ROUTE_PASSWORD", "FORMER"));
     let comment = || {
         let output = place.command("diff --markdown").output().unwrap();
         String::from_utf8(output.stdout).unwrap()

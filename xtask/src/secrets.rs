@@ -110,12 +110,12 @@ pub(crate) fn create(
             if scope == Scope::Deployed {
                 print(&kept.to_keep(compiled))?;
                 share(workspace, compiled)?;
-                if let Some(mut fingerprint) = fingerprint(workspace, compiled)? {
+                with_fingerprint(workspace, compiled, |fingerprint| {
                     if allow_danger {
                         fingerprint.adopt(on);
                     }
-                    fingerprint.record()?;
-                }
+                    fingerprint.record()
+                })?;
             }
             match kept.missing(workspace) {
                 // A deployment does not depend on the values for `local`.
@@ -151,23 +151,25 @@ pub(crate) fn fetch(
         sealed::open(workspace, compiled)?;
         fetch::fetch(workspace, compiled, unreachable, &hosts::ask(compiled))?;
         share(workspace, compiled)?;
-        if let Some(mut fingerprint) = fingerprint(workspace, compiled)? {
+        with_fingerprint(workspace, compiled, |fingerprint| {
             fingerprint.adopt(Some(On::Hosts));
-            fingerprint.record()?;
-        }
+            fingerprint.record()
+        })?;
     }
     Ok(Verdict::Fine)
 }
 
-/// The fingerprint of a cluster's secrets; `None` if they are sealed, because all clones then have the same.
-pub(crate) fn fingerprint<'a>(
-    workspace: &'a Workspace,
-    compiled: &'a Compiled,
-) -> Result<Option<Fingerprint<'a>>, Failure> {
-    let is_plain = !sealed::is_sealed(workspace, compiled);
-    is_plain
-        .then(|| Fingerprint::read(workspace, compiled))
-        .transpose()
+/// Works on the fingerprint of a cluster's secrets. Sealed ones have none, because all clones have the same.
+pub(crate) fn with_fingerprint(
+    workspace: &Workspace,
+    compiled: &Compiled,
+    work: impl FnOnce(&mut Fingerprint<'_>) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    if sealed::is_sealed(workspace, compiled) {
+        return Ok(());
+    }
+    let _lock = Lock::exclusive(&workspace.generated)?;
+    work(&mut Fingerprint::read(workspace, compiled)?)
 }
 
 /// Fails if the cluster has, or may have, other secrets than this clone.
@@ -176,7 +178,7 @@ pub(crate) fn must_be_own(
     compiled: &Compiled,
     on: Option<On>,
 ) -> Result<(), Failure> {
-    fingerprint(workspace, compiled)?.map_or(Ok(()), |fingerprint| {
+    with_fingerprint(workspace, compiled, |fingerprint| {
         fingerprint.must_match(on)?;
         fingerprint.must_be_first()
     })
@@ -184,7 +186,7 @@ pub(crate) fn must_be_own(
 
 /// Brings the fingerprint up to the secrets of this clone, and asks for a commit.
 pub(crate) fn record(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
-    fingerprint(workspace, compiled)?.map_or(Ok(()), |fingerprint| fingerprint.record())
+    with_fingerprint(workspace, compiled, |fingerprint| fingerprint.record())
 }
 
 /// Seals what a command has changed, and asks for a commit.

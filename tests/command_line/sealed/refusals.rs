@@ -234,7 +234,7 @@ fn a_comment_after_a_value_gets_a_warning() {
         ("'hunter2'\t#old", true, true),
         ("hunter#2", false, false),
     ] {
-        clone.ok("rm -rf generated");
+        clone.ok("rm -rf generated secrets");
         clone
             .place
             .write(super::STORE, &format!("MAIL_TOKEN={value}\n"));

@@ -22,7 +22,8 @@ fn only_stuck_members_are_restarted() {
             };
             let probe = &container["livenessProbe"];
             assert_eq!(
-                probe.is_object(),
+                // A member of Redis Cluster is never restarted, but has to catch up.
+                probe.is_object() || name(set) == "redis",
                 container["startupProbe"].is_object(),
                 "{} may read back its data in peace",
                 name(set)

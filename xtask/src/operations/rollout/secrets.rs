@@ -30,14 +30,13 @@ impl Rollout<'_> {
             let done = work(self);
             // A step of encryption may have issued certificates of its own.
             done.and(secrets::share(self.workspace, self.compiled))?;
-            let Some(mut fingerprint) = secrets::fingerprint(self.workspace, self.compiled)? else {
-                return Ok(());
-            };
-            // The hosts have accepted these secrets, as after a restore. That says nothing about Kubernetes.
-            if !self.compiled.plans.contains_key(On::K3s.name()) {
-                fingerprint.adopt(Some(On::Hosts));
-            }
-            return fingerprint.record();
+            return secrets::with_fingerprint(self.workspace, self.compiled, |fingerprint| {
+                // The hosts have accepted these secrets, as after a restore. That says nothing about Kubernetes.
+                if !self.compiled.plans.contains_key(On::K3s.name()) {
+                    fingerprint.adopt(Some(On::Hosts));
+                }
+                fingerprint.record()
+            });
         }
         let scratch = Scratch::of(self.workspace, self.compiled)?;
         let copy = Rollout {
@@ -74,10 +73,8 @@ impl Rollout<'_> {
         }
         self.must_have_secrets(options.on)?;
         // Hosts are compared with this clone later, but Kubernetes would take another CA.
-        if options.on == On::K3s
-            && let Some(fingerprint) = secrets::fingerprint(workspace, compiled)?
-        {
-            fingerprint.must_match(Some(On::K3s))?;
+        if options.on == On::K3s {
+            secrets::with_fingerprint(workspace, compiled, |own| own.must_match(Some(On::K3s)))?;
         }
         secrets::must_be_deployed(workspace, compiled)?;
         self.must_not_need_rotation(options.on)?;
