@@ -429,7 +429,7 @@ fn time(duration: Duration) -> String {
 pub(super) fn caught_up() -> Vec<Text> {
     let (address, port) = (Symbol::OwnAddress, Symbol::OwnPort(MONITOR.into()));
     inline_script(
-        include_str!("caught-up.sh"),
+        include_str!("startup.sh"),
         [format!("http://{address}:{port}")],
     )
 }

@@ -1,10 +1,15 @@
-# shellcheck shell=sh
-# Succeeds once this member is a master, or has its master's data. If the master stays away, there is nobody to catch up with.
-# usage: caught-up.sh CLIENT…
-end=$(($(date +%s) + 30))
-while [ "$(date +%s)" -lt "$end" ]; do
-  state=$("$@" info)
-  case $state in *loading:1*) ;; *role:master* | *master_link_status:up*) exit 0 ;; esac
-  sleep 1
-done
-case $state in *loading:1* | *master_sync_in_progress:1*) exit 1 ;; *role:slave*) exit 0 ;; *) exit 1 ;; esac
+# caught-up.sh CLIENT…: succeeds if this node has its place in a working cluster, and the keys of its shard.
+set -eu
+said=$(printf 'CLUSTER INFO\nCLUSTER NODES\nINFO replication\nACL DRYRUN default psync x 1\nPING\n' | timeout 5 "$@")
+printf '%s\n' "$said" | tr -d '\r' | awk '
+  function fail(reason) { print reason; exit 1 }
+  { has[$0] = 1 }
+  NF { last = $0 }
+  /no permissions/ { is_blank = 1 }
+  $2 ~ /@/ && NF > 8 { masters++; if ($3 !~ /fail|noaddr/) alive++ }
+  END {
+    if (!has["PONG"]) fail(last)
+    if (is_blank) fail("it started empty, and has not joined its shard yet")
+    if (!has["cluster_state:ok"] || alive * 2 <= masters) fail("it reaches no majority of masters: start them, or see quorum-recovery in the runbook")
+    if (!has["role:master"] && !has["master_link_status:up"]) fail("it is not in sync with its master")
+  }'

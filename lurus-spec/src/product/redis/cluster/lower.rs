@@ -72,7 +72,7 @@ pub(super) fn caught_up(redis: &RedisCluster, lowering: &Lowering<'_>) -> Vec<Te
     let port = Symbol::OwnPort(tls::port(state).into()).token();
     let client = tls::client(state);
     let client = client.iter().copied().chain(["-p", port.as_str()]);
-    inline_script(include_str!("caught-up.sh"), client)
+    inline_script(include_str!("startup.sh"), client)
 }
 
 fn members(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
