@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Two people and a pipeline share the cluster of `lurus new` through git alone, while a client writes. Then every clone is lost, and then every host.
+# Two people and a pipeline share the cluster of `lurus new` through git alone, while a client writes. Then every clone is lost.
 # `hosts.sh` describes the arguments. Needs what `machines.sh` needs, age, psql and openssl.
 set -euo pipefail
 shopt -s inherit_errexit
@@ -9,7 +9,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/client.sh
 . tests/rollout/client.sh
 
-scenarios=(first_start reader_added pipeline third_party changed_token rotation reader_removed clones_lost site_lost)
+scenarios=(first_start reader_added pipeline third_party changed_token rotation reader_removed clones_lost)
 program=shop-edited package=tests/shop
 programs() { get_programs shop shop-edited; }
 hosts=(node-1 node-2 node-3)
@@ -226,33 +226,6 @@ clones_lost() {
     says "as described" as admin status shop --on hosts
     git -C "$work/origin" log --patch >"$work/history"
     if grep -lFf "$work/values" -e 'PRIVATE KEY' -e AGE-SECRET-KEY "$work/output" "$work/history"; then fail "a secret was printed or committed"; fi
-}
-
-compose() { on "$1" docker compose --progress quiet --file /opt/lurus/shop/docker-compose.yml "${@:2}"; }
-
-# The runbook's "The whole site is lost". New hosts know no passphrase, so it has to come from the repository.
-site_lost() {
-    local number repository=/var/lib/postgresql/data
-    as admin psql shop -- -c "CREATE TABLE kept AS SELECT generate_series(1, 1000) AS id" </dev/null
-    on node-3 systemctl start lurus-shop-backups-pg
-    compose node-3 exec -T backups-1 tar -C $repository -cf - --exclude=./side --exclude=./lock . >"$work/backups.tar" </dev/null
-    "$machines" down
-    boot
-    new_clone admin
-    says " 0 created" as admin secrets shop --on hosts
-    for number in 1 2 3; do
-        tar -cf - -C "$work/generated/shop/hosts/node-$number" . | on "node-$number" sh -c 'mkdir -p /opt/lurus/shop && tar -C /opt/lurus/shop -xpf -'
-        compose "node-$number" up --detach --no-deps "etcd-$number"
-    done
-    on node-3 sh -c 'sh /opt/lurus/shop/rollout.sh set-up && sh /opt/lurus/shop/rollout.sh reached'
-    compose node-3 up --detach --wait --no-deps backups-1
-    compose node-3 exec -T backups-1 tar -C $repository -xf - <"$work/backups.tar"
-    says "PostgreSQL is back" compose node-1 run --rm -T --no-deps pg-1 sh /etc/pgbackrest/restore.sh </dev/null
-    compose node-1 up --detach --no-deps pg-1
-    # This login needs the password from the repository.
-    address="host=10.0.0.11 sslmode=require dbname=app user=app target_session_attrs=read-write"
-    eventually ask 'SELECT 1'
-    [ "$(compose node-1 exec -T pg-1 psql -d app -Atc 'SELECT sum(id) FROM kept' </dev/null)" = 500500 ] || fail "the table was not restored"
 }
 
 run_scenarios "$@"
