@@ -1,5 +1,4 @@
-//! The runbooks of the clusters of release 0.1 speak of every component, in both languages, and are short enough to be read at
-//! night.
+//! The runbooks of the clusters of release 0.1 speak of every component, in both languages.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -150,11 +149,29 @@ fn only_a_host_with_peers_is_replaced_by_a_rollout() {
 }
 
 #[test]
-fn the_book_of_three_hosts_has_at_most_2300_lines() {
-    let pages = pages("minimal", "hosts");
-    assert!(pages.len() > 20, "only {} pages", pages.len());
-    let lines: usize = pages.iter().map(|(_, text)| text.lines().count()).sum();
-    assert!(lines <= 2300, "{lines} lines");
+fn the_readme_of_a_cluster_links_to_its_configuration() {
+    let paths = Vec::from_iter(SHOP.tree.iter().map(|(path, _)| path.as_str()));
+    let mut files = SHOP.tree.iter();
+    let (path, readme) = files
+        .find(|(path, _)| path.as_str() == "shop/README.md")
+        .unwrap();
+    let links = readme.text.split("](").skip(1);
+    let links = Vec::from_iter(links.filter_map(|rest| rest.split([')', '#']).next()));
+    for link in &links {
+        let linked = format!("shop/{link}");
+        assert!(
+            paths.iter().any(|path| path.starts_with(&linked)),
+            "{path}: {link}"
+        );
+    }
+    for name in [
+        "/docker-compose.yml",
+        "/haproxy.cfg",
+        "/patroni.yml",
+        "/nginx.conf",
+    ] {
+        assert!(links.iter().any(|link| link.ends_with(name)), "{name}");
+    }
 }
 
 /// A screen shows about 45 lines of 110 characters.

@@ -36,8 +36,54 @@ pub(super) fn page(sheet: &Sheet<'_>) -> Vec<Block> {
     blocks.push(sentence((phrases.picture)(plan.folder.as_str())));
     blocks.extend(connect(sheet));
     blocks.push(heading(2, phrases.components));
+    blocks.push(start_files(sheet));
     blocks.push(components_table(sheet));
     blocks
+}
+
+fn start_files(sheet: &Sheet<'_>) -> Block {
+    let links = sheet.facts.parts.iter().filter_map(|part| {
+        let file = part.target.start_file(part.plan)?;
+        let path = format!("{}/{file}", part.target.name());
+        Some(Markdown::code(&path).link(path))
+    });
+    let says = Markdown::written(sheet.phrases.start_files);
+    let links = Markdown::joined(links, SEPARATOR);
+    Block::Paragraph(Markdown::joined([says, links], " "))
+}
+
+/// Links to what the first member of a component reads: the programs' own files, or else its folder.
+fn configuration(sheet: &Sheet<'_>, component: &Name) -> Option<Markdown> {
+    sheet.facts.parts.iter().find_map(|part| {
+        let mut workloads = part.plan.workloads.iter();
+        let workload =
+            workloads.find(|own| &own.component == component && own.kind == Kind::Service)?;
+        let member = workload.members.first()?;
+        let folder = part.target.config_folder(member)?;
+        let folder = format!("{}/{folder}", part.target.name());
+        let mut links = Vec::new();
+        for directory in workload.config_of(member) {
+            let name = directory.mount.file_name();
+            let files = directory.files.iter().map(|file| file.name.as_ref());
+            for file in files.filter(|file| is_main_file(name, file)) {
+                links.push(Markdown::code(file).link(format!("{folder}/{name}/{file}")));
+            }
+        }
+        if links.is_empty() && workload.config_of(member).next().is_some() {
+            links.push(Markdown::code(format!("{}/", member.name)).link(folder));
+        }
+        Some(Markdown::joined(links, sheet.phrases.comma))
+    })
+}
+
+/// Whether a file is the configuration of a program, as opposed to a script, a dashboard or one of many rules.
+fn is_main_file(folder: &str, file: &str) -> bool {
+    match file.rsplit_once('.') {
+        None => file.ends_with("file"),
+        Some((_, "cfg" | "conf" | "ini" | "xml")) => true,
+        Some((stem, "json" | "yaml" | "yml")) => stem == folder,
+        Some(_) => false,
+    }
 }
 
 /// What clients outside the cluster need.
@@ -121,8 +167,13 @@ fn components_table(sheet: &Sheet<'_>) -> Block {
                 Kind::Task { .. } | Kind::Scheduled(_) => (phrases.task)(summary),
             })
         });
+        let of_hosts = facts.plan().host_services.iter();
+        let of_hosts = Vec::from_iter(of_hosts.filter(|service| &service.component == name));
+        let unit = of_hosts.first().map(|service| service.unit);
+        let unit = unit.map(|unit| Markdown::text((phrases.service)(of_hosts.len(), unit)));
+        let members = own().flat_map(|workload| &workload.members);
         let mut hosts: Vec<&str> = Vec::new();
-        for member in own().flat_map(|workload| &workload.members) {
+        for member in members.chain(of_hosts.iter().map(|service| &service.member)) {
             if !hosts.contains(&member.host.as_str()) {
                 hosts.push(member.host.as_str());
             }
@@ -148,8 +199,9 @@ fn components_table(sheet: &Sheet<'_>) -> Block {
         vec![
             Markdown::text(name),
             Markdown::text(kind),
-            Markdown::joined(what, phrases.semicolon),
+            Markdown::joined(what.chain(unit), phrases.semicolon),
             names(phrases, &hosts),
+            configuration(sheet, name).unwrap_or_else(|| Markdown::text("")),
             Markdown::joined(anchors.chain([pages]), ""),
         ]
     });

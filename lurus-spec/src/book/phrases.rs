@@ -47,7 +47,9 @@ pub(super) struct Phrases {
 
     pub(super) connect: &'static str,
     pub(super) components: &'static str,
-    pub(super) components_head: [&'static str; 5],
+    pub(super) components_head: [&'static str; 6],
+    /// What precedes the links to the file that starts each target.
+    pub(super) start_files: &'static str,
     /// A count and a summary.
     pub(super) service: fn(usize, &str) -> String,
     pub(super) task: fn(&str) -> String,

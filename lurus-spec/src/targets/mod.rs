@@ -128,6 +128,18 @@ pub trait Target: Platform {
         self.render(plan)
     }
 
+    /// The file below its folder that starts the members, or those of the first host, for the book.
+    #[doc(hidden)]
+    fn start_file(&self, _plan: &Plan) -> Option<String> {
+        None
+    }
+
+    /// The folder below its own with a member's directories of configuration, for the book; `None` if they are inside other files.
+    #[doc(hidden)]
+    fn config_folder(&self, _member: &Member) -> Option<String> {
+        None
+    }
+
     /// Reads from one of its generated files where a running cluster keeps its data. `path` is below the target's folder. `gen`
     /// uses this to refuse new files that would leave data behind.
     ///

@@ -30,7 +30,8 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
 
     connect: "连接",
     components: "组件一览",
-    components_head: ["组件", "类型", "运行内容", "主机", "页面"],
+    components_head: ["组件", "类型", "运行内容", "主机", "配置", "页面"],
+    start_files: "以下文件用于启动各组件；在 `hosts` 上，每台主机各有一份：",
     service: |count, summary| format!("{count} × {summary}"),
     task: |summary| format!("一次性任务：{summary}"),
 
@@ -174,7 +175,7 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
     not_copied: |names| format!("以下组件的数据没有备份：{names}。"),
 
     order: "部署顺序",
-    order_says: "主机可以按任意顺序开机：成员会一直重试，直到其依赖就绪。首次部署时，按以下顺序启动组件。同一组件的所有成员一起启动，因为有些成员要与其他成员一起运行才会健康。前置组件都健康且检查通过后，再启动下一个组件；互不依赖的组件可以同时启动。变更也按此顺序进行，但每次只处理一台主机；移除组件时顺序相反。监控组件排在最后，因为其他组件全部运行后，监控的检查才会通过。首次接入用户之前，先用接近真实的流量进行压力测试，并确认没有告警触发。",
+    order_says: "主机可以按任意顺序开机：成员会一直重试，直到其依赖就绪。首次部署时，按以下顺序启动组件。同一组件的所有成员一起启动，因为有些成员要与其他成员一起运行才会健康。前置组件都健康且检查通过后，再启动下一个组件；互不依赖的组件可以同时启动。变更也按此顺序进行，但每次只处理一台主机；移除组件时顺序相反。其他组件全部运行后，Prometheus 的检查才会通过。首次接入用户之前，先用接近真实的流量进行压力测试，并确认没有告警触发。",
     order_one: |step| {
         let OrderStep {
             component,

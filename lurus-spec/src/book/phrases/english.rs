@@ -33,7 +33,15 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
 
     connect: "Connect",
     components: "Components",
-    components_head: ["component", "kind", "runs", "hosts", "page"],
+    components_head: [
+        "component",
+        "kind",
+        "runs",
+        "hosts",
+        "configuration",
+        "page",
+    ],
+    start_files: "These files start the components; on `hosts`, each host has its own:",
     service: |count, summary| format!("{count} × {summary}"),
     task: |summary| format!("a task that {summary}"),
 
@@ -183,7 +191,7 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
     not_copied: |names| format!("The data of these components has no backup: {names}."),
 
     order: "Deployment order",
-    order_says: "Hosts may boot in any order: members retry until their dependencies are ready. For the first deployment, start the components in the order below. Start all members of a component together, because some become healthy only with their peers. Start a component when its dependencies are healthy and their checks pass; components that do not depend on each other may start together. Apply changes in the same order, but one host at a time. Remove components in the reverse order. Monitoring comes last, because its checks pass only when everything else runs. Before the first users arrive, run a load test with realistic traffic and make sure that no alert fires.",
+    order_says: "Hosts may boot in any order: members retry until their dependencies are ready. For the first deployment, start the components in the order below. Start all members of a component together, because some become healthy only with their peers. Start a component when its dependencies are healthy and their checks pass; components that do not depend on each other may start together. Apply changes in the same order, but one host at a time. Remove components in the reverse order. The checks of Prometheus pass only when everything else runs. Before the first users arrive, run a load test with realistic traffic and make sure that no alert fires.",
     order_one: |step| {
         let OrderStep {
             component,

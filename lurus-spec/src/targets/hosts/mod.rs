@@ -92,6 +92,16 @@ impl Platform for Hosts {
 }
 
 impl Target for Hosts {
+    fn start_file(&self, plan: &Plan) -> Option<String> {
+        let members = plan.workloads.iter().flat_map(|workload| &workload.members);
+        let host = members.map(|member| &member.host).min()?;
+        Some(format!("{host}/docker-compose.yml"))
+    }
+
+    fn config_folder(&self, member: &Member) -> Option<String> {
+        Some(format!("{}/config/{}", member.host, member.name))
+    }
+
     fn summary(&self) -> Words {
         Words::new(
             "production: one compose project per host, on the addresses of the IP plan",

@@ -148,6 +148,10 @@ impl Platform for K3s {
 }
 
 impl Target for K3s {
+    fn start_file(&self, _plan: &Plan) -> Option<String> {
+        Some("kustomization.yaml".to_owned())
+    }
+
     fn summary(&self) -> Words {
         Words::new(
             "Kubernetes: manifests for `kubectl apply -k`, and the bootstrap of K3S on each host",

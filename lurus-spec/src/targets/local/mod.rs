@@ -72,6 +72,10 @@ impl Platform for Local {
 }
 
 impl Target for Local {
+    fn start_file(&self, _plan: &Plan) -> Option<String> {
+        Some(render::file_name(WHOLE))
+    }
+
     fn summary(&self) -> Words {
         Words::new(
             "the whole cluster on one Docker host, for development and for realistic tests",
