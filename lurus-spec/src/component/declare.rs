@@ -60,7 +60,8 @@ pub struct Declaration {
     pub groups: Vec<Group>,
     /// The endpoints that it offers.
     pub endpoints: Vec<Endpoint>,
-    /// The endpoints that it connects to. It cannot work without them, except for those in `optional`.
+    /// The endpoints that it connects to. It cannot work without them, except for those in `optional`. They open the firewall, and
+    /// decide the start order.
     pub needs: Vec<Need>,
     /// The endpoints in `needs` that it can work without. Endpoints that only optional
     /// [values](Component::values) refer to are added automatically.
@@ -99,7 +100,7 @@ pub struct Declaration {
     pub drawn: Vec<DrawnQuery>,
     /// Its groups that connect to other components to observe them.
     pub observers: Vec<Observer>,
-    /// Secrets that belong to it.
+    /// Secrets that belong to it. `cargo xtask secrets` creates them.
     pub secrets: Vec<SecretDeclaration>,
     /// Those of its secrets whose values come from outside, such as from a mail provider, and where to get each. Their
     /// values may be any line of text. All other secrets are generated, from letters and digits.
@@ -131,6 +132,15 @@ pub enum Speaks {
     #[default]
     TlsAsClient,
     /// They also serve TLS, according to [`Site::encryption`].
+    ///
+    /// Members and clients of two adjacent states must work together. The component has to:
+    ///
+    /// - open the ports of its state, and list them in [`Group::tls_ports`] and [`Group::twin_ports`];
+    /// - send each client to the right port, with [`Endpoint::with_tls_port`];
+    /// - give its members certificates, with [`Lowering::certified`](crate::component::Lowering::certified);
+    /// - use TLS between its members once [`Encryption::is_used`] is true, because the checks and the runbook rely on that;
+    /// - implement [`Component::encrypted`], if running members have to be reconfigured before a step, can list their plaintext
+    ///   clients, or require client certificates.
     Tls,
 }
 
@@ -185,7 +195,7 @@ pub enum More {
     WithHosts,
     /// The author must describe it differently. The text is the advice: "use a `RedisCluster`".
     With(&'static str),
-    /// It cannot: the group always has exactly one member.
+    /// It cannot: the group always has exactly one member. Findings then do not suggest more hosts.
     Never,
 }
 

@@ -76,9 +76,15 @@ pub(crate) use view::{declaration_of, name_of};
 
 /// A part of a cluster: one product, its members and the endpoints that it offers. It is `Sync` because targets are
 /// compiled in parallel and all of them read it.
+///
+/// Only [`declare`](Component::declare) and [`lower`](Component::lower) are required. The compiler calls `speaks`, `collects` and
+/// `backs_up` of all components first, and then `declare`. It checks the description. For each target, it then calls the methods that
+/// take a [`Lowering`], and checks the plan.
 pub trait Component: Settings + Any + fmt::Debug + Sync {
     /// Returns the members, endpoints and needs of the component. It sees the inventory and its own settings, but not
     /// other components.
+    ///
+    /// It is called again for each target whose platform it asks about.
     fn declare(&self, site: &Site<'_>) -> Declaration;
 
     /// The rules of this product, if it is not built in: those of built-in ones are in [`BUILT_IN`](crate::product::BUILT_IN).
@@ -87,12 +93,16 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
     }
 
     /// The largest version step allowed for each of its images, where other versions cannot read the data on disk.
+    ///
+    /// `diff` and `gen` read it when a pin changes. Without it, any other version costs only a new container.
     fn upgrades(&self) -> &'static [Upgrade] {
         &[]
     }
 
     /// Computes what a change of one of its settings costs, where that depends on the old and the
     /// new value.
+    ///
+    /// `diff` and `gen` call it when the option changes. Without it, the `cost` of the option applies.
     fn change_costs(&self) -> ChangeCosts {
         |_, _, _| None
     }
@@ -142,12 +152,21 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
     }
 
     /// The TLS support of its programs.
+    ///
+    /// A client declares nothing: from `Encryption::Accepted` on, each [`Value`] has the address, the scheme and the options for TLS,
+    /// and the members find the CA certificate at [`Tls::AUTHORITY`](crate::plan::Tls::AUTHORITY). They restart when that file is
+    /// replaced, unless [`Workload::tls`] is [`Tls::client`](crate::plan::Tls::client) with a lower cost. For a configuration file,
+    /// [`Lowering::transport`] tells whether a connection uses TLS.
+    ///
+    /// [`Speaks::Tls`] lists what a server has to do.
     fn speaks(&self) -> Speaks {
         Speaks::TlsAsClient
     }
 
     /// Texts that setters rejected because they do not parse: those of the component itself, and those of values that
     /// have their own setters.
+    ///
+    /// The default is enough unless the value of an option has setters of its own, and is not among [`values`](Component::values).
     fn refused(&self) -> Vec<&Refused> {
         let of_values = self.values().into_iter().flat_map(Value::refused);
         self.meta().refused.iter().chain(of_values).collect()
@@ -156,6 +175,8 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
     /// The values that the author gave this component. The checks verify that everything they ask
     /// for by name exists. An endpoint that only [optional](Value::optional) values refer to may
     /// fail without stopping the component.
+    ///
+    /// If a value is missing here, nothing checks that its database exists, and text that it has rejected is not reported.
     fn values(&self) -> Vec<&Value> {
         Vec::new()
     }
@@ -214,6 +235,8 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
 
     /// Checks the plan of a target together with the details of all components, which a [`Check::Planned`] does not get. Make the
     /// findings with one of its [`rules`](Component::rules), so that `explain` knows their code.
+    ///
+    /// In tests, read generated files from `Compiled::tree`, because `Target::render` leaves out all details.
     fn check_details(&self, _plan: &Plan, _details: &Details, _report: &mut Report) {}
 
     /// The services that run directly on the hosts.
@@ -221,7 +244,7 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
         Vec::new()
     }
 
-    /// How programs outside the cluster connect to it.
+    /// How programs outside the cluster connect to it, for `clients.json`.
     fn client_access(&self, lowering: &Lowering<'_>) -> Vec<ClientAccess> {
         #[expect(deprecated)]
         self.contracts(lowering)
@@ -266,6 +289,8 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
 
     /// What it takes to reach its state of encryption while it runs, for a component that [speaks](Component::speaks)
     /// [`Speaks::Tls`]. [`Encrypted::state`] is filled in afterwards.
+    ///
+    /// With the default, each step is only a rolling restart, and plaintext clients are not detected.
     fn encrypted(&self, _lowering: &Lowering<'_>) -> Encrypted {
         Encrypted::default()
     }

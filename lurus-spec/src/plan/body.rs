@@ -12,7 +12,7 @@ use crate::yaml::{Form, Node};
 /// The content of a file, before its holes are filled.
 #[derive(Clone, Debug)]
 pub enum Body {
-    /// Lines of a format with `#` comments.
+    /// Lines of a format with `#` comments. A first line is added that says where the file comes from.
     Lines(Text),
     /// Lines of a format whose comments begin with this: `;`, `%`, `//`.
     Commented(&'static str, Text),

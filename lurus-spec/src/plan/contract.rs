@@ -20,7 +20,14 @@ use crate::words::Words;
 /// 6. Members whose files have changed restart, one at a time. Then [`settle`](Self::settle) runs.
 ///
 /// Every command must be safe to repeat. All but `settle` are repeated until they succeed, so they should end within 30 seconds, and
-/// print the reason for a failure as their last line. Before step 6, a member may still have its former files.
+/// print the reason for a failure as their last line. The rollout repeats `caught_up` and `hand_over` for an hour, and the others for
+/// five minutes. Before step 6, a member may still have its former files, so pass addresses as arguments.
+///
+/// Take the hosts of members from `Lowering::members` or `Lowering::peers`, and not from `Meta::hosts`: while several hosts move in
+/// passes, some members are still on their former hosts.
+///
+/// [`Workload::membership`], [`Workload::rejoins`], [`Workload::fail_back`], [`Workload::resizing`],
+/// [`WorkloadDetails::is_rebuilt_by_peers`] and [`WorkloadDetails::is_independent`] fill what the contract leaves open.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct MembershipContract {
@@ -47,7 +54,7 @@ pub struct MembershipContract {
     /// For each member that is meant to lead, a command that takes the lead back. It succeeds at once if the member has it.
     pub settle: BTreeMap<Name, Vec<Text>>,
     /// Succeeds in a member whose group can take new members. If it fails in all of them while at most half of the members
-    /// run, `status` and `rollout` name `recover`.
+    /// run, `status` and `rollout` name `recover`, and `rollout` starts no empty member.
     pub has_quorum: Option<Vec<Text>>,
     /// What follows `cargo xtask run CLUSTER` once a majority is lost for good: the verb and the subject of a procedure
     /// from [`Details::automate`](super::Details::automate). [`Membership::NAME`] stands for a surviving member.

@@ -5,6 +5,14 @@ use crate::plan::{Act, Instruction, Plan, Procedure, ProcedureKind};
 
 /// Declares that a rollout repeats a step of a check until it prints its expected output.
 ///
+/// A gate passes once each expected line is among the printed lines, in any order, and at least as often. `…` matches any text, and
+/// a member's name or a host's address matches any other. The exit status is not read. Tables and messages change between versions,
+/// so print a documented field, or turn the status into a line: `["sh", "-c", "store check && echo ok"]`. A gate also runs in members
+/// that still have their old files, so it cannot rely on a new script.
+///
+/// If a component declares no gate, every step of its checks that has only commands and an expected output is a gate. All but the
+/// first of them are [`only_settled`](Gate::only_settled).
+///
 /// ```
 /// use lurus_spec::name;
 /// use lurus_spec::plan::{Gate, Instruction};

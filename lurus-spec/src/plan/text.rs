@@ -48,7 +48,8 @@ pub enum Symbol {
     Lasting(Name, PortName),
     /// `address:port` of every member of another workload that lives on the same host, joined by spaces.
     EachBeside(Name, PortName),
-    /// The value of a secret: never known to the compiler, always a reference in what it writes.
+    /// The value of a secret: never known to the compiler, always a reference in what it writes. Use it only in variables, never in
+    /// a file or a command.
     Secret(SecretName),
     /// The value of a secret inside a URL, where some characters must be encoded; [`Text::in_urls`] detects these
     /// places.

@@ -80,6 +80,8 @@ pub struct Workload {
     pub settles: Duration,
     /// A command that succeeds inside the primary or leader. A rolling restart replaces it last, so
     /// that there is only one failover. `None` if there is no such member.
+    ///
+    /// It exits with 1 in any other member, and with 75 if it cannot tell.
     pub leads: Option<Vec<Text>>,
     /// A command that moves leadership away from the member in which it runs, and waits until another one leads. It succeeds at once
     /// in a member that does not lead, and fails if no other can take over. `None` if a clean stop does that, or nothing can.
@@ -87,7 +89,7 @@ pub struct Workload {
     /// The members that are meant to lead, each with a command that takes leadership back, and succeeds at once if it has it. Empty if it
     /// does not matter which member leads.
     pub fail_back: BTreeMap<Name, Vec<Text>>,
-    /// The program's interactive client; `None` if a shell is all there is.
+    /// The program's interactive client, which `cargo xtask exec` opens; `None` if a shell is all there is.
     pub console: Option<super::Console>,
     /// A command that prints the name of each critical alert that fires, one per line. `None` if the program does not watch others.
     pub alarms: Option<Vec<Text>>,
@@ -123,6 +125,8 @@ pub struct Workload {
     /// The steps for changing member addresses, if members store those of their peers on disk.
     pub remembered: Option<Remembered>,
     /// The steps for members that come and go while others have data; `None` if the component does not say.
+    ///
+    /// If a group with data has neither this nor a [membership contract](super::MembershipContract), `gen` refuses to remove members.
     pub resizing: Option<Resizing>,
     /// The same for a rollout; `None` if they need a person.
     pub membership: Option<Membership>,

@@ -1,4 +1,6 @@
 //! The limits of sizes and counts in a description. They are checked before anything is declared or parsed.
+//!
+//! So a description that exceeds a limit gets no other finding.
 
 use std::any::Any;
 use std::collections::BTreeMap;

@@ -1,4 +1,7 @@
 //! Which products fail over, what they need for it, and how long it takes.
+//!
+//! Each product states the pause of its failover as a sum. Only PostgreSQL derives its timers from the claimed time; the sums of the
+//! other products are compared with that claim.
 
 use std::any::Any;
 

@@ -6,6 +6,9 @@
 //! store by name, except that PostgreSQL's WAL archive needs an image with pgBackRest.
 //!
 //! Each store keeps running while the repository is down, and the repository while a store is down: neither needs the other.
+//!
+//! No backup holds the application's keys, so a stolen backup and its passphrase reveal no encrypted column. `Details::data_secrets` is
+//! the one list of the secrets that operators have to keep elsewhere.
 
 mod bucket;
 mod changes;

@@ -3,6 +3,9 @@
 //! The n-th server runs on the n-th host. All servers have the same accounts: applications use one account with JetStream,
 //! and operators use the system account. A task creates the described streams and key-value buckets, and updates their described
 //! settings. Those that applications create are left alone.
+//!
+//! Empty replicas can outvote the server that has the messages. So growth from one server and quorum recovery both begin a new cluster
+//! from one server's store, with one replica of each stream (`reseed.sh.hbs`).
 
 mod asset;
 mod check;

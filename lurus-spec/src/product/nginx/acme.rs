@@ -1,4 +1,8 @@
 //! Certificates by ACME: a client beside each instance orders its own, so that there is no leader and no shared storage.
+//!
+//! The client writes into the folder of the provided certificate, so a change from provided certificates to ACME recreates no Nginx. On
+//! hosts, that folder is a link into the state folder. A mount follows the rename that moves it there, whereas a new volume would
+//! recreate Nginx.
 
 mod check;
 

@@ -1,4 +1,7 @@
 //! Where the access log is, and how large it may get.
+//!
+//! Nginx logs to files, because its workers would block on the container's output whenever nobody reads that. A loop beside it
+//! (`logs.sh`) keeps the files within their limits, and copies errors to the output.
 
 use crate::component::{Check, Rule, View};
 use crate::literal::Size;

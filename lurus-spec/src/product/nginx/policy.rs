@@ -1,4 +1,6 @@
 //! Who may request which path of a virtual host, by the rules of Nginx. Checks, guarantees and the configuration all read this.
+//!
+//! A seeded test, `tests/servers/edge/directives/access.rs`, compares this model with the real Nginx.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,7 @@
 //! The workers of an instance, its memory, and where it buffers slow clients.
+//!
+//! Nginx gets a volume only from `.buffer_on_disk()`. As a default, the volume would make a release of Lurus recreate every instance, and
+//! an instance refuses connections while it is recreated.
 
 use crate::component::Site;
 use crate::literal::Size;

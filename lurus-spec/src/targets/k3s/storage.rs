@@ -3,6 +3,9 @@
 //! In: the volumes of a plan. Out: a storage class, and for each volume a PersistentVolume on the host that the description
 //! names, which only the claim of its member can have. So a member with data always runs where its data is, which is also the
 //! host that the checks of failures assume. With `.storage_class(…)` there are only claims, which name that host to the provisioner.
+//!
+//! A StatefulSet's claim template cannot change, and names no node. So with a storage class, an admission policy refuses the claims that
+//! a StatefulSet makes from its template, and Flux gets the manifests in two parts (`flux.rs`).
 
 use crate::literal::{Name, Size};
 use crate::plan::{Kind, Member, Plan, Volume, Workload};

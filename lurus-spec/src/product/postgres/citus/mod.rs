@@ -3,6 +3,9 @@
 //! The first group is the coordinator, to which clients connect. Every other group is a worker group, which holds a part of the
 //! rows. Each group elects its own primary, and Patroni tells the coordinator's members which one it is. The members of a group
 //! are on consecutive hosts, and each group begins one host after the previous group, so that primaries and load are spread.
+//!
+//! A restore goes to a restore point that all groups share. A time would cut each group by its own clock, and leave half of a distributed
+//! transaction.
 
 mod check;
 mod growth;

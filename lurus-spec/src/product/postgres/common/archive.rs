@@ -4,6 +4,14 @@
 //! In: the name of the component that keeps the backups, if there is one. Out: a port with its endpoint, files, variables
 //! and settings of the server. They are the same for all schemes, and nothing at all for servers without backups. This
 //! module does not know where backups are kept, or when they are made.
+//!
+//! The programs of a restore are in `archive/`, beginning with `restore.py`. They end when their input closes (`lifeline.py`).
+//!
+//! - A restore has recovered the past before it touches live data. Recovery is a `scratch` step, without lock or journal, and what
+//!   destroys data is a short step of its own.
+//! - Tables come from a promoted server, because a paused standby would still hold the lock of the `DROP`.
+//! - A whole store is recovered apart from that server, and begins its timeline only when it replaces the live data.
+//! - A merge decides by queries before it writes, so its preview is the same code.
 
 use serde::Serialize;
 

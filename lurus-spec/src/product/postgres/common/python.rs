@@ -1,4 +1,6 @@
 //! The Python packages of the Patroni image: the team's own list, or else the one in `python/`.
+//!
+//! The list is written into the Dockerfile, so the Dockerfile remains the whole build context, and its hash covers the packages too.
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;

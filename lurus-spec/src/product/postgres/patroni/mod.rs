@@ -2,6 +2,9 @@
 //!
 //! The n-th member runs on the n-th host. Members elect the primary at run time, in a store that all of them reach.
 //! Clients therefore connect to an entry point in front, which finds the member with the right role.
+//!
+//! For a switchover, the primary pauses its proxies (`switchover.py`). A pause would outlive a primary that dies meanwhile, so each
+//! proxy resumes by itself after a deadline.
 
 mod access;
 pub(super) mod changes;

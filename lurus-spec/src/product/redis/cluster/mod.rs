@@ -4,6 +4,9 @@
 //! second ones. Shards that were added later come after all of them, in the same order, so no member gets another number.
 //! A task forms the cluster in exactly this layout, rejoins a member that lost its volume, and moves slots to new shards
 //! and away from emptied ones. It changes no roles, so it can run at any time.
+//!
+//! The members fail back by themselves: each intended master takes over once it has been in sync for a while (`settle.sh.hbs`). So the
+//! described placement returns without an operator.
 
 mod changes;
 mod check;
