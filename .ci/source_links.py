@@ -1,4 +1,4 @@
-"""An mdBook preprocessor: links that leave docs/ lead to SOURCE_URL, or else to the files of this clone."""
+"""An mdBook preprocessor: the first page is the repository's README, and links that leave docs/ lead to SOURCE_URL, or else to this clone."""
 
 import json
 import os
@@ -8,20 +8,32 @@ import sys
 from pathlib import Path
 from typing import Any
 
-SOURCE_URL = os.environ.get("SOURCE_URL") or Path(__file__).resolve().parent.parent.as_uri()
+ROOT = Path(__file__).resolve().parent.parent
+SOURCE_URL = os.environ.get("SOURCE_URL") or ROOT.as_uri()
+
+# The files that mdBook renders under another name.
+RENDERED_AS = {"README.md": "docs/index.md", "docs/README.md": "docs/index.md", "docs/SUMMARY.md": "docs/toc.html"}
 
 
-def with_source_links(page: str, text: str) -> str:
+def with_book_links(text: str, source: str, page: str) -> str:
+    """Rewrites the relative links of the file `source` for its place `page`. Both paths begin at the repository's root."""
+
     def link(found: re.Match[str]) -> str:
-        path = posixpath.normpath(posixpath.join("docs", posixpath.dirname(page), found[1]))
-        return found[0] if path.startswith("docs/") else f"]({SOURCE_URL}/{path})"
+        path = posixpath.normpath(posixpath.join(posixpath.dirname(source), found[1]))
+        path = RENDERED_AS.get(path, path)
+        target = posixpath.relpath(path, posixpath.dirname(page)) if path.startswith("docs/") else f"{SOURCE_URL}/{path}"
+        return f"]({target}"
 
-    return re.sub(r"\]\((\.\./[^)]+)\)", link, text)
+    return re.sub(r"\]\(([^\s:#)]+)(?=[#)])", link, text)
 
 
 def rewrite(items: list[Any]) -> None:
     for chapter in (item["Chapter"] for item in items if "Chapter" in item):
-        chapter["content"] = with_source_links(chapter["path"], chapter["content"])
+        source = page = f"docs/{chapter['source_path']}"
+        if page == "docs/README.md":
+            source = "README.md"
+            chapter["content"] = (ROOT / source).read_text(encoding="utf-8")
+        chapter["content"] = with_book_links(chapter["content"], source, page)
         rewrite(chapter["sub_items"])
 
 

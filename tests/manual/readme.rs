@@ -1,11 +1,11 @@
-//! What the README shows is what `lurus new shop` writes, and no page has a broken link.
+//! What the README shows is what `lurus new shop` writes, and no page has a broken link. `ui/examples.rs` compiles its description.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use walkdir::WalkDir;
 
-use crate::compiled::{self, compiled};
+use crate::compiled::compiled;
 
 const README: &str = "../README.md";
 
@@ -15,44 +15,6 @@ const DESCRIPTION: &str = "../xtask/lurus/template/spec/lib.rs";
 fn read(path: impl AsRef<Path>) -> String {
     let path = path.as_ref();
     fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
-}
-
-/// The one fenced block of a language.
-fn block(language: &str) -> String {
-    let text = read(README);
-    let fence = format!("```{language}\n");
-    let blocks: Vec<&str> = text
-        .split(&fence)
-        .skip(1)
-        .map(|rest| rest.split("```").next().unwrap_or_default())
-        .collect();
-    assert_eq!(blocks.len(), 1, "one block of {language}");
-    blocks[0].to_owned()
-}
-
-/// Code without what a formatter decides.
-fn tokens(code: &str) -> String {
-    let dense: String = code.split_whitespace().collect();
-    dense.replace(",)", ")")
-}
-
-#[test]
-fn the_description_that_it_shows_is_the_real_one() {
-    assert!(
-        tokens(&read(DESCRIPTION)).contains(&tokens(&block("rust"))),
-        "{DESCRIPTION} has changed: show what it says now"
-    );
-}
-
-#[test]
-fn the_output_that_it_shows_is_generated() {
-    let shop = compiled(&shop::clusters()[0]);
-    let path = "shop/hosts/node-2/config/pg-2/patroni/patroni.yml";
-    let file = compiled::read(&shop, path);
-    assert!(
-        file.contains(&block("yaml")),
-        "{path} has changed: show what it says now"
-    );
 }
 
 #[test]
