@@ -70,10 +70,13 @@ impl VisitMut for Scope {
             .extend(block.stmts.iter().filter_map(added_as));
         let mut rest = std::mem::take(&mut block.stmts).into_iter();
         while let Some(mut statement) = rest.next() {
+            // A copy of the value would lack a `#[cfg]`. The visit adds attributes of its own.
+            let has_attribute = mentions(&statement, "#");
             inner.visit_stmt_mut(&mut statement);
-            block
-                .stmts
-                .extend(check_discarded(&statement, rest.as_slice()));
+            if !has_attribute {
+                let check = check_discarded(&statement, rest.as_slice());
+                block.stmts.extend(check);
+            }
             block.stmts.push(statement);
         }
     }
@@ -196,9 +199,9 @@ fn check_discarded(statement: &Stmt, later: &[Stmt]) -> Option<Stmt> {
         value
     };
     let is_call = matches!(value, Expr::Call(_) | Expr::MethodCall(_));
-    // The copy of a closure has a type of its own, which `list.push(|| …)` would refuse, and the copy would lack a `#[cfg]`.
+    // The copy of a closure has a type of its own, which `list.push(|| …)` would refuse.
     let may_store_closure = mentions(value, "|") && constructed_type(root(value)).is_none();
-    if !is_call || is_add(value) || may_store_closure || mentions(statement, "#") {
+    if !is_call || is_add(value) || may_store_closure {
         return None;
     }
     let span = root(value).span();

@@ -120,7 +120,7 @@ pub fn secret(input: TokenStream) -> TokenStream {
 /// | `default = "its first host"` | the default in words, if it is not a value of the type. `Vec` fields may leave it out, which is `"none"`; required fields have none |
 /// | `cost = "reload"` | what a change costs: `nothing`, `reload`, `restart`, `recreate`, `procedure` or `data-danger`, as `OptionCost` explains them |
 /// | `needs = "liveness"` | the feature that a target needs to support the option: `hosts`, `placement`, `networks`, `callers`, `operators`, `stacks` or `liveness`, as `TargetFeature` explains them. Leave it out if every target supports the option |
-/// | `entrusted` | the option also works on platforms that provide the component's function themselves (`Component::duty`). References always do; any other option has no effect there, which is a finding |
+/// | `entrusted` | the option also works on platforms that provide the component's function themselves (`Component::platform_service`). References always do; any other option has no effect there, which is a finding |
 /// | `each = "stream"` | for `Vec` fields: the setter that adds one element. It is also the option's name |
 /// | `required` | for `Setting<T>` fields: an argument of `new`. Needs `plain`, since refused text would leave no value |
 /// | `plain` | the setter takes `T` itself, and not `impl Into<Input<T>>`: for flags, numbers, references and structs |

@@ -154,7 +154,7 @@ impl Rig {
     /// Runs the steps of `apply.sh` that restart stores, on node-1. Its lock and the installation of files are left out.
     fn apply(&self) -> (bool, String) {
         let main = r#"home=$RIG/node-1/shop state=$RIG/node-1/shop.state
-            stage() { verify; next=$PWD; }; install_files() { :; }; changed() { :; }; sleep() { :; }
+            stage() { [ -n "$is_staged" ] || verify; is_staged=yes next=$PWD; }; install_files() { :; }; changed() { :; }; sleep() { :; }
             main stores primaries"#;
         let script = self.0.read("shop/hosts/node-1/apply.sh");
         let mut shell = Command::new("env");

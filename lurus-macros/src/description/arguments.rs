@@ -73,6 +73,7 @@ fn check_pinned(argument: &mut Expr) {
                 }
             }
             {
+                #[allow(unused_imports)]
                 use #module::*;
                 Pinned::handle(#constant)
             }

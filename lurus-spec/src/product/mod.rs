@@ -279,7 +279,7 @@ const fn never_back(image: &'static str) -> Upgrade {
         image,
         mark: "",
         step: VersionStep::NeverBack,
-        instead: "an earlier release does not read the data of a later one: keep the newer image, or bring a backup back into empty volumes",
+        instead: "an earlier release does not read the data of a later one: keep the newer image, or restore a backup into empty volumes",
     }
 }
 
