@@ -303,7 +303,7 @@ fn a_missing_image_is_offered_as_the_template_or_the_example_pins_it() {
         use lurus_spec::prelude::{Cluster, HostRef, ImageRef, Inventory, Service};
         let mut cluster = Cluster::new("test", Inventory::default());
         cluster.add(Service::new("a", ImageRef::new(name)).on([HostRef::new("a")]));
-        let report = lurus_spec::check::check(&cluster).err().expect("a finding");
+        let report = lurus_spec::check::check(&cluster).expect_err("a finding");
         let mut helps = report.iter().filter_map(|finding| finding.help.as_ref());
         let line = format!("`{name} = {image}`");
         assert!(helps.any(|help| help.contains(&line)), "{line}: {report:?}");

@@ -129,13 +129,11 @@ pub trait Target: Platform {
     }
 
     /// The file below its folder that starts the members, or those of the first host, for the book.
-    #[doc(hidden)]
     fn start_file(&self, _plan: &Plan) -> Option<String> {
         None
     }
 
     /// The folder below its own with a member's directories of configuration, for the book; `None` if they are inside other files.
-    #[doc(hidden)]
     fn config_folder(&self, _member: &Member) -> Option<String> {
         None
     }
