@@ -128,7 +128,9 @@ impl<'a> Gates<'a> {
                 one.member.member == *name
                     && (state.problems.contains_key(*name) || self.rules.is_repair(state, one))
             };
-            state.suspects.contains(*name) || stops.iter().any(is_stuck)
+            state.suspects.contains(*name)
+                || state.missing.contains(*name)
+                || stops.iter().any(is_stuck)
         };
         let members = self.rules.plan.members();
         let own = members.filter(|(group, _)| group.component == *component);
@@ -174,6 +176,7 @@ impl<'a> Gates<'a> {
                 }
                 state.problems.remove(&effect.to.member);
                 state.suspects.remove(&effect.to.member);
+                state.missing.remove(&effect.to.member);
                 // No other replica may stop while one is still cloning or catching up.
                 let own = state.groups.get(&effect.group);
                 let is_replica = own.is_some_and(|own| own.can_switch_over && own.is_replicated);

@@ -189,7 +189,8 @@ impl<'a> Rules<'a> {
             )
         }));
         let unwell = self.unwell_peers(state, group, member);
-        let unwell = unwell.filter(|peer| absence(peer).is_none());
+        let unwell = unwell
+            .filter(|peer| absence(peer).is_none() && !state.missing.contains(peer.name.as_str()));
         let unwell = Vec::from_iter(unwell.map(|peer| peer.name.as_str())).join(", ");
         found.extend((!unwell.is_empty()).then(|| {
             Refusal::new(

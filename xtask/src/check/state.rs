@@ -26,6 +26,8 @@ pub(crate) struct State {
     pub(super) problems: BTreeMap<String, String>,
     /// The members that may be why their store fails its check: they have missed a rotation, or a failed rollout has changed them.
     pub(super) suspects: BTreeSet<String>,
+    /// The members of stores that a rollout still has to create. They are not unhealthy, and the replay knows that they do not serve.
+    pub(super) missing: BTreeSet<String>,
     /// The members that have not said whether they are primaries.
     pub(super) undecided: BTreeSet<String>,
     /// Whether no running member has been replaced yet, so that a new alert has another cause.
@@ -194,6 +196,9 @@ impl State {
             let Some(facts) = observed.hosts.get(member.host.as_str()) else {
                 continue;
             };
+            if is_store(plan, group) && !facts.has_container(name) {
+                state.missing.insert(name.to_owned());
+            }
             let is_redefined =
                 facts.described.services.get(name) != facts.before.services.get(name);
             let is_outdated = states.get(name).is_some_and(|own| own.is_outdated);

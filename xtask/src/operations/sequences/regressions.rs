@@ -91,3 +91,15 @@ fn a_host_that_waits_for_its_pass_is_lost_while_etcd_has_two_members() {
     world.power_off("node-2");
     converges(world, moved);
 }
+
+#[test]
+fn a_member_that_does_not_exist_yet_is_not_unhealthy() {
+    let consul = Settings::of(super::members::consul);
+    let moved = consul.on(&[4, 5, 6, 1, 2, 3]);
+    let mut world = interrupted(consul, moved, |world| {
+        let running = &world.cluster["consul"].running;
+        running.contains(&Instance::new("consul-1", "node-4"))
+    });
+    world.replace("node-3");
+    converges(world, moved);
+}
