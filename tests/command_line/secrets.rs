@@ -452,6 +452,21 @@ fn a_cluster_on_kubernetes_without_a_fingerprint_gets_no_new_secrets() {
 }
 
 #[test]
+fn the_secrets_for_kubernetes_are_not_printed_while_they_lack_a_value() {
+    let place = Place::with("nats k3s");
+    place.run("secrets minimal", 0);
+    let copy = "minimal/k3s/.env";
+    let text = place.read(copy);
+    place.write(copy, &text.replace("NATS_ROUTE_PASSWORD=", "FORMER="));
+    place
+        .run("secrets minimal --yaml", 1)
+        .says("value of NATS_ROUTE_PASSWORD: first run `cargo xtask secrets minimal`")
+        .hides("kind: Secret");
+    place.run("secrets minimal", 0);
+    assert_eq!(place.read(copy), text);
+}
+
+#[test]
 fn the_comment_names_the_secrets_that_kubernetes_lacks() {
     let title = "Kubernetes needs new Secrets";
     let place = Place::with("nats k3s");

@@ -43,7 +43,7 @@ pub(crate) use self::declared::{compiled, data_secrets};
 use self::fingerprint::Fingerprint;
 pub(crate) use self::guard::unfinished;
 pub(crate) use self::hosts::Unreachable;
-pub(crate) use self::keep::{Edited, keep, must_be_deployed, update};
+pub(crate) use self::keep::{Edited, keep, must_be_copied, must_be_deployed, update};
 pub(crate) use self::scope::Scope;
 pub(crate) use self::scratch::Scratch;
 pub(crate) use self::set::set;

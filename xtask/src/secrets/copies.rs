@@ -100,6 +100,13 @@ impl Copy {
         self.variables.values().map(|(secret, _)| secret)
     }
 
+    /// The secrets that these lines have no variable for.
+    pub(super) fn lacking<'c>(&'c self, lines: &'c Found) -> impl Iterator<Item = &'c String> {
+        let absent = self.variables.iter();
+        let absent = absent.filter(|(variable, _)| !lines.contains_key(*variable));
+        absent.map(|(_, (secret, _))| secret)
+    }
+
     /// The lines of the copy. A secret without a value is left out, so that the program that needs it refuses to start.
     pub(super) fn text(&self, values: &BTreeMap<String, String>) -> String {
         self.text_after(&Found::new(), values, |_| false)

@@ -98,6 +98,35 @@ pub(crate) fn must_be_deployed(workspace: &Workspace, compiled: &Compiled) -> Re
     refuse(workspace, compiled, scope, &stepwise, &others)
 }
 
+/// Fails if `secrets CLUSTER` would still add to the copy of a target, or update it.
+pub(crate) fn must_be_copied(
+    workspace: &Workspace,
+    compiled: &Compiled,
+    target: &str,
+) -> Result<(), Failure> {
+    let (scope, folder) = (
+        Scope::Deployed,
+        workspace.generated.join(compiled.name.as_str()),
+    );
+    let Some(wanted) = copies::wanted(compiled).remove(target) else {
+        return Ok(());
+    };
+    let (copy, _) = parse(&read(&folder.join(target).join(".env"))?.unwrap_or_default());
+    let (found, _) = parse(&read(&scope.store(&folder))?.unwrap_or_default());
+    let values = BTreeMap::from_iter(found.into_iter().map(|(name, (value, _))| (name, value)));
+    let held = &held(workspace, compiled, scope, Edited::Refused) | &stepwise(compiled);
+    let mut names = &BTreeSet::from_iter(wanted.others(&copy, &values).into_keys()) - &held;
+    names.extend(wanted.lacking(&copy).cloned());
+    if names.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::Machine(format!(
+        "the secrets of {target} lack the current value of {}: first run `cargo xtask secrets {}`",
+        Vec::from_iter(names).join(", "),
+        compiled.name
+    )))
+}
+
 /// What becomes of edited values of secrets that products change step by step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Edited {

@@ -73,7 +73,7 @@ pub(super) struct Request {
     /// Only the secrets of this target; hosts and k3s share theirs [default: all targets]
     #[arg(long, value_name = "TARGET", value_enum)]
     pub(super) on: Option<On>,
-    /// Create nothing, and print the Kubernetes Secrets, unencrypted, for kubectl, SOPS or kubeseal
+    /// Create nothing, and print the Kubernetes Secrets, unencrypted, for kubectl, SOPS or kubeseal. Needs kubectl
     #[arg(long, conflicts_with_all = ["allow_danger", "ignore_unreachable", "on"])]
     pub(super) yaml: bool,
     #[arg(long, hide = true, conflicts_with = "ca")]

@@ -4,7 +4,9 @@ use camino::Utf8Path;
 use lurus_spec::__private::secret_manifests;
 
 use crate::repo::workspace::Workspace;
-use crate::secrets::{Scope, compiled, must_be_deployed, must_be_own, record, sealed, unfinished};
+use crate::secrets::{
+    Scope, compiled, must_be_copied, must_be_deployed, must_be_own, record, sealed, unfinished,
+};
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::remote;
 use crate::system::target::On;
@@ -33,6 +35,7 @@ pub(super) fn run(workspace: &Workspace, words: &[String]) -> Result<Verdict, Fa
         must_be_own(workspace, compiled, Some(On::K3s))?;
         // The Secrets are made from the copies, which stay behind when a colleague's `.env` arrives.
         must_be_deployed(workspace, compiled)?;
+        must_be_copied(workspace, compiled, On::K3s.name())?;
         let folder = workspace.generated.join(cluster);
         for (file, line) in secret_manifests(plan, folder.as_str()) {
             let file = Utf8Path::new(&file);
