@@ -87,6 +87,7 @@ fn a_new_repository_needs_no_consent_until_it_has_secrets_for_servers() {
         .hides("removed: ");
     change();
     place.commit();
+    place.run("diff", 1).hides("not allowed");
     place.run("gen", 0).says("down minimal --volumes");
     // The pull request that does so may also create the secrets.
     place.run("secrets minimal --on hosts", 0).says("removed: ");
@@ -94,6 +95,7 @@ fn a_new_repository_needs_no_consent_until_it_has_secrets_for_servers() {
     place.run("diff --base HEAD --deny-dangers", 0);
     change();
     place.commit();
+    place.run("diff", 1).says("not allowed");
     place.run("gen", 1).says("data of minimal is in danger");
     // A revert brings the mark back, into a clone without secrets.
     fs::remove_file(place.dir().join("minimal/.env")).unwrap();

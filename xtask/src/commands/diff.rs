@@ -107,7 +107,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let only = arguments.cluster.as_ref().map(|_| &names[..]);
     let sealed = revision.map(|base| sealed::changes(&folder, base, only));
     let sealed = sealed.transpose()?.unwrap_or_default();
-    let consents = Consents::since(&workspace.generated, commit.as_ref())?;
+    let consents = Consents::since(workspace, commit.as_ref())?;
     let mut report = Report::of(
         &description,
         &tree,

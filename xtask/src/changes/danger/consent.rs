@@ -12,9 +12,10 @@ use lurus_spec::record::Record;
 use walkdir::WalkDir;
 
 use super::term::{Edit, Term};
-use super::undeployed::{MARK, was_removed};
+use super::undeployed::{MARK, marked, was_removed};
 use super::{Allowed, Danger};
 use crate::repo::commit::Commit;
+use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
 
 const HEADER: &str =
@@ -104,9 +105,13 @@ impl Consents {
     }
 
     /// Those that were given since a commit. Without one there are none, because `gen` asks for every danger that it would write.
-    pub(crate) fn since(generated: &Utf8Path, base: Option<&Commit>) -> Result<Self, Failure> {
+    pub(crate) fn since(workspace: &Workspace, base: Option<&Commit>) -> Result<Self, Failure> {
+        let generated = &workspace.generated;
         let Some(base) = base else {
-            return Ok(Self::default());
+            return Ok(Self {
+                undeployed: marked(workspace),
+                ..Self::default()
+            });
         };
         let (folder, mut all) = (Self::folder(generated), Self::read(generated)?);
         for (path, ..) in Commit::find(&folder, &base.revision)?.files()? {

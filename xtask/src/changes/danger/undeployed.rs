@@ -3,6 +3,8 @@
 //! A cluster runs only with its secrets. This clone sees its own. For other clones, `lurus new` writes a mark beside the consents,
 //! which the first secrets for servers remove.
 
+use std::collections::BTreeSet;
+
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 use lurus_spec::plan::Platform as _;
@@ -18,22 +20,28 @@ pub(super) const MARK: &str = "never-deployed";
 
 /// Whether a cluster cannot have run on servers. If that is not certain, it may have.
 pub(crate) fn is_undeployed(workspace: &Workspace, cluster: &str) -> bool {
-    let mark = mark(&workspace.generated, cluster);
-    let is_marked = mark.is_file()
-        && !has_secrets(workspace, cluster)
-        && !was_removed(&workspace.generated, cluster, "--all");
-    is_marked || never_left(&workspace.generated.join(cluster))
+    marked(workspace).contains(cluster) || never_left(&workspace.generated.join(cluster))
+}
+
+/// The clusters whose marks still hold.
+pub(super) fn marked(workspace: &Workspace) -> BTreeSet<String> {
+    let holds = |cluster: &String| {
+        !has_secrets(workspace, cluster) && !was_removed(&workspace.generated, cluster, "--all")
+    };
+    with_marks(&workspace.generated).filter(holds).collect()
+}
+
+fn with_marks(generated: &Utf8Path) -> impl Iterator<Item = String> {
+    let folders = fs::read_dir(Consents::folder(generated));
+    let folders = folders.into_iter().flatten().flatten();
+    let clusters = folders.map(|folder| folder.file_name().to_string_lossy().into_owned());
+    clusters.filter(move |cluster| mark(generated, cluster).is_file())
 }
 
 /// Removes the marks of the clusters that have got secrets for servers.
 pub(crate) fn remove_outdated_marks(workspace: &Workspace) {
-    let folders = fs::read_dir(Consents::folder(&workspace.generated));
-    for folder in folders.into_iter().flatten().flatten() {
-        let cluster = folder.file_name().to_string_lossy().into_owned();
+    for cluster in with_marks(&workspace.generated).filter(|name| has_secrets(workspace, name)) {
         let mark = mark(&workspace.generated, &cluster);
-        if !mark.is_file() || !has_secrets(workspace, &cluster) {
-            continue;
-        }
         let shown = workspace.shown(&mark);
         eprint(&match fs::remove_file(&mark) {
             Ok(()) => format!(
