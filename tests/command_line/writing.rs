@@ -106,6 +106,17 @@ fn movable_ports_and_a_single_build_restart_nothing() {
 }
 
 #[test]
+fn users_feel_a_port_that_no_longer_admits_them() {
+    let place = Place::with("redis local");
+    let file = "minimal/guarantees.txt";
+    let line = "redis reach: allows port client from 172.22.9.0/24\n";
+    place.write(file, &(place.read(file) + line));
+    place
+        .run("diff --summary", 1)
+        .says("What users will feel\n    minimal: who may connect to redis changes\n");
+}
+
+#[test]
 fn a_change_is_told_with_its_cause() {
     let place = Place::with("redis local");
     let memory = as_if_said(&place, "component redis max_memory", "1MiB");

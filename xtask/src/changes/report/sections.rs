@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lurus_spec::guarantees;
 use lurus_spec::record::{Change, NAME, Subject};
 
 use super::{ClusterReport, Report, State, is_lurus_version};
@@ -111,24 +112,34 @@ impl Report {
             let mut clauses = Vec::from_iter(
                 closed.map(|(_, site)| format!("{site} answers 503 until its maintenance ends")),
             );
-            match &cluster.felt {
-                Some(felt) => clauses.extend(felt.iter().cloned()),
-                None if cluster.state == State::Changed && cluster.files.contains_key("k3s") => {
-                    clauses.push("on k3s, only `rollout --plan` can tell".to_owned());
-                }
-                None => return None,
+            let changes_k3s = cluster.state == State::Changed && cluster.files.contains_key("k3s");
+            if cluster.felt.is_none() && !changes_k3s {
+                return None;
             }
+            clauses.extend(cluster.felt.iter().flatten().cloned());
+            let shut = cluster.guarantees.iter().filter(|one| shuts_out(one));
+            let shut = BTreeSet::from_iter(shut.map(|change| &change.subject));
+            clauses.extend(
+                shut.iter()
+                    .map(|name| format!("who may connect to {name} changes")),
+            );
             let access = cluster
                 .guarantees
                 .iter()
                 .filter(|change| change.changes_access());
             let sites = access.filter_map(|change| Some(change.subject.split_once('/')?.1));
-            let sites = std::collections::BTreeSet::from_iter(sites);
+            let sites = BTreeSet::from_iter(sites);
             clauses.extend(
                 sites
                     .iter()
                     .map(|site| format!("who may use {site} changes")),
             );
+            if changes_k3s {
+                if clauses.is_empty() && cluster.felt.is_some() {
+                    clauses.push("nothing on hosts".to_owned());
+                }
+                clauses.push("on k3s, only `rollout --plan` can tell".to_owned());
+            }
             let line = if clauses.is_empty() {
                 "nothing".to_owned()
             } else {
@@ -370,4 +381,12 @@ impl ClusterReport {
         let files = files.map(|(target, number)| format!("{target}: {}", count(*number, "file")));
         Vec::from_iter(files).join("; ")
     }
+}
+
+/// Whether a port no longer admits a network outside the cluster: `allows postgresql from 172.22.9.0/24` is gone.
+fn shuts_out(change: &guarantees::Change) -> bool {
+    let gone = change.old.as_deref().filter(|_| change.new.is_none());
+    let source = gone.and_then(|line| line.strip_prefix("allows ")?.split_once(" from "));
+    let is_network = |source: &str| source.starts_with("anyone") || source.contains('/');
+    !change.subject.contains('/') && source.is_some_and(|(_, source)| is_network(source))
 }
