@@ -13,6 +13,7 @@ use super::layout::{Claim, Layout};
 const READ: &[&str] = &[
     ".conf",
     ".cfg",
+    "hold.lua",
     ".ini",
     "docker-compose.yml",
     "patroni.yml",
