@@ -271,7 +271,11 @@ fn runs_at_once_make_one_value() {
     let children: Vec<_> = (0..4)
         .map(|_| {
             let mut command = place.command("secrets minimal");
-            command.stdout(std::process::Stdio::null()).spawn().unwrap()
+            command
+                .stdout(std::process::Stdio::null())
+                .stderr(std::process::Stdio::null())
+                .spawn()
+                .unwrap()
         })
         .collect();
     for mut child in children {
