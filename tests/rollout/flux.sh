@@ -20,7 +20,8 @@ kube() { kubectl -n "$space" "$@"; }
 
 remove_all() {
     if [ -e "/run/netns/$network" ]; then
-        ip netns pids "$network" | xargs --no-run-if-empty kill -KILL
+        # A process may end by itself meanwhile.
+        ip netns pids "$network" | xargs --no-run-if-empty kill -KILL 2>/dev/null || true
         ip netns delete "$network"
     fi
     rm --recursive --force --one-file-system "$work"
