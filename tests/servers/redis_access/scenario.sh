@@ -95,6 +95,8 @@ refuses 1
 echo 'An old and a new Sentinel fail over together; an empty master does not erase database 15' >&2
 redis-cli --tls --cacert tls/ca.crt -h 10.0.1.12 -p 26379 subscribe +switch-master >events 2>&1 &
 soon subscribe cat events
+# A replica becomes a candidate only a moment after its first synchronization.
+for member in 2 3; do soon 1 candidates $member; done
 stop 1 KILL
 rm -r 1/data/*
 start 1 first
