@@ -128,12 +128,12 @@ pub trait Target: Platform {
         self.render(plan)
     }
 
-    /// The file below its folder that starts the members, or those of the first host, for the book.
+    /// The file that starts the cluster, or its first host, relative to the target's folder. The cluster's README links to it.
     fn start_file(&self, _plan: &Plan) -> Option<String> {
         None
     }
 
-    /// The folder below its own with a member's directories of configuration, for the book; `None` if they are inside other files.
+    /// The folder with a member's configuration, relative to the target's folder; `None` if manifests contain it. The README links to it.
     fn config_folder(&self, _member: &Member) -> Option<String> {
         None
     }
