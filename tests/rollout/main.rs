@@ -76,6 +76,18 @@ fn cluster() -> Cluster {
     let postgres = cluster.add(with_source(postgres));
     cluster.add(HaProxy::new("haproxy").on(on()).postgres(&postgres));
     cluster.add(Prometheus::new("prometheus").on(on().take(1)));
+    if std::env::var_os("MIGRATION").is_some() {
+        let migrate = r#"psql "$DATABASE_URL" -c "CREATE TABLE migrated ()""#;
+        cluster.add(
+            Service::new("web", ImageRef::new("postgres"))
+                .anonymous_volume("/var/lib/postgresql/data")
+                .on(on().take(2))
+                .user(999)
+                .command(["sleep", "infinity"])
+                .env("DATABASE_URL", postgres.primary().dsn("shop"))
+                .migrate(["sh", "-c", migrate]),
+        );
+    }
     cluster
 }
 
@@ -151,12 +163,17 @@ fn pods(stage: &str) -> Cluster {
     cluster
 }
 
-/// Adds the database of `move_in.sh`, if `SOURCE_URL` is set.
+/// Adds the database of `move_in.sh`, if `SOURCE_URL` is set. It is `none` once the move has ended.
 fn with_source(postgres: Patroni) -> Patroni {
-    match std::env::var("SOURCE_URL") {
-        Ok(url) => postgres.database(SqlDatabase::new("shop").extension("pg_trgm").source(url)),
-        Err(_) => postgres,
-    }
+    let Ok(url) = std::env::var("SOURCE_URL") else {
+        return postgres;
+    };
+    let shop = SqlDatabase::new("shop").extension("pg_trgm");
+    postgres.database(match std::env::var("SOURCE_CA") {
+        _ if url == "none" => shop,
+        Ok(ca) => shop.source(url).source_ca(ca),
+        Err(_) => shop.source(url),
+    })
 }
 
 /// So many hosts on one network. `haproxy` is an older image, or empty.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Takes a cluster that release ffced69d has set up through changes with `rollout`, while a client writes: settings, with a run that is killed
 # in the middle, and a newer image from a folder. No acknowledged write may be lost.
-# At last the script of `--plan` starts the cluster on fresh hosts, one host is deployed without `rollout`, and a database moves in.
+# At last the script of `--plan` starts the cluster on fresh hosts, one host is deployed without `rollout`, and a database moves in through two failovers.
 # `hosts.sh` describes the arguments. Needs what `machines.sh` needs, and psql.
 set -euo pipefail
 shopt -s inherit_errexit
@@ -137,7 +137,7 @@ standard_tools() {
 moved_in() {
     local rollout=(lurus rollout fresh)
     "$machines" up outside=10.0.9.14
-    move_in fresh hosts "$machines" client outside
+    move_in_through_failovers fresh "$machines" client outside
 }
 
 run_scenarios "$@"

@@ -1,7 +1,6 @@
 //! Tests on this machine's Docker: the first start of every product, and clusters that change while clients write to them.
 
 mod life;
-mod move_in;
 mod starts;
 mod writes;
 
@@ -16,8 +15,6 @@ use lurus_commands::tool::Files;
 enum Trials {
     /// Starts every built-in product at its smallest size, the example and the template, and uses each once
     Starts(starts::Options),
-    /// Moves a database in from a plain PostgreSQL 15 while a client writes, kills the primary, switches, and switches back
-    MoveIn,
     /// Writes to the stores of a cluster that a script of `tests/rollout` has started, and records what they acknowledge
     Write(writes::Options),
     /// Checks that the stores still have what `write` has recorded
@@ -28,9 +25,6 @@ fn main() -> ExitCode {
     // Whoever changes a cluster types `cargo xtask`, which is this program too.
     if std::env::var_os(life::STAGE).is_some() {
         return lurus::run(life::clusters);
-    }
-    if std::env::var_os(move_in::REVISION).is_some() {
-        return lurus::run(move_in::clusters);
     }
     let passed = tested(Trials::parse()).unwrap_or_else(|why| {
         eprintln!("error: {why:#}");
@@ -44,7 +38,6 @@ async fn tested(trials: Trials) -> Result<bool> {
     let files = || Files::of(released::clusters);
     match trials {
         Trials::Starts(options) => starts::run(&files()?, &options).await,
-        Trials::MoveIn => move_in::run(),
         Trials::Write(options) => writes::write(&options).await,
         Trials::ReadBack(arguments) => writes::read_back(&arguments).await,
     }
