@@ -66,6 +66,12 @@ export_images() {
     if docker image inspect "$exporter" >/dev/null 2>&1; then export NGINX_EXPORTER_IMAGE=$exporter; fi
 }
 
+# The prepared Consul needs the TLS settings of its true version.
+choose_consul() {
+    export CONSUL_IMAGE=hashicorp/consul:1.8.7
+    docker tag "$(sed -n 's/^consul = "\(.*\)"/\1/p' spec/images.toml)" $CONSUL_IMAGE
+}
+
 restart_engine() {
     # Hosts that run beside this have engines too.
     kill "$(cat /var/run/docker.pid)"

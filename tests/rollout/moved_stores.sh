@@ -1,13 +1,15 @@
 #!/usr/bin/env bash
-# Moves two of three hosts in one rollout, with TLS: the members of Redis with Sentinel, and those of etcd and Citus if CITUS_IMAGE names
-# an image such as citusdata/citus:14.1.0-pg17. `hosts.sh` describes the arguments. Needs what `machines.sh` needs.
+# Changes the hosts of the stores that no list of tests/sequence changes in this way, with TLS. Two of three hosts move in one rollout, with
+# Redis with Sentinel, and with etcd and Citus if CITUS_IMAGE names an image such as citusdata/citus:14.1.0-pg17. On new hosts, Redis, NATS and
+# Consul then grow from one server, and Sentinel goes through the other changes. `hosts.sh` describes the arguments. Needs what `machines.sh` needs.
+# shellcheck disable=SC2016
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/hosts.sh
 . tests/rollout/hosts.sh
 
-scenarios=(first_start move nothing_is_lost)
+scenarios=(first_start move nothing_is_lost one_server three_servers one_consul only_sentinel early_stop replaced_host silent_host more_and_fewer empty_majority)
 program=shop-edited package=tests/shop
 
 programs() { copy_programs shop shop-edited; }
@@ -52,6 +54,144 @@ nothing_is_lost() {
         says "rows 1001" sql "SELECT 'rows ' || count(*) FROM numbers"
         says "former 0" sql "SELECT 'former ' || count(*) FROM pg_dist_node WHERE nodename IN ('10.0.0.11', '10.0.0.12')"
     fi
+}
+
+boot() {
+    local number hosts=()
+    for number; do hosts+=("node-$number=10.0.0.1$number"); done
+    "$machines" up --docker "${hosts[@]}"
+}
+
+# inside NUMBER MEMBER COMMAND…
+inside() { on "node-$1" docker exec "lurus-shop-$2-1" "${@:3}"; }
+nats() { inside 1 nats-1 sh /etc/nats/ask.sh app "$@"; }
+member() { lurus exec shop "$1" <<<"$2"; }
+
+# The keys of all earlier changes are there, and each Sentinel knows the described hosts and no other.
+is_intact() {
+    local number known described
+    says "keys $changes" echo "keys $(redis DBSIZE)"
+    described=$(for number in $NODES; do echo "10.0.0.1$number"; done | sort)
+    for number in $NODES; do
+        known=$(on "node-$number" grep -rhE '^sentinel (known-|monitor )' /var/lib/docker/volumes --include '*.conf' | cut -d ' ' -f 4 | sort -u)
+        [ "$known" = "$described" ] || fail "the Sentinel on node-$number knows $known"
+    done
+}
+
+# Writes one more key, and waits until all replicas have it.
+write_key() {
+    changes=$((${changes:-0} + 1))
+    echo "changes=$changes" >>"$work/settings"
+    says OK redis "SET change-$changes written"$'\n'"WAIT $(($(wc -w <<<"$NODES") - 1)) 20000"
+}
+
+# rolled_out OPTION…
+rolled_out() {
+    lurus rollout shop --yes "$@"
+    eventually is_intact
+    eventually lurus status shop --on hosts
+    write_key
+}
+
+one_server() {
+    local retention
+    remove_all
+    new_repository
+    programs
+    unset BUILT_IMAGE
+    describe VARIANT=moving NODES=1 NATS_SERVERS=1 CONSUL_SERVERS=1 ${CONSUL_IMAGE:+"CONSUL_IMAGE=$CONSUL_IMAGE"}
+    get_images "$work/generated/shop/hosts/node-1"
+    boot 1 2 3
+    lurus rollout shop --yes
+    write_key
+    # Streams of the application's own, each with a message that its consumer has yet to get.
+    for retention in limits workqueue interest; do
+        says '"created"' nats "\$JS.API.STREAM.CREATE.$retention" "{\"name\":\"$retention\",\"retention\":\"$retention\"}"
+        says '"created"' nats "\$JS.API.CONSUMER.CREATE.$retention.worker" \
+            "{\"stream_name\":\"$retention\",\"config\":{\"durable_name\":\"worker\",\"ack_policy\":\"explicit\"}}"
+        says '"seq":1' nats "$retention" message
+    done
+    says '"seq":1' nats orders.first message
+}
+
+consul_servers() { [ "$(inside 1 consul-1 wget -q -O - 127.0.0.1:8500/v1/status/peers | grep -o :8300 | wc -l)" = "$CONSUL_SERVERS" ]; }
+
+three_servers() {
+    local retention
+    describe NODES="1 2 3" NATS_SERVERS=3 CONSUL_SERVERS=3
+    rolled_out
+    for retention in limits workqueue interest; do
+        says '"num_pending":1' nats "\$JS.API.CONSUMER.INFO.$retention.worker"
+    done
+    says '"messages":1' nats '$JS.API.STREAM.INFO.ORDERS'
+    grep -qF '"num_replicas":3' "$work/said" || fail "the described stream has not got its replicas"
+    consul_servers
+}
+
+one_consul() {
+    describe CONSUL_SERVERS=1
+    rolled_out
+    consul_servers
+}
+
+only_sentinel() {
+    GEN_OPTIONS=--allow-danger=shop describe NATS_SERVERS=0 CONSUL_SERVERS=0
+    rolled_out
+}
+
+# Redis ignores SIGTERM while it writes its first AOF, as it does after each full resynchronization.
+early_stop() {
+    local number=2
+    if member cache-2 ROLE | grep -x master; then number=3; fi
+    says OK member cache-$number "CONFIG SET appendonly no"
+    says OK member cache-$number "CONFIG SET rdb-key-save-delay $((10000000 / changes)) appendonly yes"
+    on node-$number docker stop lurus-shop-cache-$number-1
+    [ "$(on node-$number docker wait lurus-shop-cache-$number-1)" = 0 ] || fail "Docker has had to kill cache-$number"
+    says "Writing initial AOF" on node-$number docker logs --tail 40 lurus-shop-cache-$number-1
+    rolled_out
+}
+
+replaced_host() {
+    "$machines" replace node-1
+    eventually redis "PING"
+    rolled_out
+}
+
+silent_host() {
+    "$machines" kill node-2
+    boot 4
+    describe NODES="1 4 3"
+    eventually redis "PING"
+    rolled_out --without node-2
+}
+
+more_and_fewer() {
+    boot 5 6
+    describe NODES="1 4 3 5 6"
+    rolled_out
+    describe NODES="1 4 3"
+    rolled_out
+}
+
+# Somebody starts two empty servers by hand. Their Sentinels are a majority, and must promote neither.
+empty_majority() {
+    local host
+    refuses "no server is a master with a replica" lurus run shop quorum-recovery cache-3 --confirm shop
+    "$machines" kill node-1 node-4
+    describe NODES="5 6 3"
+    lurus secrets shop --on hosts
+    "$machines" replace node-5 node-6
+    for host in node-5 node-6; do
+        tar -cf - -C "$work/generated/shop/hosts/$host" . | "${laptop[@]}" ssh $host 'sudo mkdir -p /opt/lurus/shop && sudo tar -C /opt/lurus/shop -xpf -'
+        "${laptop[@]}" ssh $host sudo sh /opt/lurus/shop/rollout.sh set-up
+        "${laptop[@]}" ssh $host 'sudo sh /opt/lurus/shop/rollout.sh reached && sudo docker compose --progress quiet -f /opt/lurus/shop/docker-compose.yml up -d'
+    done
+    # Five times as long as Sentinel needs for a failover.
+    sleep 40
+    says slave member cache-1 ROLE
+    says slave member cache-2 ROLE
+    lurus run shop quorum-recovery cache-3 --confirm shop
+    rolled_out --without node-1 --without node-4
 }
 
 run_scenarios "$@"

@@ -4,7 +4,6 @@ mod clickhouse_copies;
 mod edge;
 mod gates;
 mod image_contents;
-mod membership;
 mod move_in;
 mod nats;
 mod pipeline;

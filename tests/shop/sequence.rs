@@ -138,7 +138,9 @@ fn with_uploads(mut shop: Cluster, bucket: &'static str) -> Cluster {
 fn light(settings: Settings, virtual_ip: &'static str) -> Cluster {
     let mut hosts = Vec::from_iter(settings.pairs("host").map(|(name, _)| HostRef::new(name)));
     let mut stores = Vec::from_iter(settings.all("store").map(HostRef::new));
-    hosts.retain(|host| !stores.contains(host));
+    // These have only further servers of NATS and Consul.
+    let servers = Vec::from_iter(settings.all("server").map(HostRef::new));
+    hosts.retain(|host| !stores.contains(host) && !servers.contains(host));
     let agents = stores.clone();
     if stores.is_empty() {
         stores.clone_from(&hosts);
@@ -148,18 +150,23 @@ fn light(settings: Settings, virtual_ip: &'static str) -> Cluster {
         .cluster("shop", "host")
         .book(Language::English)
         .journal("2GiB");
+    let replicas = settings.get("redis-replicas").unwrap_or("1");
+    let replicas: u32 = replicas.parse().unwrap();
     let redis = shop.add(
         RedisCluster::new("redis")
             .on(stores.clone())
+            .replicas(replicas)
             .max_memory("64MiB"),
     );
     let usage = Stream::new("USAGE").subject("usage.>").max_bytes("64MiB");
-    let nats = shop.add(Nats::new("nats").on(stores).stream(usage));
+    let nats = Nats::new("nats").on([stores, servers.clone()].concat());
+    let nats = shop.add(nats.stream(usage));
     let has_time = settings.get("time") != Some("none");
     if has_time {
         shop.add(HaProxy::new("haproxy").on(on()).nats(&nats, 4223));
     }
-    shop.add(Consul::new("consul").on(on()).agents(agents).ui());
+    let consul = Consul::new("consul").on(on().chain(servers));
+    shop.add(consul.agents(agents).ui());
     let web = shop.add(
         application(settings, &hosts)
             .env("REDIS_ADDRS", redis.addresses())

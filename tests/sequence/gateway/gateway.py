@@ -4,6 +4,7 @@ POST /kept/ID sets a key and publishes a message on connections that stay open, 
 A durable consumer notes each message in Redis. GET /stream takes three seconds, and GET /long two minutes.
 Like ledger.py, it dies at SIGTERM, and answers with 503 in a bad release or while /tmp/unready exists.
 `gateway.py stored` prints what the stores have, and `gateway.py members` whom they count.
+`create-streams REPLICAS`, `check-streams REPLICAS` and `delete-streams` are for streams that the description does not have.
 """
 
 import asyncio
@@ -21,6 +22,8 @@ from redis.asyncio.cluster import ClusterNode, RedisCluster
 
 RELEASE = os.environ["RELEASE"]
 SUBJECT = "usage.requests"
+# So many that each server gets some, and that a fault which erases one stream in eight is likely to show.
+OWN_STREAMS = [f"OWN{number}" for number in range(8)]
 
 
 def connect_redis():
@@ -114,9 +117,36 @@ async def members(redis, bus):
         print(f"{replica.name}\t{'up' if replica.current else 'behind'}")
 
 
-async def main(command="serve"):
+async def create_streams(_, bus, replicas):
+    """Each gets five messages, of which a durable consumer acknowledges two."""
+    jetstream = bus.jetstream(timeout=20)
+    for name in OWN_STREAMS:
+        await jetstream.add_stream(name=name, subjects=[name], num_replicas=int(replicas), max_bytes=2**20)
+        for _ in range(5):
+            await jetstream.publish(name, b"x")
+        worker = await jetstream.pull_subscribe(name, "worker", name)
+        for message in await worker.fetch(2):
+            await message.ack_sync(timeout=20)
+
+
+async def check_streams(_, bus, replicas):
+    for name in OWN_STREAMS:
+        stream = await bus.jetstream().stream_info(name)
+        worker = await bus.jetstream().consumer_info(name, "worker")
+        found = (1 + len(stream.cluster.replicas or []), stream.state.messages, worker.num_pending)
+        assert found == (int(replicas), 5, 3), f"{name} has these replicas, messages and pending ones: {found}"
+
+
+async def delete_streams(_, bus):
+    for name in OWN_STREAMS:
+        await bus.jetstream(timeout=20).delete_stream(name)
+
+
+async def main(command="serve", *arguments):
+    commands = [serve, stored, members, create_streams, check_streams, delete_streams]
+    function = {one.__name__: one for one in commands}[command.replace("-", "_")]
     async with connect_redis() as redis, await connect_nats() as bus:
-        await {"serve": serve, "stored": stored, "members": members}[command](redis, bus)
+        await function(redis, bus, *arguments)
 
 
 asyncio.run(main(*sys.argv[1:]))

@@ -39,7 +39,10 @@ pub(crate) struct Description {
     pub(crate) has_older_pins: bool,
     /// Whether it is the light cluster, and not the template's.
     pub(crate) is_light: bool,
-    /// Whether that claims no failover time, and its clients reach NATS without a proxy.
+    /// Whether each shard of its Redis has got a second replica, which it then keeps.
+    #[serde(default)]
+    pub(crate) has_more_replicas: bool,
+    /// Whether the light cluster claims no failover time, and its clients reach NATS without a proxy.
     pub(crate) lacks_time: bool,
     /// Whether the application has a volume, and the backups an off-site copy.
     pub(crate) has_uploads: bool,
@@ -72,6 +75,7 @@ impl Description {
         let most = match component {
             "pg" if self.has_single_pg => 1,
             "pg" => 4,
+            "web" if self.is_light => 3,
             _ => usize::MAX,
         };
         let names = (1..=most).map(|number| format!("{component}-{number}"));
@@ -125,11 +129,16 @@ impl Description {
         if self.has_uploads {
             text += &format!("bucket {BUCKET}\n");
         }
+        if self.has_more_replicas {
+            text += "redis-replicas 2\n";
+        }
         if self.lacks_time {
             text += "time none\n";
         }
         if self.is_light {
             text += &format!("virtual-ip {VIRTUAL_IP}\n");
+            let further = self.hosts.iter().skip(3);
+            text.extend(further.map(|host| format!("server {host}\n")));
         }
         text
     }

@@ -62,7 +62,10 @@ member_lists() {
 
 etcd_voters() { etcd "$1" member list | awk -F ', ' '$6 == "false" { split($4, url, "[/:]"); print $3 " at " url[4] }'; }
 
-gateway() { inside "web-$1" python3 /gateway.py "$2"; }
+gateway() { inside "web-$1" python3 /gateway.py "${@:2}"; }
+
+# The size of NATS's own Raft group, as this server knows it.
+nats_servers() { inside "$1" sh /etc/nats/ask.sh sys '$SYS.REQ.SERVER.PING.JSZ' | sed -En 's/.*"cluster_size":([0-9]+).*/\1 servers of NATS\tup/p'; }
 
 # The same for Redis Cluster, the replicas of the stream, and Consul's voters.
 light_member_lists() {
@@ -76,7 +79,15 @@ thaw() { containers --quiet --filter status=paused | xargs --no-run-if-empty doc
 sicken() { inside "web-$1" touch /tmp/unready; }
 cure() { inside "web-$1" rm -f /tmp/unready || true; }
 stop_member() { docker stop "lurus-shop-$1-1"; }
+kill_member() { docker kill "lurus-shop-$1-1"; }
 start_member() { docker start "lurus-shop-$1-1"; }
+# Prints how it has ended, and its log since the signal.
+stop_and_report() {
+    local since
+    since=$(date +%s)
+    docker wait "$(stop_member "$1")"
+    docker logs --since "$since" "lurus-shop-$1-1" 2>&1
+}
 # Prints its timeline, or nothing if it is stopped first. It watches files, to be quicker than Patroni's next loop.
 stop_once_promoted() {
     local data=/var/lib/docker/volumes/lurus-shop_$1-data/_data/pgdata

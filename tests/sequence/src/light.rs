@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use anyhow::{Context as _, Result, bail};
 
 use crate::machines::{Facts, Host};
-use crate::site::Site;
+use crate::site::{Site, eventually};
+use crate::step::{Operation, Step};
 
 pub(crate) const VIRTUAL_IP: &str = "10.0.0.100";
 
@@ -22,9 +23,7 @@ pub(crate) fn holder(site: &Site) -> Result<Host> {
 
 /// Each acknowledged write is a key, a message in the stream, and a delivery to the durable consumer.
 pub(crate) fn missing_writes(site: &Site) -> Result<Vec<String>> {
-    let number = (site.place("primary")? + 1).to_string();
-    let question = ["gateway", &number, "stored"];
-    let stored = site.machines.ask(holder(site)?, &question)?;
+    let stored = gateway(site, &["stored"])?;
     let stored = BTreeSet::from_iter(stored.lines());
     let expected = site.acknowledged.iter();
     let expected =
@@ -49,24 +48,79 @@ pub(crate) fn are_of_one_shard(keys: &[String]) -> bool {
     ends.is_none_or(|(first, last)| last - first <= SLOTS / 3)
 }
 
-/// The members that the stores have to count, named as `light_member_lists` of `host.sh` names them.
+/// The members that the stores have to count, named as `host.sh` names them.
 pub(crate) fn described_members(site: &Site) -> Result<Facts> {
-    let mut members = Vec::new();
-    for (number, host) in (1..=3).zip(&site.description.hosts) {
-        members.push(format!("nats-{number}"));
+    let hosts = &site.description.hosts;
+    let mut members = vec![format!("{} servers of NATS", hosts.len())];
+    // The stream stays on the servers that it had.
+    members.extend((1..=3).map(|number| format!("nats-{number}")));
+    for (number, host) in (1..).zip(hosts) {
         members.push(format!("consul-{number} at {}", host.address()));
     }
+    for (name, host) in redis_members(site)? {
+        members.push(format!("{name} at {}", host.address()));
+    }
+    Ok(members.into_iter().map(|one| (one, "up".into())).collect())
+}
+
+pub(crate) fn nats_servers(site: &Site) -> Result<Facts> {
+    let description = &site.description;
+    let host = description
+        .store_hosts
+        .first()
+        .unwrap_or(&description.hosts[0]);
+    site.machines.facts(*host, &["nats_servers", "nats-1"])
+}
+
+/// The compiler chooses the hosts of the replicas, so the generated files have to be asked.
+pub(crate) fn redis_members(site: &Site) -> Result<Vec<(String, Host)>> {
+    let mut members = Vec::new();
     for host in site.description.all_hosts() {
-        // The compiler chooses the hosts of Redis's replicas.
         let configuration = format!("generated/shop/hosts/{host}/config");
         for entry in fs_err::read_dir(site.folder().join(configuration))? {
             let name = entry?.file_name();
             let name = name.to_str().context("a member's name is not text")?;
             let number = name.strip_prefix("redis-").map(str::parse::<u8>);
             if let Some(Ok(_)) = number {
-                members.push(format!("{name} at {}", host.address()));
+                members.push((name.to_owned(), host));
             }
         }
     }
-    Ok(members.into_iter().map(|one| (one, "up".into())).collect())
+    Ok(members)
+}
+
+/// The fewest replicas with which a stream outlives this step, if the step takes servers of NATS away.
+fn replicas_that_suffice(site: &Site, step: &Step) -> Option<&'static str> {
+    match step.operation {
+        _ if !site.description.is_light => None,
+        Operation::Survive { .. } => Some("3"),
+        Operation::Replace { .. } => Some("2"),
+        Operation::Move { .. } | Operation::Shrink if !step.disturbances.is_empty() => Some("2"),
+        Operation::Move { .. } | Operation::Shrink => Some("1"),
+        _ => None,
+    }
+}
+
+/// Lets the application create streams that the description does not have.
+pub(crate) fn create_own_streams(site: &Site, step: &Step) -> Result<()> {
+    if let Some(replicas) = replicas_that_suffice(site, step) {
+        gateway(site, &["create-streams", replicas])?;
+    }
+    Ok(())
+}
+
+/// Fails unless they still have their replicas, messages and consumers.
+pub(crate) fn remove_own_streams(site: &Site, step: &Step) -> Result<()> {
+    if let Some(replicas) = replicas_that_suffice(site, step) {
+        eventually(60.0, || gateway(site, &["check-streams", replicas]))?;
+        gateway(site, &["delete-streams"])?;
+    }
+    Ok(())
+}
+
+/// Runs a command of `gateway.py` on the host that has the virtual IP.
+fn gateway(site: &Site, words: &[&str]) -> Result<String> {
+    let number = (site.place("primary")? + 1).to_string();
+    let question = [&["gateway", &number], words].concat();
+    site.machines.ask(holder(site)?, &question)
 }

@@ -73,6 +73,7 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
         Operation::Grow => {
             ensure!(next.hosts.len() <= 3, "the cluster has grown already");
             next.hosts.extend([Host(unused), Host(unused + 1)]);
+            next.has_more_replicas = next.is_light;
         }
         Operation::Shrink => {
             ensure!(next.hosts.len() > 3, "the cluster has not grown");
@@ -83,6 +84,10 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
         Operation::Separate => {
             ensure!(next.is_light, "begin the list with `start-light`");
             next.store_hosts = Vec::from_iter((unused..unused + 3).map(Host));
+        }
+        Operation::StoppedMajority | Operation::EarlyStop => {
+            ensure!(next.is_light, "begin the list with `start-light`");
+            return Ok(Intent::default());
         }
         Operation::PowerCuts { hosts } => {
             let hosts = hosts.iter().map(|host| Ok(next.hosts[site.place(host)?]));

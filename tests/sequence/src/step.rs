@@ -44,9 +44,9 @@ pub(crate) enum Operation {
     Pins,
     /// Revert the last change of the description
     Revert,
-    /// Add two hosts, with members of etcd and PostgreSQL
+    /// Add two hosts, with members of etcd and PostgreSQL. The light cluster gets servers of NATS and Consul, and more Redis replicas
     Grow,
-    /// Remove them
+    /// Remove these hosts
     Shrink,
     /// Keep only pg-1 of PostgreSQL, after `fail-back`
     Single,
@@ -56,6 +56,10 @@ pub(crate) enum Operation {
     Move { host: String },
     /// Lose all hosts but HOST for good, and replace them
     Survive { host: String },
+    /// Stop the light cluster's stores on the first two hosts, see that `quorum-recovery` refuses, and start them again
+    StoppedMajority,
+    /// Stop a replica of Redis Cluster while it writes its first AOF, and start it again
+    EarlyStop,
     /// Give Redis Cluster and NATS of the light cluster three hosts of their own
     Separate,
     /// Cut the power of each host once the cluster has healed from the one before, and type no command
@@ -198,8 +202,8 @@ impl Step {
     pub(crate) fn needs_template(&self) -> bool {
         use Disturbance::{EtcdRemoved, Frozen};
         use Operation::{
-            Backup, Copy, Grow, Options, Rebuild, Recall, Reclone, Restore, Rotate, ShorterBackups,
-            Shrink, Switchover,
+            Backup, Copy, Options, Rebuild, Recall, Reclone, Restore, Rotate, ShorterBackups,
+            Switchover,
         };
         let mut disturbances = self.disturbances.iter();
         disturbances.any(|(what, _)| matches!(what, EtcdRemoved { .. } | Frozen { .. }))
@@ -209,12 +213,10 @@ impl Step {
                 Operation::Debian,
                 Operation::FailBack,
                 Operation::Single,
-                Grow,
                 Options,
                 Rebuild,
                 Recall,
                 ShorterBackups,
-                Shrink,
                 Switchover,
             ]
             .contains(&self.operation)
@@ -322,6 +324,8 @@ impl Operation {
                     | Self::Destroy
                     | Self::Fill { .. }
                     | Self::Survive { .. }
+                    | Self::StoppedMajority
+                    | Self::EarlyStop
                     | Self::PowerCuts { .. }
                     | Self::HastyRestarts { .. }
                     | Self::TimelineTwice

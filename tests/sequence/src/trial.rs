@@ -8,6 +8,7 @@ mod pause;
 mod power;
 mod prediction;
 mod rented;
+mod stops;
 mod strain;
 mod terminal;
 mod timelines;
@@ -21,6 +22,7 @@ pub(crate) use self::checks::none;
 use self::disturbance::Fault;
 use crate::clients::NOT_IN_DNS;
 use crate::description::Description;
+use crate::light;
 use crate::machines::{Facts, Host};
 use crate::one_server;
 use crate::operation::{self, Intent};
@@ -142,9 +144,16 @@ impl Trial<'_> {
     fn operate(&mut self) -> Result<()> {
         self.snapshot()?;
         eventually(SETTLING, || self.clients.served_since(self.before.time))?;
+        light::create_own_streams(self.site, self.step)?;
         self.intent = operation::prepare(self.site, &self.step.operation)?;
         if let Operation::Survive { .. } = self.step.operation {
             return self.lose_majority();
+        }
+        if self.step.operation == Operation::StoppedMajority {
+            return self.stop_majority();
+        }
+        if self.step.operation == Operation::EarlyStop {
+            return self.stop_replica_early();
         }
         if let Operation::PowerCuts { .. } = self.step.operation {
             return self.cut_power();

@@ -1,4 +1,5 @@
 //! For `tests/rollout/moved_stores.sh`: Redis with Sentinel, and Citus if `CITUS_IMAGE` is set, on the hosts in `NODES`.
+//! `NATS_SERVERS` and `CONSUL_SERVERS` add these stores on so many of the first hosts.
 
 use lurus::model::{Host, ImagePin};
 use lurus::prelude::*;
@@ -22,12 +23,27 @@ pub(super) fn cluster() -> Cluster {
         images.push(ImagePin::new(name!("citus-base"), base));
         images.push(ImagePin::new(name!("citus"), built));
     }
+    let consul = variable("CONSUL_IMAGE").unwrap_or(image!("hashicorp/consul:2.1.0"));
+    images.push(ImagePin::new(name!("consul"), consul));
+    images.push(ImagePin::new(name!("nats"), image!("nats:2.15.1-alpine")));
     let inventory = Inventory::new(template.networks().to_vec(), hosts, images);
     let mut cluster = Cluster::new("shop", inventory)
         .network(NetworkRef::new("lan"))
         .encryption(Encryption::Required)
         .development();
     cluster.add(Redis::new("cache").on(nodes.clone()));
+    if let Some(count @ 1..) = variable::<u8>("NATS_SERVERS") {
+        let orders = Stream::new("ORDERS")
+            .replicas(count.into())
+            .max_bytes("20MiB");
+        let nats = Nats::new("nats").max_file_store("1GiB").stream(orders);
+        cluster.add(nats.on(nodes[..count.into()].to_vec()));
+    }
+    if let Some(count @ 1..) = variable::<usize>("CONSUL_SERVERS") {
+        let (servers, agents) = nodes.split_at(count);
+        let consul = Consul::new("consul").on(servers.to_vec());
+        cluster.add(consul.agents(agents.to_vec()));
+    }
     if has_citus {
         let etcd = cluster.add(Etcd::new("etcd").on(nodes.clone()));
         let pg = Citus::new("pg").on(nodes).etcd(&etcd).workers(1);

@@ -26,6 +26,7 @@ impl Trial<'_> {
         self.note("members", eventually(patience, || self.member_lists()));
         if got_out {
             self.snapshot()?;
+            self.note("streams", light::remove_own_streams(self.site, self.step));
             let checks: [(_, fn(&Self) -> _); _] = [
                 ("rollout", Self::nothing_to_do),
                 ("compose", Self::compose_would_recreate_nothing),
@@ -276,7 +277,10 @@ impl Trial<'_> {
             )
         };
         let number = (site.place("primary")? + 1).to_string();
-        let listed = site.machines.facts(host, &[function, &number])?;
+        let mut listed = site.machines.facts(host, &[function, &number])?;
+        if site.description.is_light {
+            listed.extend(light::nats_servers(site)?);
+        }
         let wrong = differences(&described, &listed).into_iter().map(|member| {
             let state = listed.get(member).map_or("not listed", String::as_str);
             format!("{member}: {state}")
